@@ -4,7 +4,7 @@
 //! Whoever reads needs no key: one that is unknown, or has ended, is as good as none, and an answer says of
 //! neither that it was looked at. The text goes no further than this.
 
-use http::{HeaderMap, HeaderName, header::AUTHORIZATION};
+use http::{HeaderMap, header::AUTHORIZATION};
 use wcdn_daemon::api_key::{HEADER, shown};
 use wcdn_types::{
     KeyId,
@@ -40,8 +40,9 @@ pub(super) fn known(edge: &Edge, headers: &HeaderMap) -> Option<KnownKey> {
 
 /// Returns whether a control plane sent the request for its own use, such as an S3 read that it bills itself.
 pub(super) fn is_internal_read(edge: &Edge, headers: &HeaderMap) -> bool {
-    const NAME: HeaderName = HeaderName::from_static(INTERNAL_READ_HEADER);
-    let token = headers.get(NAME).and_then(|value| blake3::Hash::from_hex(value).ok());
+    // Comparing a request's few header names is cheaper than hashing this one.
+    let header = headers.iter().find(|(name, _)| name.as_str() == INTERNAL_READ_HEADER);
+    let token = header.and_then(|(_, value)| blake3::Hash::from_hex(value).ok());
     token.is_some_and(|token| {
         edge.names.pepper().is_some_and(|it| internal_read_token(&it) == token)
     })

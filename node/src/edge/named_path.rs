@@ -135,7 +135,7 @@ pub(super) const INVALID_SEGMENT_ERROR: PathError =
 /// Returns whether a segment is empty, as in "a//b". No file has such a name, but a website can still serve its
 /// fallback page.
 pub(super) fn has_empty_segment(name: &str) -> bool {
-    name.starts_with('/') || name.contains("//")
+    name.starts_with('/') || name.as_bytes().windows(2).any(|pair| pair == b"//")
 }
 
 /// Returns whether `name` can name a file rather than a folder.

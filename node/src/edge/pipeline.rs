@@ -3,7 +3,7 @@
 //! [`advance`] does all of that without I/O, so a memory hit needs no future. Otherwise it names what to wait for, and runs again
 //! after the wait. A response therefore reflects the names, permissions and blocks at the time that it starts.
 
-use std::{mem, ops::ControlFlow, sync::Arc};
+use std::{mem, sync::Arc};
 
 use http::request::Parts;
 use tracing::Instrument as _;
@@ -28,7 +28,10 @@ use super::{
         resolver_for,
     },
     resource::Resource,
-    respond::{self, finish::finish},
+    respond::{
+        self,
+        finish::{finish, finish_reply},
+    },
     trace,
 };
 use crate::access_log::Pending;
@@ -89,19 +92,19 @@ fn start(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
         Ok(url) => url,
         Err(result) => return Answer::Ready(finish(edge, request, *result)),
     };
-    let progress = match resolver_for(edge, &request, &url) {
-        Ok(resolver) => match advance(edge, &request, &*resolver, &mut None) {
-            Ok(reply) => ControlFlow::Break(Ok(reply)),
-            Err(Wait::Recover(failure)) if !resolver.may_recover(&failure) => {
-                ControlFlow::Break(Err(failure.error))
-            }
-            Err(wait) => ControlFlow::Continue(wait),
-        },
-        Err(error) => ControlFlow::Break(Err(error)),
+    let resolver = resolver_for(edge, &request, &url);
+    let progress = match &resolver {
+        Ok(resolver) => advance(edge, &request, &**resolver, &mut None),
+        Err(error) => Err(error.clone().into()),
     };
+    let may_recover = matches!((&resolver, &progress), (Ok(resolver), Err(Wait::Recover(failure))) if resolver.may_recover(failure));
+    drop(resolver);
     let wait = match progress {
-        ControlFlow::Break(result) => return Answer::Ready(finish(edge, request, result)),
-        ControlFlow::Continue(wait) => wait,
+        Ok(reply) => return Answer::Ready(finish_reply(edge, request, reply)),
+        Err(Wait::Recover(failure)) if !may_recover => {
+            return Answer::Ready(finish(edge, request, Err(failure.error)));
+        }
+        Err(wait) => wait,
     };
     let edge = Arc::clone(edge);
     Answer::Waiting(Box::pin(async move {

@@ -285,7 +285,9 @@ fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeader
             headers.insert(name, value.clone());
         }
     }
-    headers.insert(AGE, HeaderValue::from(age));
+    // Formatting a number allocates, and named responses always have the age 0.
+    headers
+        .insert(AGE, if age == 0 { const { HeaderValue::from_static("0") } } else { age.into() });
 }
 
 /// Whether whoever asks is to know it. What a file is called in its quilt is nobody's business who has another name for it.

@@ -29,10 +29,19 @@ use crate::{
 /// Turns a reply or an error into the response that the transport sends.
 pub(in crate::edge) fn finish(
     edge: &Edge,
-    mut request: Request,
+    request: Request,
     result: Result<Reply, ServeError>,
 ) -> Outgoing {
-    let mut reply = result.unwrap_or_else(|error| error_response(&request, &error).into());
+    let reply = result.unwrap_or_else(|error| error_response(&request, &error).into());
+    finish_reply(edge, request, reply)
+}
+
+/// Like [`finish`], without copying the reply of a memory hit into a `Result`.
+pub(in crate::edge) fn finish_reply(
+    edge: &Edge,
+    mut request: Request,
+    mut reply: Reply,
+) -> Outgoing {
     add_common_headers(edge, &request, &mut reply);
     let status = reply.response.status();
     let has_body = status != StatusCode::NOT_MODIFIED && status != StatusCode::NO_CONTENT;
