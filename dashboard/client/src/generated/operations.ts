@@ -125,7 +125,7 @@ export interface Operations {
     /**
      * Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
      * "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
-     * "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status, and has no region filter.
+     * "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status or whose transfer failed, and has no region filter.
      */
     kind: "content" | "name" | "vault" | "key" | "region" | "node" | "referrer" | "country" | "status" | "failure";
     /** Start of the time range, inclusive. Default: one day before `until`. */

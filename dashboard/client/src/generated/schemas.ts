@@ -733,6 +733,8 @@ export type Figures = {
   clientErrors: number;
   /** Number of requests served from an edge's disk cache. */
   diskHits: number;
+  /** Number of responses that were aborted after their headers because the content source failed. Not included in `serverErrors`. */
+  failedTransfers: number;
   /** Number of requests served from an edge's memory cache. */
   memoryHits: number;
   /** Number of cache misses: requests for which the edge fetched the content from another edge or an origin. */

@@ -187,7 +187,7 @@ class Operations(BaseClient):
 
         - `kind`: Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
         "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
-        "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status, and has no region filter.
+        "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status or whose transfer failed, and has no region filter.
         - `from_`: Start of the time range, inclusive. Default: one day before `until`.
         - `until`: End of the time range, exclusive. Default: now.
         - `vault`: Filter by vault ID or name.

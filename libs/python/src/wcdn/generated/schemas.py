@@ -979,6 +979,8 @@ class Figures(TypedDict):
     clientErrors: int
     diskHits: int
     """Number of requests served from an edge's disk cache."""
+    failedTransfers: int
+    """Number of responses that were aborted after their headers because the content source failed. Not included in `serverErrors`."""
     memoryHits: int
     """Number of requests served from an edge's memory cache."""
     misses: int
