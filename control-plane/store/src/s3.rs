@@ -16,6 +16,7 @@ pub mod model;
 pub mod multipart;
 mod prune;
 pub(crate) mod put;
+mod removal;
 mod tagging;
 #[cfg(test)]
 mod tests;

@@ -6,11 +6,11 @@ use serde_json::json;
 use sqlx::AnyConnection;
 
 use super::{
-    delete::Removal,
     details::CORRUPT_OBJECT_ERROR,
     lifecycle::{LifecycleRule, decode_rules, expiry_of, next_midnight},
     markers,
     model::{ListQuery, ListedObject, ObjectFilter, ObjectKey, ObjectPage, WriteConditions},
+    removal::Removal,
     versions::load_live_files,
 };
 use crate::{

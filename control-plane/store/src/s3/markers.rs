@@ -7,9 +7,9 @@ use serde_json::json;
 use sqlx::AnyConnection;
 
 use super::{
-    delete::Removal,
     details::{StoredDetails, last_modified_ms, parse_key},
     model::{Object, ObjectKey, ObjectRefused, ObjectWrite},
+    removal::Removal,
     versions::{LiveFile, load_live_files},
 };
 use crate::{

@@ -1,8 +1,8 @@
 //! Removal of the versions that an overwrite or a deletion had to keep while an upload was in progress.
 
 use super::{
-    delete::Removal,
     details::CORRUPT_OBJECT_ERROR,
+    removal::Removal,
     versions::{in_sent_quilt, load_files_by_id},
 };
 use crate::{
