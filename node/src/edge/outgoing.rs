@@ -34,7 +34,9 @@ impl Outgoing {
         if let Some(hit) = hit {
             let beyond =
                 std::mem::replace(response.headers_mut(), response_headers.fields_of(&hit));
-            response.headers_mut().extend(beyond);
+            if !beyond.is_empty() {
+                response.headers_mut().extend(beyond);
+            }
         }
         let headers = response.headers_mut();
         let mut text = [0; 40];
@@ -42,9 +44,11 @@ impl Outgoing {
         let timing = timing.expect("digits are visible ASCII");
         headers.insert(SERVER_TIMING, of_one_response(timing));
         headers.insert(X_REQUEST_ID, of_one_response(id.into()));
-        if let Some(length) = length {
-            headers.insert(CONTENT_LENGTH, HeaderValue::from(length));
-        }
+        // The headers of a hit have a placeholder, so that the map need not grow.
+        match length {
+            Some(length) => headers.insert(CONTENT_LENGTH, HeaderValue::from(length)),
+            None => headers.remove(CONTENT_LENGTH),
+        };
         response
     }
 

@@ -79,10 +79,14 @@ pub(super) fn revalidate(
         return Ok(None);
     }
     // The client may keep its copy for long only if this edge has verified the same bytes.
-    let is_verified = resource.is_always_verified() || cached.is_some_and(Content::is_verified);
+    let verified = cached.filter(|content| content.is_verified());
+    let is_verified = resource.is_always_verified() || verified.is_some();
     let level = if is_verified { Level::Full } else { Level::Origin };
     let id = &resource.identity.content;
-    let facts = resource.expected_facts(edge, etag::etag(id), level);
+    // Verified content has its `ETag` already formatted.
+    let etag =
+        verified.map_or_else(|| etag::etag(id), |content| content.facts.about.etag().clone());
+    let facts = resource.expected_facts(edge, etag, level);
     let varies_by_encoding = encoding::is_enabled(edge, request, &facts);
     let Precondition::NotModified(etag) =
         preconditions::evaluate(request, &facts, varies_by_encoding)
@@ -159,12 +163,15 @@ fn not_modified(
     facts: &Facts,
     variant_etag: Option<HeaderValue>,
 ) -> Response<Body> {
-    for name in REPRESENTATION_HEADERS.into_iter().chain([CONTENT_TYPE]) {
-        headers.remove(name);
-    }
     // An owner's policy alone would replace the cached sandbox. A Walrus Site has no sandbox.
-    if !facts.terms.as_ref().is_some_and(NamedHeaders::is_walrus_file) {
-        headers.remove(CONTENT_SECURITY_POLICY);
+    let keeps_policy = facts.terms.as_ref().is_some_and(NamedHeaders::is_walrus_file);
+    let is_omitted = |name: &&http::HeaderName| {
+        REPRESENTATION_HEADERS.contains(name)
+            || *name == CONTENT_TYPE
+            || (*name == CONTENT_SECURITY_POLICY && !keeps_policy)
+    };
+    for name in headers.keys().filter(is_omitted).cloned().collect::<Vec<_>>() {
+        headers.remove(name);
     }
     if let Some(etag) = variant_etag {
         headers.insert(ETAG, etag);

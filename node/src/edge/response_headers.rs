@@ -6,8 +6,8 @@ use std::{sync::Arc, time::SystemTime};
 use http::{
     HeaderMap, HeaderName, HeaderValue,
     header::{
-        ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG,
-        REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS,
+        ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE,
+        ETAG, REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS,
     },
 };
 use wcdn_transport::http1::head::{write_header, write_number_header};
@@ -96,7 +96,7 @@ impl ResponseHeaders {
             let before_last = lines.len();
             last.iter().for_each(|(name, value)| write_header(&mut lines, name, value.as_bytes()));
             fields.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
-            for name in [ETAG, CONTENT_TYPE, AGE, SERVER_TIMING, X_REQUEST_ID] {
+            for name in [ETAG, CONTENT_TYPE, AGE, SERVER_TIMING, X_REQUEST_ID, CONTENT_LENGTH] {
                 fields.insert(name, HeaderValue::from_static(""));
             }
             Template { fields, lines, before_last }
@@ -340,8 +340,9 @@ mod tests {
                 };
                 assert!(beyond.is_empty());
                 let mut fields = response_headers.fields_of(&hit);
-                let places = [SERVER_TIMING, X_REQUEST_ID].map(|name| fields.remove(name));
-                assert_eq!(places, [(); 2].map(|()| Some(HeaderValue::from_static(""))));
+                let places =
+                    [SERVER_TIMING, X_REQUEST_ID, CONTENT_LENGTH].map(|name| fields.remove(name));
+                assert_eq!(places, [(); 3].map(|()| Some(HeaderValue::from_static(""))));
                 let mut lines = Vec::new();
                 response_headers.write(&hit, SystemTime::now(), &mut lines);
                 assert_eq!((&fields, said(&lines)), (&built, built.clone()));
