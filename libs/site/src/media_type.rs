@@ -148,7 +148,9 @@ impl MediaType {
 
     /// Whether the type has the charset UTF-8.
     pub fn asserts_utf8(&self) -> bool {
-        self.charset().is_some_and(|charset| charset.eq_ignore_ascii_case("utf-8"))
+        // Named hits of binary files call this, so it avoids a search of the whole type.
+        let Some((start, charset)) = self.as_bytes().split_last_chunk::<5>() else { return false };
+        charset.eq_ignore_ascii_case(b"utf-8") && start.ends_with(b"; charset=")
     }
 
     /// Returns the type without a charset.
