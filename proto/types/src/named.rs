@@ -139,10 +139,10 @@ impl NameKey {
     }
 
     fn hash_parts(kind: &[u8], parts: [&str; 2]) -> Self {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(kind).update(parts[0].as_bytes()).update(b"\n").update(parts[1].as_bytes());
+        // Every named hit computes a key, and one call costs less than an incremental hasher.
+        let hash = blake3::hash(&[kind, parts[0].as_bytes(), b"\n", parts[1].as_bytes()].concat());
         let mut key = [0; Self::BYTES];
-        hasher.finalize_xof().fill(&mut key);
+        key.copy_from_slice(&hash.as_bytes()[..Self::BYTES]);
         Self(key)
     }
 
