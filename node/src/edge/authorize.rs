@@ -8,7 +8,7 @@
 //! | Blocks and `content.only` for the resolved content | [`resource`] | [`Authorized`] |
 //!
 //! Only this module can create a proof, and each later step requires one. Vault rules run during resolution, so that a denied
-//! client cannot learn which names exist.
+//! client cannot learn which names exist. Walrus Sites have no vault, and a generated listing calls [`content`] itself.
 
 pub(super) mod password;
 pub(super) mod vault;

@@ -1,6 +1,7 @@
 //! The Resolve stage: turns a host and a path into a resource, a generated response or an error.
 //!
 //! Each kind of URL has a module that implements [`Resolver`], and an arm in [`resolver_for`]. [`super::path::parse`] tells the kinds apart.
+//! If a resolver parses the path itself, [`super::admission::pass`] must keep the path for it.
 
 mod blob;
 mod ipfs;

@@ -1,4 +1,4 @@
-//! The interface between byte sources and responses.
+//! The interface between byte sources and responses. Each source has its own module, which [`super::open`] selects.
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
