@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderValue, StatusCode, header::CACHE_CONTROL};
 
 use super::{overrides, stored_headers::stricter_cache_control};
 use crate::{
-    content::etag,
+    content::{etag, media_type::MediaType},
     edge::{
         authorize::vault::{FileAccess, ResponseAudience},
         named_headers::{DateSource, HeaderOverrides, NamedHeaders, ServedFile},
@@ -47,8 +47,8 @@ impl VaultFile {
     /// All edges derive the same value, because they receive the same secret from control planes.
     fn response_etag(&self, names: &NameCache, content_etag: &HeaderValue) -> HeaderValue {
         match self.access.audience() {
-            ResponseAudience::Public => match self.site_headers() {
-                Some(headers) => etag::with_metadata_suffix(content_etag, fingerprint(headers)),
+            ResponseAudience::Public => match self.site_fingerprint() {
+                Some(hash) => etag::with_metadata_suffix(content_etag, hash),
                 None => content_etag.clone(),
             },
             ResponseAudience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
@@ -57,19 +57,22 @@ impl VaultFile {
                 let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
                 hasher.update(&pepper).update(self.vault.id().as_bytes());
                 hasher.update(content_etag.as_bytes());
-                if let Some(headers) = self.site_headers() {
-                    hasher.update(&fingerprint(headers).to_le_bytes());
+                if let Some(hash) = self.site_fingerprint() {
+                    hasher.update(&hash.to_le_bytes());
                 }
                 etag::etag(&hasher.finalize().to_hex())
             }
         }
     }
 
-    /// Returns the headers that a site on its own host sets. They are part of the `ETag`, so that a deploy that changes only
+    /// Returns a hash of the headers that a site on its own host sets. It is part of the `ETag`, so that a deploy that changes only
     /// `_headers` reaches browsers that revalidate.
-    fn site_headers(&self) -> Option<&HeaderMap> {
+    fn site_fingerprint(&self) -> Option<u32> {
         let overrides = self.overrides.as_deref().filter(|_| self.vault.route().is_some())?;
-        Some(&overrides.headers).filter(|headers| !headers.is_empty())
+        let media =
+            overrides.media.as_ref().filter(|media| Some(*media) != self.file.media.as_ref());
+        (media.is_some() || !overrides.headers.is_empty())
+            .then(|| fingerprint(&overrides.headers, media))
     }
 
     /// Returns the `Cache-Control` header. Only public, verified content can override it. Stored headers, and the
@@ -106,8 +109,8 @@ impl VaultFile {
         // An edge with verification turned off also gives unverified bytes their ID as the `ETag`.
         let is_trusted = is_verified || *content_etag == etag::etag(&self.file.content);
         let base_etag = if is_trusted { self.file.etag() } else { content_etag };
-        let has_own_etag =
-            self.access.audience() != ResponseAudience::Public || self.site_headers().is_some();
+        let has_own_etag = self.access.audience() != ResponseAudience::Public
+            || (self.overrides.is_some() && self.vault.route().is_some());
         let opaque_etag = has_own_etag.then(|| Box::new(self.response_etag(names, base_etag)));
         let overrides =
             overrides::checked_against(self.overrides.clone(), &self.file, &facts.about);
@@ -135,8 +138,9 @@ impl VaultFile {
 }
 
 /// Returns a short hash of headers that is the same on every edge.
-fn fingerprint(headers: &HeaderMap) -> u32 {
+fn fingerprint(headers: &HeaderMap, media: Option<&MediaType>) -> u32 {
     let mut hasher = blake3::Hasher::new();
+    hasher.update(media.map(MediaType::as_bytes).unwrap_or_default());
     for (name, value) in headers {
         hasher.update(name.as_ref()).update(b":").update(value.as_bytes()).update(b"\n");
     }

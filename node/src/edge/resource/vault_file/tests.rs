@@ -9,7 +9,7 @@ use wcdn_types::{
 use super::*;
 use crate::{
     config,
-    content::{Source, coding::Coding, media_type::MediaType},
+    content::{Source, coding::Coding},
     edge::{
         Cors, ResponseHeaders,
         response::{About, CacheResult, Facts},
@@ -238,6 +238,7 @@ fn changing_a_hosted_sites_headers_changes_the_etag() {
         revalidated
     };
     assert_eq!(etag(""), BLOB);
+    assert_ne!(etag("/*\n Content-Type: text/plain"), BLOB);
     assert_eq!(etag("/*\n X-A: 1"), etag("/a\n X-A: 1"));
     assert_ne!(etag("/*\n X-A: 1"), etag("/*\n X-A: 2"));
     assert_ne!(etag("/*\n X-A: 1"), BLOB);
