@@ -38,7 +38,7 @@ use crate::{
     storage_nodes::Membership,
 };
 
-/// Everything a request can reach.
+/// The caches, clients and settings that requests use.
 #[derive(Debug)]
 pub struct Edge {
     /// A handle for response bodies that open another source later.
@@ -47,7 +47,7 @@ pub struct Edge {
     /// Brotli and gzip variants of cached entries.
     pub(crate) compressor: Compressor,
     pub(crate) fills: Fills,
-    /// By whose hashes blobs are proved.
+    /// The storage nodes whose hashes verify blobs.
     pub(crate) membership: Arc<Membership>,
     pub(crate) quilts: Quilts,
     pub(crate) objects: Objects,
@@ -55,7 +55,7 @@ pub struct Edge {
     pub(crate) pending: Arc<PendingFiles>,
     /// Content of IPFS.
     pub(crate) ipfs: IpfsClient,
-    /// What names in vaults lead to.
+    /// The cache of vaults and file names.
     pub(crate) names: Arc<NameCache>,
     /// The rules of vaults that are websites.
     pub(crate) sites: SiteRulesCache,
@@ -67,30 +67,30 @@ pub struct Edge {
     /// SHA-256 checks for the files of Walrus Sites.
     pub(crate) hash_checker: HashChecker,
     pub(crate) metrics: Arc<EdgeMetrics>,
-    /// What is removed or withheld.
+    /// Purges, blocks and pins.
     pub(crate) log: Arc<Log>,
-    /// Whose content viewers get.
+    /// The `content.only` policy.
     pub(crate) own_content: OwnContent,
     /// The other nodes.
     pub(crate) view: View,
     pub(crate) access_log: AccessLog,
     pub(crate) response_headers: ResponseHeaders,
-    /// What browsers are told over TLS.
+    /// The `Strict-Transport-Security` header.
     pub(crate) hsts: Option<HeaderValue>,
     /// The same header for custom domains.
     pub(crate) custom_domain_hsts: Option<HeaderValue>,
-    /// What an authority is answered that looks whose the name is.
+    /// Pending ACME challenges.
     pub(crate) challenges: Challenges,
-    /// Whose pages may read responses.
+    /// The CORS policy.
     pub(crate) cors: Cors,
-    /// From a miss to the first byte.
+    /// The timeout from a miss to its first byte.
     pub(crate) patience: Duration,
     pub(crate) viewers: Viewers,
-    /// Ends every connection at once.
+    /// Aborts every connection.
     pub(crate) cut: CancellationToken,
 }
 
-/// What is known of viewers, and what they may take.
+/// Clients, their limits, and the draining state.
 #[derive(Debug)]
 pub struct Viewers {
     pub(crate) limits: ArcSwap<config::Limits>,
@@ -98,15 +98,15 @@ pub struct Viewers {
     pub(super) proxies: Proxies,
     /// Requests over HTTP/2 under way.
     pub(crate) streams: TaskTracker,
-    /// They are to come to another node from their next request on.
+    /// Whether the edge is draining for a shutdown.
     are_sent_away: AtomicBool,
-    /// So are they, until a control plane says otherwise.
+    /// Drains the edge until a control plane lifts it.
     pub(crate) cordon: Cordon,
     pub(super) rejections: RejectionLimit,
 }
 
 impl Viewers {
-    /// Nobody yet.
+    /// Creates the state without any clients.
     pub fn new(config: &Config) -> Self {
         Self {
             limits: ArcSwap::from_pointee(config.limits.clone()),
@@ -119,8 +119,7 @@ impl Viewers {
         }
     }
 
-    /// From now on each HTTP/1.1 connection ends with the answer to its next request, which says so: what is cut later
-    /// without a word may have a request on its way.
+    /// Sends `Connection: close` with the next response on each HTTP/1.1 connection. Closing it silently could lose a request.
     pub(crate) fn send_away(&self) {
         self.are_sent_away.store(true, Relaxed);
     }
@@ -129,7 +128,7 @@ impl Viewers {
         self.are_sent_away.load(Relaxed) || self.cordon.is_set()
     }
 
-    /// Other limits from now on; what is open stays open.
+    /// Applies new limits. Open connections stay open.
     pub(crate) fn limit(&self, limits: &config::Limits) {
         self.clients.limit(limits);
         self.limits.store(Arc::new(limits.clone()));
