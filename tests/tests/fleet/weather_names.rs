@@ -117,26 +117,33 @@ async fn the_later_of_two_racing_rollbacks_returns_a_change() {
 
 #[tokio::test]
 async fn name_guessing_is_rate_limited_and_spares_the_control_plane() {
-    const GUESSES: usize = 1_600;
+    const GUESSES: usize = 1_000;
     let (fleet, owner) = uploads::fleet(|topology| {
         topology.edge.limits.misses_per_client = 1;
-        topology.edge.limits.miss_burst_per_client = 20;
+        topology.edge.limits.miss_burst_per_client = 5;
     })
     .await;
     owner.has_vault(json!({"name": "notes"})).await;
     filled(&fleet, &owner, "notes", &[("a.txt", "words")]).await;
     assert_leads(&fleet, "/cdn/n/notes/a.txt", "words").await;
     let mut refused = 0;
-    for n in 0..GUESSES {
-        let reply = fleet.get(&format!("/cdn/n/notes/{n}.txt")).await;
+    // On a busy host, one lookup at a time would stay below the rate limit.
+    let guess = async |n| fleet.get(&format!("/cdn/n/notes/{n}.txt")).await;
+    assert_eq!(guess(0).await.code(), "NAME_NOT_FOUND");
+    for reply in stream::iter(1..GUESSES)
+        .map(|n| Box::pin(guess(n)))
+        .buffer_unordered(16)
+        .collect::<Vec<_>>()
+        .await
+    {
         match reply.code().as_str() {
             "NAME_NOT_FOUND" => {}
             "RATE_LIMITED" => refused += 1,
             _ => panic!("{reply:?}"),
         }
     }
-    // Lookups get ten times the miss limits: a burst of 200, and 10 more for each second that it took.
-    assert!(GUESSES - refused > 100, "{refused} were refused");
+    // Lookups get ten times the miss limits: a burst of 50, and 10 more for each second that it took.
+    assert!(GUESSES - refused >= 40, "{refused} were refused");
     assert!(refused > GUESSES / 2, "{refused} were refused");
     let asked = fleet.metric("wcdn_names_asked_total", "result=\"nothing\"").await;
     assert!((1.0..GUESSES as f64 / 2.0).contains(&asked), "{asked} questions");
