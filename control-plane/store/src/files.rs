@@ -1,6 +1,7 @@
 //! Storage of files and their versions.
 
 pub(crate) mod add;
+pub(crate) mod availability;
 mod change;
 pub(crate) mod delete;
 pub mod deployed;

@@ -64,8 +64,8 @@ fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
 
 /// Like [`to_target`], for a name without a version number.
 ///
-/// An older version is served while the current one is unavailable. It gets no date, because the file's date stays the same when
-/// the name switches between the two.
+/// An older version is served while the current one is unavailable. It gets no date, because the file's date is that of the
+/// current version.
 fn to_current_target(rows: &[ServedRow]) -> Option<NameTarget> {
     let mut target = to_target(rows)?;
     if let NameTarget::Detailed(_, details) = &mut target

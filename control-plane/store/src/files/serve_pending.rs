@@ -2,7 +2,7 @@
 
 use sqlx::AnyConnection;
 
-use super::names;
+use super::{availability, names};
 use crate::{Commit, Store, StoreError};
 
 pub(crate) async fn serves_pending(connection: &mut AnyConnection) -> Result<bool, StoreError> {
@@ -21,11 +21,13 @@ impl Store {
             false => "DELETE FROM features WHERE name = 'serve_pending'",
         };
         self.transaction(None, |mut tx| async move {
-            sqlx::query(change).execute(&mut *tx).await?;
             // Edges that have cached these names must agree with those that look them up.
             let select = "SELECT id FROM blobs WHERE spool <> '' \
                           UNION ALL SELECT id FROM blobs WHERE retained <> ''";
             let pending: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(&mut *tx).await?;
+            let unavailable = availability::find_unavailable_files(&mut tx, &pending).await?;
+            sqlx::query(change).execute(&mut *tx).await?;
+            availability::advance_dates(&mut tx, &unavailable).await?;
             names::enqueue_for_blobs(&mut tx, &pending).await?;
             Ok(Commit(tx, ()))
         })

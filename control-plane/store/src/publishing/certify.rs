@@ -9,6 +9,7 @@ use crate::{
     ROWS, StoreError, Tx, analytics,
     db::{statement::Statement, states::with_states},
     files::{
+        availability,
         log_change::{Certification, CertificationEntry},
         names,
     },
@@ -38,6 +39,8 @@ pub(crate) async fn mark_certified(
     }
     attempts::clear_unconfirmed_purchases(tx, id, &certification.payer).await?;
     let billed = paying_vault_blob_keys(tx, certification).await?;
+    let keys = Vec::from_iter(certification.blobs.iter().map(|blob| blob.id.to_vec()));
+    let unavailable = availability::find_unavailable_files(tx, &keys).await?;
     let mut newly_certified = Vec::new();
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
@@ -79,6 +82,7 @@ pub(crate) async fn mark_certified(
             newly_certified.push(id_and_content.0);
         }
     }
+    availability::advance_dates(tx, &unavailable).await?;
     analytics::record_purchase(tx, certification).await?;
     Ok((names::enqueue_for_blobs(tx, &newly_certified).await?, newly_certified))
 }

@@ -10,7 +10,7 @@ use crate::{
     db::{statement::Statement, states::with_states},
     files::{
         add::rules::blob_media_type,
-        bump_revision, etag,
+        availability, bump_revision, etag,
         last_modified::{self, file_date},
         model::{FileId, NewVersion},
         names, tags,
@@ -266,6 +266,10 @@ async fn record_linked_blob(
     link: &LinkedContent,
 ) -> Result<(), StoreError> {
     let was_lost = certify::is_blob_failed_or_expired(tx, key).await?;
+    if was_lost {
+        let unavailable = availability::find_unavailable_files(tx, &[key.to_vec()]).await?;
+        availability::advance_dates(tx, &unavailable).await?;
+    }
     imports::mark_linked_blob_certified(tx, key, link).await?;
     if was_lost {
         names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;

@@ -7,6 +7,7 @@ use super::*;
 on_both!(
     every_change_of_a_name_gets_a_later_date,
     an_older_version_has_no_date_while_it_replaces_the_current_one,
+    the_current_version_is_dated_after_downloads_of_an_older_one,
     the_etag_is_the_blob_id_until_the_headers_change,
 );
 
@@ -62,6 +63,31 @@ async fn an_older_version_has_no_date_while_it_replaces_the_current_one(on: Back
     assert_eq!(details(&scene).await.last_modified_s, 0);
     scene.certify(2).await;
     assert!(details(&scene).await.last_modified_s > first);
+}
+
+async fn the_current_version_is_dated_after_downloads_of_an_older_one(on: Backend) {
+    let scene = scene(on).await;
+    let store = &scene.store;
+    let backdate = "UPDATE files SET changed_at_ms = 1000, min_modified_s = 0";
+    scene.add("a.txt", 1).await;
+    scene.certify(1).await;
+    scene.add("a.txt", 2).await;
+    store.run(backdate).await;
+    let downloaded_s = crate::now_ms() / 1000;
+    scene.certify(2).await;
+    assert!(details(&scene).await.last_modified_s > downloaded_s);
+
+    let mut third = scene.version("a.txt", 3);
+    third.blob.cid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku".parse().ok();
+    store.add_version(&third).await.unwrap().unwrap();
+    store.run(backdate).await;
+    store.set_serves_pending(true).await.unwrap();
+    assert!(details(&scene).await.last_modified_s > downloaded_s);
+
+    // A version that was served while pending keeps its date.
+    store.run(backdate).await;
+    scene.certify(3).await;
+    assert_eq!(details(&scene).await.last_modified_s, 1);
 }
 
 async fn the_etag_is_the_blob_id_until_the_headers_change(on: Backend) {
