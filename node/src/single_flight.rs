@@ -22,7 +22,7 @@ use std::{
 
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{
-    sync::{Mutex as AsyncMutex, OwnedMutexGuard, watch},
+    sync::{Mutex as AsyncMutex, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, watch},
     time::timeout,
 };
 
@@ -33,10 +33,22 @@ pub(crate) struct SingleFlight<K, V = (), D = ()>(Mutex<Flights<K, V, D>>);
 /// The contents of a locked [`SingleFlight`].
 #[derive(Debug)]
 pub(crate) struct Flights<K, V, D> {
-    /// Includes flights that have ended, until their space is needed.
-    by_key: HashMap<K, Weak<State<V, D>>>,
-    max_keys: usize,
+    /// Includes flights that have ended, until the next sweep.
+    by_key: HashMap<K, TableEntry<V, D>>,
+    free_slots: Arc<Semaphore>,
+    /// The length of `by_key` at which ended flights are removed.
+    sweep_threshold: usize,
 }
+
+#[derive(Debug)]
+struct TableEntry<V, D> {
+    state: Weak<State<V, D>>,
+    slot: Slot,
+}
+
+/// A running flight's share of the table's capacity. Any clone can release it, without locking the table.
+#[derive(Debug, Clone)]
+struct Slot(Arc<Mutex<Option<OwnedSemaphorePermit>>>);
 
 /// A handle to the work for one key.
 #[derive(Debug)]
@@ -48,6 +60,7 @@ pub(crate) struct Leader<V = (), D = ()> {
     sender: OwnedMutexGuard<watch::Sender<Option<V>>>,
     /// Keeps the flight running while no caller waits.
     keep_alive: Option<Flight<V, D>>,
+    slot: Option<Slot>,
 }
 
 #[derive(Debug)]
@@ -56,12 +69,31 @@ struct State<V, D> {
     sender: Arc<AsyncMutex<watch::Sender<Option<V>>>>,
     result: watch::Receiver<Option<V>>,
     details: D,
+    /// `None` if the flight was created with its result, outside a table.
+    slot: Option<Slot>,
+}
+
+impl Slot {
+    fn release(&self) {
+        *self.0.lock() = None;
+    }
+}
+
+impl<V, D> Drop for State<V, D> {
+    fn drop(&mut self) {
+        if let Some(slot) = &self.slot {
+            slot.release();
+        }
+    }
 }
 
 impl<K: Eq + Hash, V, D> SingleFlight<K, V, D> {
     /// Creates a table for at most `max_keys` running flights.
     pub(crate) fn new(max_keys: usize) -> Self {
-        Self(Mutex::new(Flights { by_key: HashMap::new(), max_keys }))
+        let free_slots = Arc::new(Semaphore::new(max_keys));
+        // With this headroom, each sweep removes at least a fifth of the entries, so an insert takes amortized constant time.
+        let sweep_threshold = max_keys + max_keys / 4;
+        Self(Mutex::new(Flights { by_key: HashMap::new(), free_slots, sweep_threshold }))
     }
 
     /// Locks the table. Flights can still end, so check a cache of results after [`Flights::join`], not only before.
@@ -87,7 +119,7 @@ impl<K: Eq + Hash, V> SingleFlight<K, V> {
 impl<K: Eq + Hash, V, D> Flights<K, V, D> {
     /// Returns the running flight for `key`.
     pub(crate) fn join(&self, key: &K) -> Option<Flight<V, D>> {
-        Flight::if_running(self.by_key.get(key)?)
+        Flight::if_running(&self.by_key.get(key)?.state)
     }
 
     /// Starts a flight for a key that has none. Returns `None` if the table is full.
@@ -99,21 +131,24 @@ impl<K: Eq + Hash, V, D> Flights<K, V, D> {
 
     /// Counts the running flights that match a predicate.
     pub(crate) fn count(&self, matches: impl Fn(&K, &D) -> bool) -> usize {
-        let matching = self.by_key.iter().filter(|(key, state)| {
-            Flight::if_running(state).is_some_and(|flight| matches(key, flight.details()))
+        let matching = self.by_key.iter().filter(|(key, entry)| {
+            Flight::if_running(&entry.state).is_some_and(|flight| matches(key, flight.details()))
         });
         matching.count()
     }
 
     fn insert(&mut self, key: K, details: D) -> Option<Flight<V, D>> {
-        if self.by_key.len() >= self.max_keys {
-            self.by_key.retain(|_, state| Flight::if_running(state).is_some());
+        if let Some(ended) = self.by_key.remove(&key) {
+            // Another thread may still be dropping the previous flight, which must not block its successor.
+            ended.slot.release();
         }
-        if self.by_key.len() >= self.max_keys {
-            return None;
+        let permit = Arc::clone(&self.free_slots).try_acquire_owned().ok()?;
+        if self.by_key.len() >= self.sweep_threshold {
+            self.by_key.retain(|_, entry| Flight::if_running(&entry.state).is_some());
         }
-        let flight = Flight::new(None, details);
-        self.by_key.insert(key, Arc::downgrade(&flight.0));
+        let slot = Slot(Arc::new(Mutex::new(Some(permit))));
+        let flight = Flight::new(None, details, Some(slot.clone()));
+        self.by_key.insert(key, TableEntry { state: Arc::downgrade(&flight.0), slot });
         Some(flight)
     }
 }
@@ -121,7 +156,7 @@ impl<K: Eq + Hash, V, D> Flights<K, V, D> {
 impl<V, D> Flight<V, D> {
     /// Returns a handle to a result that is already known.
     pub(crate) fn finished(result: V, details: D) -> Self {
-        Self::new(Some(result), details)
+        Self::new(Some(result), details, None)
     }
 
     /// Returns the details that the flight was started with.
@@ -132,18 +167,18 @@ impl<V, D> Flight<V, D> {
     /// Becomes the leader, unless there is one.
     pub(crate) fn try_lead(&self) -> Option<Leader<V, D>> {
         let sender = Arc::clone(&self.0.sender).try_lock_owned().ok()?;
-        Some(Leader { sender, keep_alive: Some(self.clone()) })
+        Some(Leader { sender, keep_alive: Some(self.clone()), slot: self.0.slot.clone() })
     }
 
     /// Waits to become the leader, in order of arrival. Cancel safe.
     pub(crate) async fn lead(&self) -> Leader<V, D> {
         let sender = Arc::clone(&self.0.sender).lock_owned().await;
-        Leader { sender, keep_alive: Some(self.clone()) }
+        Leader { sender, keep_alive: Some(self.clone()), slot: self.0.slot.clone() }
     }
 
-    fn new(result: Option<V>, details: D) -> Self {
+    fn new(result: Option<V>, details: D, slot: Option<Slot>) -> Self {
         let (sender, result) = watch::channel(result);
-        Self(Arc::new(State { sender: Arc::new(AsyncMutex::new(sender)), result, details }))
+        Self(Arc::new(State { sender: Arc::new(AsyncMutex::new(sender)), result, details, slot }))
     }
 
     fn if_running(state: &Weak<State<V, D>>) -> Option<Self> {
@@ -182,6 +217,10 @@ impl<V, D> Clone for Flight<V, D> {
 impl<V, D> Leader<V, D> {
     /// Sends the result to every handle, and ends the flight. Cache the result first, or the next caller repeats the work.
     pub(crate) fn finish(self, result: V) {
+        // A caller that receives the result may start another flight immediately.
+        if let Some(slot) = &self.slot {
+            slot.release();
+        }
         self.sender.send_replace(Some(result));
     }
 

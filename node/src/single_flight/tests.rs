@@ -105,6 +105,22 @@ fn only_running_flights_count_against_limits() {
 }
 
 #[test]
+fn a_saturated_table_is_swept_rarely_and_stays_bounded() {
+    let table = SingleFlight::<usize>::new(100);
+    let _running = Vec::from_iter((1..100).map(|key| table.enter(key).unwrap()));
+    let mut sweeps = 0;
+    for key in 100..1_100 {
+        let before = table.lock().by_key.len();
+        let _last = table.enter(key).expect("the previous flight released its slot");
+        assert!(table.enter(0).is_none());
+        let after = table.lock().by_key.len();
+        assert!(after <= 125);
+        sweeps += usize::from(after <= before);
+    }
+    assert!(sweeps <= 40, "{sweeps}");
+}
+
+#[test]
 fn racing_threads_do_cached_work_once() {
     let table = SingleFlight::new(4);
     let runs = [const { AtomicUsize::new(0) }; 2_000];
