@@ -5,6 +5,8 @@
 //! can name.
 
 mod leases;
+#[cfg(test)]
+mod tests;
 
 use std::{
     fmt,
@@ -36,8 +38,8 @@ use crate::{
 /// Concurrent reads from control planes, and separately from peers.
 const READ_SLOTS: Capacity = Capacity { shared: 32, reserved: 8 };
 
-/// Maximum reads that run or wait for a slot. It is high, so that the slots decide between owners.
-const MAX_READS: usize = 16_384;
+/// Maximum reads that run or wait for a slot. Joining a read does not count.
+const MAX_READS: Capacity = Capacity { shared: 12_288, reserved: 4_096 };
 
 /// Timeout for one chunk from all sources, including the wait for a slot.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
@@ -47,7 +49,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) enum PendingError {
     /// The version was overwritten or deleted.
     Gone,
-    /// No source returned the right bytes in time, or the cache has no space.
+    /// No source returned the right bytes in time, the owner has too many reads, or the cache has no space.
     Unavailable,
 }
 
@@ -73,6 +75,8 @@ pub(crate) struct PendingFiles {
     peers: Option<Peers>,
     control_plane: OnceLock<ReadFn>,
     running: SingleFlight<ReadKey, ChunkResult>,
+    /// Divides the capacity of `running` between owners.
+    admission: FairSemaphore,
     control_plane_slots: FairSemaphore,
     peer_slots: FairSemaphore,
     pub(crate) leases: Leases,
@@ -102,7 +106,8 @@ impl PendingFiles {
             fills,
             peers,
             control_plane: OnceLock::new(),
-            running: SingleFlight::new(MAX_READS),
+            running: SingleFlight::new(MAX_READS.total()),
+            admission: FairSemaphore::new(MAX_READS),
             control_plane_slots: FairSemaphore::new(READ_SLOTS),
             peer_slots: FairSemaphore::new(READ_SLOTS),
             leases: Leases::default(),
@@ -235,12 +240,15 @@ impl PendingReader {
             if let Some(flight) = joined {
                 flight
             } else {
+                let owner = OwnerKey(self.request.owner_key);
+                let permit = files.admission.try_acquire(owner).ok_or(PendingError::Unavailable)?;
                 let (flight, leader) = running.start(key, ()).ok_or(PendingError::Unavailable)?;
                 let reader = self.clone();
                 files.fills.spawn(Box::pin(async move {
                     let fill = reader.fill(chunk, hashes.as_deref(), uses_peers);
                     let result = timeout(READ_TIMEOUT, fill).await;
                     leader.finish(result.unwrap_or(Err(PendingError::Unavailable)));
+                    drop(permit);
                 }));
                 flight
             }
