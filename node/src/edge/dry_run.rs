@@ -86,6 +86,7 @@ fn inspect(
 ) -> Result<Option<DryRunResult>, ServeError> {
     let resource = match resolver.resolve()? {
         Resolution::Resource(resource) => authorize::resource(edge, request, resource)?,
+        Resolution::Page(page) => return Ok(Some(describe_reply(&page.render(edge)?))),
         Resolution::Generated(generated) => return Ok(Some(describe_reply(&generated.result?))),
         Resolution::Incomplete => return Ok(None),
     };

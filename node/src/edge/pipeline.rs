@@ -152,6 +152,7 @@ fn advance(
     let resource = match resolver.resolve()? {
         Resolution::Resource(resource) => resource,
         Resolution::Generated(generated) => return Ok(bill_generated(edge, *generated)?),
+        Resolution::Page(page) => return Ok(respond::with_page(edge, request, *page)?),
         Resolution::Incomplete => return Err(Wait::Load),
     };
     let resource = authorize::resource(edge, request, resource)?;

@@ -4,6 +4,8 @@ use http::Response;
 
 use super::{
     body::Body,
+    context::Edge,
+    error::ServeError,
     resource::{BilledFile, Resource},
     response::CacheResult,
     response_headers::Hit,
@@ -22,6 +24,24 @@ pub(super) struct Reply {
     pub(super) file: Option<BilledFile>,
     /// Whether the response depends on `Accept-Encoding`.
     pub(super) varies_by_encoding: bool,
+}
+
+/// A generated page with an `ETag`. Its body is rendered on demand, so that a 304 needs no cache memory.
+pub(super) struct Page {
+    /// The reply, without its body.
+    pub(super) head: Reply,
+    pub(super) render_body: RenderFn,
+}
+
+type RenderFn = Box<dyn FnOnce(&Edge) -> Result<Body, ServeError> + Send + Sync>;
+
+impl Page {
+    /// Returns the complete reply.
+    pub(super) fn render(self, edge: &Edge) -> Result<Reply, ServeError> {
+        let Self { mut head, render_body } = self;
+        *head.response.body_mut() = render_body(edge)?;
+        Ok(head)
+    }
 }
 
 impl From<Response<Body>> for Reply {

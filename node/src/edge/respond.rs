@@ -7,7 +7,7 @@ pub(super) mod finish;
 mod multipart;
 mod preconditions;
 
-use std::ops::Range;
+use std::{mem, ops::Range};
 
 use http::{
     HeaderMap, HeaderValue, Response, StatusCode,
@@ -23,16 +23,16 @@ use super::{
     named_headers::NamedHeaders,
     range::{self, Resolved},
     read::source::{ByteSource, Content},
-    reply::Reply,
+    reply::{Page, Reply},
     request::Request,
     resource::Resource,
-    response::Facts,
+    response::{About, CacheResult, Facts},
     response_headers::{Hit, ResponseHeaders},
     selection::ByteSelection,
 };
 use crate::{
     content::{
-        etag,
+        ServedFrom, etag,
         media_type::MediaType,
         owner_headers::{OwnerHeaders, REPRESENTATION_HEADERS},
     },
@@ -136,6 +136,24 @@ pub(super) fn with_content(
         }
     };
     Ok(Reply { response, hit, source, result, guard, file: None, varies_by_encoding })
+}
+
+/// Builds the response for a generated page.
+#[cold]
+pub(super) fn with_page(edge: &Edge, request: &Request, page: Page) -> Result<Reply, ServeError> {
+    let etag = page.head.response.headers().get(ETAG).cloned().unwrap_or(etag::NONE);
+    let about = About::Arriving { etag, media: None };
+    let facts = Facts::of_id(about, CacheResult::Asked(Level::Full), ServedFrom::Edge);
+    match preconditions::evaluate(request, &facts, false) {
+        // For compatibility, `If-Match` never rejects a request for a page.
+        Precondition::Passed | Precondition::Failed(_) => page.render(edge),
+        Precondition::NotModified(_) | Precondition::NotModifiedIfPresent => {
+            let mut reply = page.head;
+            let headers = mem::take(reply.response.headers_mut());
+            reply.response = not_modified(headers, &facts, None);
+            Ok(reply)
+        }
+    }
 }
 
 /// Returns a 304, or `None` if the content must be sent.

@@ -78,6 +78,15 @@ async fn a_folder_without_a_page_is_a_list() {
     );
     let known = asked(&fleet, &url, ("if-none-match", list.header("etag"))).await;
     assert_eq!(known.status, StatusCode::NOT_MODIFIED);
+    assert_eq!(known.header("etag"), list.header("etag"));
+    assert_eq!(known.header("x-ipfs-path"), url);
+    for (condition, status) in [
+        (("if-none-match", "*"), StatusCode::NOT_MODIFIED),
+        (("if-none-match", "\"other\""), StatusCode::OK),
+        (("if-match", "\"other\""), StatusCode::OK),
+    ] {
+        assert_eq!(asked(&fleet, &url, condition).await.status, status, "{condition:?}");
+    }
 }
 
 #[tokio::test]

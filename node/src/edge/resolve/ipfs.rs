@@ -70,8 +70,9 @@ impl Resolver for IpfsUrl<'_> {
             Some(PathTarget::File { cid, sources }) => {
                 Ok(Resolution::Resource(self.file(cid, sources)))
             }
-            Some(PathTarget::Folder(folder)) => {
-                let mut reply = self.folder_reply(folder)?;
+            Some(PathTarget::Folder(folder)) if self.url.path.ends_with('/') => self.list(folder),
+            Some(PathTarget::Folder(_)) => {
+                let mut reply = redirect_with_slash(&self.url)?;
                 self.path_headers().add_to(reply.response.headers_mut());
                 Ok(Resolution::generated(reply))
             }
@@ -190,19 +191,17 @@ impl<'a> IpfsUrl<'a> {
         Resource { identity, kind: ResourceKind::Ipfs(Box::new(file)) }
     }
 
-    fn folder_reply(&self, folder: &Node) -> Result<Reply, ServeError> {
-        if !self.url.path.ends_with('/') {
-            return redirect_with_slash(&self.url);
-        }
-        let Node::Folder(entries) = folder else {
+    fn list(&self, folder: &Arc<Node>) -> Result<Resolution, ServeError> {
+        let cid = self.last_cid();
+        let Some(mut page) = listing::page(cid, folder) else {
             let message = "the folder has no index.html and is too large to list";
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
-        let cid = self.last_cid();
         let identity = Identity::new(ContentId::Blob(crate::ipfs::id(cid)), Addressing::Id);
         let guard = authorize::content(self.edge, self.request, &identity)?;
-        let page = listing::listing_response(self.edge, self.request, cid, entries)?;
-        Ok(Reply { guard: Some(guard), ..page.into() })
+        page.head.guard = Some(guard);
+        self.path_headers().add_to(page.head.response.headers_mut());
+        Ok(Resolution::Page(Box::new(page)))
     }
 
     fn path_headers(&self) -> IpfsPathHeaders {

@@ -9,7 +9,12 @@ use http::{
 };
 
 use crate::{
-    edge::{body::Body, error::ServeError, reply::Reply, resource::Resource},
+    edge::{
+        body::Body,
+        error::ServeError,
+        reply::{Page, Reply},
+        resource::Resource,
+    },
     names::VaultSettings,
 };
 
@@ -46,6 +51,7 @@ pub(in crate::edge) trait Resolver: Send {
 pub(in crate::edge) enum Resolution {
     Resource(Resource),
     Generated(Box<Generated>),
+    Page(Box<Page>),
     /// Data must be loaded first.
     Incomplete,
 }

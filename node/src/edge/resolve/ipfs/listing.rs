@@ -6,23 +6,17 @@
 use std::{fmt::Write as _, sync::Arc};
 
 use http::{
-    HeaderValue, Response, StatusCode,
+    HeaderValue, Response,
     header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS},
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use wcdn_ipfs::{Cid, Codec, Entry};
+use wcdn_ipfs::{Cid, Codec, Entry, Node};
 
 use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::etag,
     edge::{
-        body::Body,
-        conditions::{self, Match},
-        context::Edge,
-        error::ServeError,
-        html::escape_html,
-        request::Request,
-        response,
+        body::Body, context::Edge, error::ServeError, html::escape_html, reply::Page, response,
     },
     overload::ShedReason,
 };
@@ -38,30 +32,35 @@ const MAX_PAGE_BYTES: usize = 256 << 10;
 const MAX_HTML_BYTES_PER_NAME_BYTE: usize = 10;
 const HTML_BYTES_PER_ENTRY: usize = 100;
 
-/// Builds the listing response.
-///
-/// # Errors
-/// If the cache has no memory for the page.
-pub(super) fn listing_response(
-    edge: &Edge,
-    request: &Request,
-    folder: &Cid,
-    entries: &[Entry],
-) -> Result<Response<Body>, ServeError> {
-    // The CID does not cover the page's markup, so the `ETag` includes a format version.
-    let etag = etag::etag(&format_args!("DirIndex-1_CID-{folder}"));
-    if conditions::if_none_match(&request.headers, Some(&etag)) != Match::No {
-        let mut response = Response::new(Body::empty());
-        *response.status_mut() = StatusCode::NOT_MODIFIED;
-        response::validators(response.headers_mut(), Some(etag), false);
-        return Ok(response);
-    }
+/// Returns the listing of a folder, or `None` if the folder is sharded.
+pub(super) fn page(cid: &Cid, folder: &Arc<Node>) -> Option<Page> {
+    entries(folder)?;
+    let head = response_head(cid).into();
+    let cid = cid.clone();
+    let folder = Arc::clone(folder);
+    let render = move |edge: &Edge| render_body(edge, &cid, entries(&folder).unwrap_or_default());
+    Some(Page { head, render_body: Box::new(render) })
+}
+
+fn entries(folder: &Node) -> Option<&[Entry]> {
+    let Node::Folder(entries) = folder else { return None };
+    Some(entries)
+}
+
+/// Renders the listing. Fails if the cache has no memory for it.
+fn render_body(edge: &Edge, folder: &Cid, entries: &[Entry]) -> Result<Body, ServeError> {
     let page = render_page(folder, entries);
     let length = page.len() as u64;
     let reservation = edge.cache.reserve(length).ok_or(FillError::Shed(ShedReason::Memory));
     let reservation = reservation.map_err(|error| ServeError::from(&error))?;
     let content = PayloadSource::Reserved(page.into(), Arc::new(reservation));
-    let mut response = Response::new(Body::new(content, length));
+    Ok(Body::new(content, length))
+}
+
+fn response_head(folder: &Cid) -> Response<Body> {
+    // The CID does not cover the page's markup, so the `ETag` includes a format version.
+    let etag = etag::etag(&format_args!("DirIndex-1_CID-{folder}"));
+    let mut response = Response::new(Body::empty());
     let headers = response.headers_mut();
     for (name, value) in [
         (CONTENT_TYPE, "text/html; charset=utf-8"),
@@ -71,7 +70,7 @@ pub(super) fn listing_response(
         headers.insert(name, HeaderValue::from_static(value));
     }
     response::validators(headers, Some(etag), false);
-    Ok(response)
+    response
 }
 
 fn render_page(folder: &Cid, entries: &[Entry]) -> String {
