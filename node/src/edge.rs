@@ -33,7 +33,6 @@ mod named_headers;
 mod named_path;
 mod old_names;
 mod outgoing;
-mod own_content;
 pub mod path;
 mod pipeline;
 pub mod range;
@@ -58,6 +57,6 @@ pub use self::context::{Edge, Viewers};
 pub use self::old_names::*;
 pub(crate) use self::{
     cordon::Cordon, cors::Cors, dry_run::dry_run, hash_checker::HashChecker,
-    own_content::OwnContent, read::rule_file::fetch_rule_file, response_headers::ResponseHeaders,
-    server::accept, site_rules::SiteRulesCache,
+    read::rule_file::fetch_rule_file, response_headers::ResponseHeaders, server::accept,
+    site_rules::SiteRulesCache,
 };

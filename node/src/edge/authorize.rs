@@ -10,6 +10,7 @@
 //! Only this module can create a proof, and each later step requires one. Vault rules run during resolution, so that a denied
 //! client cannot learn which names exist. Walrus Sites have no vault, and a generated listing calls [`content`] itself.
 
+mod content_policy;
 pub(super) mod password;
 pub(super) mod vault;
 
@@ -18,9 +19,9 @@ use std::ops::Deref;
 use wcdn_ipfs::Cid;
 use wcdn_types::{BlobId, ContentId};
 
+use self::content_policy::ContentPolicy;
 use super::{
-    api_key, cache_key::blob_key, context::Edge, error::ServeError, own_content::OwnContent,
-    path::Target, request::Request,
+    api_key, cache_key::blob_key, context::Edge, error::ServeError, path::Target, request::Request,
 };
 use crate::event_log::{
     Log, LogFreshness,
@@ -105,7 +106,7 @@ pub(super) fn url(
     }
     // Other URLs are checked once their content is known.
     if matches!(target, Target::Object(_) | Target::Ipfs) {
-        content_policy(edge, request, None).may_ask_for(&edge.log, &target)?;
+        request_policy(edge, request, None).check_url_kind(&edge.log, &target)?;
     }
     Ok(AuthorizedUrl(target))
 }
@@ -129,8 +130,8 @@ pub(super) fn content(
     let log = &edge.log;
     let blob = identity.content.blob();
     match identity.addressing {
-        Addressing::Id => content_policy(edge, request, Some(&blob)).may_ask(log, &blob)?,
-        Addressing::Name => edge.own_content.may_follow(log, &blob)?,
+        Addressing::Id => request_policy(edge, request, Some(&blob)).check_by_id(log, &blob)?,
+        Addressing::Name => ContentPolicy::new(edge.content_only).check_by_name(log, &blob)?,
     }
     let guard = BlocklistGuard::new(log, identity.content)?;
     match identity.alias {
@@ -141,7 +142,7 @@ pub(super) fn content(
 
 /// Checks `content.only` for the CID at the start of an IPFS path.
 pub(super) fn ipfs_root(edge: &Edge, root: &Cid) -> Result<(), ServeError> {
-    edge.own_content.may_ask(&edge.log, &crate::ipfs::id(root))
+    ContentPolicy::new(edge.content_only).check_by_id(&edge.log, &crate::ipfs::id(root))
 }
 
 /// Checks that no form of a CID is blocked.
@@ -155,10 +156,15 @@ pub(super) fn check_not_blocked(log: &Log, content: &ContentId) -> Result<(), Se
     Ok(guard::check_not_blocked(log, content)?)
 }
 
+/// Returns whether `content.only` rejects unpinned content.
+pub(super) fn requires_pin(edge: &Edge) -> bool {
+    ContentPolicy::new(edge.content_only).requires_pin()
+}
+
 /// Returns whether a site's quilt may be prefetched.
 pub(super) fn may_prefetch(edge: &Edge, quilt: &BlobId) -> bool {
     !edge.log.is_blocked(&ContentId::Blob(*quilt))
-        && edge.own_content.may_follow(&edge.log, quilt).is_ok()
+        && ContentPolicy::new(edge.content_only).check_by_name(&edge.log, quilt).is_ok()
 }
 
 /// Fails if the edge may have missed a block, and is configured not to serve in that state.
@@ -170,8 +176,8 @@ pub(super) fn check_log_freshness(log: &Log) -> Result<(), ServeError> {
     Ok(())
 }
 
-fn content_policy(edge: &Edge, request: &Request, blob: Option<&BlobId>) -> OwnContent {
+fn request_policy(edge: &Edge, request: &Request, blob: Option<&BlobId>) -> ContentPolicy {
     let is_internal = || api_key::is_internal_read(edge, &request.headers);
     let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&blob_key(*id)));
-    edge.own_content.for_request(is_internal, is_cached)
+    ContentPolicy::new(edge.content_only).for_request(is_internal, is_cached)
 }

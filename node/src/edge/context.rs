@@ -16,7 +16,7 @@ use wcdn_transport::RejectionLimit;
 
 use super::{
     cordon::Cordon, cors::Cors, hash_checker::HashChecker, metrics::EdgeMetrics,
-    own_content::OwnContent, response_headers::ResponseHeaders, site_rules::SiteRulesCache,
+    response_headers::ResponseHeaders, site_rules::SiteRulesCache,
 };
 use crate::{
     access_log::AccessLog,
@@ -69,8 +69,8 @@ pub struct Edge {
     pub(crate) metrics: Arc<EdgeMetrics>,
     /// Purges, blocks and pins.
     pub(crate) log: Arc<Log>,
-    /// The `content.only` policy.
-    pub(crate) own_content: OwnContent,
+    /// The `content.only` setting.
+    pub(crate) content_only: Option<config::Only>,
     /// The other nodes.
     pub(crate) view: View,
     pub(crate) access_log: AccessLog,

@@ -98,7 +98,7 @@ impl<'a> QuiltFileUrl<'a> {
         let is_gone = match error.code() {
             Code::BlobNotFound => true,
             // The pin moves to the new quilt.
-            Code::NotServedHere => edge.own_content.serves_only_pinned(),
+            Code::NotServedHere => authorize::requires_pin(edge),
             _ => false,
         };
         // A control plane knows the current IDs.
