@@ -135,6 +135,13 @@ async fn delete_file(
     Ok(Ok(draft))
 }
 
+/// The reason that an object is stored as a folder marker.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reason {
+    NotAFile,
+    UploadsUnavailable,
+}
+
 impl Store {
     /// Creates or replaces a folder marker. The key of `write` must end in "/".
     pub async fn put_folder_marker(
@@ -143,6 +150,31 @@ impl Store {
         write: &ObjectWrite,
         body: &[u8],
         author: &Author,
+    ) -> Result<Result<Object, ObjectRefused>, StoreError> {
+        self.write_marker(vault, write, body, author, Reason::NotAFile).await
+    }
+
+    /// Stores a body as a folder marker because uploads are temporarily unavailable.
+    ///
+    /// Rejects it with [`ObjectRefused::NeedsBytes`] if that would take a served file offline, or put plain text into an
+    /// encrypted vault.
+    pub async fn put_fallback_marker(
+        &self,
+        vault: &VaultId,
+        write: &ObjectWrite,
+        body: &[u8],
+        author: &Author,
+    ) -> Result<Result<Object, ObjectRefused>, StoreError> {
+        self.write_marker(vault, write, body, author, Reason::UploadsUnavailable).await
+    }
+
+    async fn write_marker(
+        &self,
+        vault: &VaultId,
+        write: &ObjectWrite,
+        body: &[u8],
+        author: &Author,
+        reason: Reason,
     ) -> Result<Result<Object, ObjectRefused>, StoreError> {
         let ObjectWrite { key, details, .. } = write;
         self.transaction(None, |mut tx| async {
@@ -153,6 +185,10 @@ impl Store {
             let file = files.values().next();
             if let Err(refused) = check_conditions(&mut tx, &vault.id, write, file).await? {
                 return Ok(Rollback(Err(refused)));
+            }
+            let needs_file = file.is_some() || vault.settings.server_side_encryption;
+            if reason == Reason::UploadsUnavailable && needs_file {
+                return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
             }
             let mut drafts = Vec::new();
             if let Some(file) = file {

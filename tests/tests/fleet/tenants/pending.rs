@@ -186,3 +186,17 @@ async fn a_small_slash_key_of_a_denied_type_is_stored_but_not_served() {
     assert_eq!(ann.s3(Method::GET, "/ann/dir/", "").await.body, document);
     assert_eq!(network.visit("http://cdn.test/cdn/n/ann/dir/").await.status, 404);
 }
+
+#[tokio::test]
+async fn a_small_slash_key_is_stored_but_not_served_in_a_scanner_outage() {
+    let network = Network::start(Database::Sqlite, |topology| {
+        topology.control.uploads.scanner = Some("unix:/nowhere/clamd.ctl".parse().unwrap());
+    })
+    .await;
+    let ann = network.tenant("ann").await;
+    success(ann.s3(Method::PUT, "/ann/dir/", "small").await);
+    assert_eq!(ann.s3(Method::PUT, "/ann/dir/", "a".repeat(1025)).await.status, 503);
+    assert_eq!(ann.s3(Method::PUT, "/ann/file", "small").await.status, 503);
+    assert_eq!(ann.s3(Method::GET, "/ann/dir/", "").await.body, "small");
+    assert_eq!(network.visit("http://cdn.test/cdn/n/ann/dir/").await.status, 404);
+}

@@ -46,6 +46,9 @@ async fn an_owner_holds_half_of_the_spool_with_any_number_of_keys(database: Data
     assert_eq!(xml_text(&send_part(&second, "/ann/c", 100).await, "Code"), "SlowDown");
     assert_eq!(xml_text(&ann.s3(Method::PUT, "/ann/d", "d").await, "Code"), "SlowDown");
     assert_eq!(ann.rest.send_file("ann", "e", b"e").await.status, 507);
+    // A folder marker needs no spool space.
+    success(ann.s3(Method::PUT, "/ann/dir/", "small").await);
+    assert_eq!(ann.s3(Method::GET, "/ann/dir/", "").await.body, "small");
     success(bob.s3(Method::PUT, "/bob/a", bytes(2, 1 << 20)).await);
 }
 

@@ -143,8 +143,10 @@ impl Upload {
             head = Some(body);
         }
         let intake = self.s3.intake.clone();
-        let mut share =
-            intake.reserve_capacity(&self.spec).await.map_err(|refusal| self.refuse(refusal))?;
+        let mut share = match intake.reserve_capacity(&self.spec).await {
+            Ok(share) => share,
+            Err(refusal) => return self.fall_back_or_refuse(refusal, head, &payload).await,
+        };
         self.check_conditions_early().await?;
         let (name, mut payload_error) = (Spool::new_entry_name(), None);
         let staged = {
@@ -162,19 +164,41 @@ impl Upload {
             }
             Err(refusal) => {
                 intake.remove_spooled(&name).await;
-                // Content rules apply to files. A marker never reaches Walrus or an edge.
-                if let Some(body) = head
-                    && body.len() as u64 <= MAX_MARKER_BYTES
-                    && is_content_rule(&refusal)
-                    && !self.spec.needs_encryption()
-                {
-                    return self.put_folder_marker(&body, &payload).await;
+                if matches!(refusal, Refusal::UploadBroken) {
+                    self.refuse(refusal);
+                    // The payload reports every broken body itself, except one that stalls.
+                    return Err(payload_error.unwrap_or_else(stalled));
                 }
-                let is_broken = matches!(refusal, Refusal::UploadBroken);
-                let error = self.refuse(refusal);
-                // The payload reports every broken body itself, except one that stalls.
-                Err(if is_broken { payload_error.unwrap_or_else(stalled) } else { error })
+                self.fall_back_or_refuse(refusal, head, &payload).await
             }
+        }
+    }
+
+    /// Stores a small body that could not become a file as a folder marker, if `refusal` allows that.
+    ///
+    /// A marker never reaches the spool, Walrus or an edge. `head` is present only if the key ends in "/".
+    async fn fall_back_or_refuse(
+        mut self,
+        refusal: Refusal,
+        head: Option<Bytes>,
+        payload: &Payload,
+    ) -> S3Result<Object> {
+        let body = head.filter(|body| body.len() as u64 <= MAX_MARKER_BYTES);
+        let Some(body) = body.filter(|_| !self.spec.needs_encryption()) else {
+            return Err(self.refuse(refusal));
+        };
+        if is_content_rule(&refusal) {
+            return self.put_folder_marker(&body, payload).await;
+        }
+        if !is_temporary(&refusal) {
+            return Err(self.refuse(refusal));
+        }
+        self.record_digests(payload);
+        let UploadSpec { vault, author, .. } = &self.spec;
+        let store = &self.s3.records.store;
+        match store.put_fallback_marker(&vault.id, &self.write, &body, author).await? {
+            Err(ObjectRefused::NeedsBytes) => Err(self.refuse(refusal)),
+            written => Ok(written?),
         }
     }
 
@@ -309,6 +333,14 @@ fn is_content_rule(refusal: &Refusal) -> bool {
     matches!(
         refusal,
         Refusal::MediaRefused { .. } | Refusal::NotEncrypted { .. } | Refusal::Unscannable { .. }
+    )
+}
+
+/// Returns whether the upload pipeline lacks capacity or its scanner, whatever the content.
+fn is_temporary(refusal: &Refusal) -> bool {
+    matches!(
+        refusal,
+        Refusal::SpoolFull | Refusal::DiskFull | Refusal::Full { .. } | Refusal::ScannerFailed
     )
 }
 

@@ -7,7 +7,7 @@ use crate::{
     keys::api_key::ApiKey,
     s3::model::{
         ChecksumAlgorithm, CorsRule, ObjectChecksum, ObjectPart,
-        ObjectRefused::{File, NoSuchKey, PreconditionFailed},
+        ObjectRefused::{File, NeedsBytes, NoSuchKey, PreconditionFailed},
         WriteConditions,
     },
     testing::{Backend, StoreExt as _, add_file, author, on_both},
@@ -205,6 +205,10 @@ async fn a_key_that_ends_in_a_slash_is_one_object_with_or_without_a_body(on: Bac
     assert_eq!(refused.unwrap_err(), PreconditionFailed);
     let page = bucket.put_if("dir/", 1, if_match("e0")).await.unwrap().object;
     assert_eq!(page.key, "dir/");
+    let write = super::write("dir/", 0);
+    let fallback =
+        bucket.store.put_fallback_marker(&bucket.vault, &write, b"abc", &author("ann")).await;
+    assert_eq!(fallback.unwrap(), Err(NeedsBytes));
     assert_eq!(bucket.find("dir/").await, Some(page));
     assert_eq!(bucket.find("dir").await, None);
     assert_eq!(bucket.count("SELECT COUNT(*) FROM folder_markers").await, 0);
