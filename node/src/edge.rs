@@ -27,6 +27,7 @@ mod dry_run;
 pub mod error;
 mod hash_checker;
 mod header_lines;
+mod health;
 mod html;
 pub mod metrics;
 mod named_headers;

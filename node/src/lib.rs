@@ -16,6 +16,7 @@
 //! - [`content`]: what is said of bytes
 //! - [`site`]: a vault as a website: which file answers a path, and what its owner says of that
 //! - `state_file`: crash-safe writes in the state directory
+//! - `region_drain`: whether an operator has drained this region
 //! - [`event_log`]: what the control plane's log removed, withholds or pins
 //! - `traffic`: what viewers ask for, counted for control planes
 //! - `clients`: viewers told apart, and what each may take
@@ -76,6 +77,7 @@ mod pending;
 pub mod pins;
 pub mod preload;
 pub mod quilt;
+mod region_drain;
 pub mod rendezvous;
 mod secrets;
 mod self_test;

@@ -42,6 +42,7 @@ use crate::{
     event_log::lineage::Rejection,
     names::NameCache,
     preload::{PreloadMetrics, Preloads},
+    region_drain::RegionDrain,
 };
 
 /// What every session needs.
@@ -69,6 +70,8 @@ pub struct Context {
     pub preloads: Arc<PreloadMetrics>,
     /// Whether the node is to take viewers.
     pub(crate) cordon: Cordon,
+    /// Whether an operator has drained the region.
+    pub(crate) region_drain: RegionDrain,
     /// Where failures to connect are reported.
     pub(crate) join_status: JoinStatus,
     /// The public keys whose events this node accepts, in hexadecimal.
@@ -248,6 +251,9 @@ impl Session {
         let Context { open_sessions, sources, names, issuer_keys, .. } = &*self.context;
         let (began, welcome) = (Instant::now(), &opened.welcome);
         names.on_session_start(welcome.now_ms);
+        if let Some(drain) = &welcome.region_drain {
+            self.context.region_drain.apply(drain.clone());
+        }
         let count = sources.log.metrics.sessions(self.endpoint.url());
         let _place = open_sessions.open(opened.transport.clone(), welcome.instance, count);
         self.instance = welcome.instance;
@@ -335,6 +341,7 @@ impl Session {
                                 self.context.names.request_save();
                             }
                             Some(Down::Cordon(word)) => cordon.apply(word),
+                            Some(Down::RegionDrain(drain)) => self.context.region_drain.apply(drain),
                             Some(Down::Welcome(_)) | None => {}
                         },
                         Ok(None) => return Ended::Closed,

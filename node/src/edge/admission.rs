@@ -16,6 +16,15 @@ use super::{
 };
 use crate::{hosting::SiteHost, overload::ShedReason};
 
+/// Returns whether a request is a valid health check. On a site's host name, the path belongs to the site.
+#[inline]
+pub(super) fn is_health_check(edge: &Edge, head: &Parts) -> bool {
+    head.uri.path() == "/health"
+        && matches!(head.method, Method::GET | Method::HEAD)
+        && names_one_host(head, &head.headers)
+        && edge.hosting.find_site(|| host(head, &head.headers)).is_none()
+}
+
 /// What the client must pass.
 pub(super) fn admit(
     edge: &Edge,

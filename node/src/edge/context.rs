@@ -35,6 +35,7 @@ use crate::{
     peer::view::View,
     pending::PendingFiles,
     quilt::Quilts,
+    region_drain::RegionDrain,
     storage_nodes::Membership,
 };
 
@@ -102,6 +103,8 @@ pub struct Viewers {
     are_sent_away: AtomicBool,
     /// Drains the edge until a control plane lifts it.
     pub(crate) cordon: Cordon,
+    /// Fails the public health check, and has no other effect on viewers.
+    pub(crate) region_drain: RegionDrain,
     pub(super) rejections: RejectionLimit,
 }
 
@@ -115,6 +118,7 @@ impl Viewers {
             streams: TaskTracker::new(),
             are_sent_away: AtomicBool::new(false),
             cordon: Cordon::default(),
+            region_drain: RegionDrain::new(config),
             rejections: RejectionLimit::default(),
         }
     }
@@ -125,7 +129,11 @@ impl Viewers {
     }
 
     pub(crate) fn are_sent_away(&self) -> bool {
-        self.are_sent_away.load(Relaxed) || self.cordon.is_set()
+        self.is_shutting_down() || self.cordon.is_set()
+    }
+
+    pub(super) fn is_shutting_down(&self) -> bool {
+        self.are_sent_away.load(Relaxed)
     }
 
     /// Applies new limits. Open connections stay open.

@@ -17,6 +17,7 @@ use super::{
     connection::Connection,
     context::Edge,
     error::{Code, ServeError},
+    health,
     path::Target,
     read::{self, source::ReadRequest},
     reply::Reply,
@@ -46,6 +47,9 @@ pub(crate) async fn dry_run(edge: &Edge, request: DryRunRequest) -> DryRunResult
 
 async fn route(edge: &Edge, query: DryRunRequest) -> Result<DryRunResult, ServeError> {
     let (mut request, head) = build_request(edge, query)?;
+    if admission::is_health_check(edge, &head) {
+        return Ok(with_status(health::response(edge).status()));
+    }
     let url = match admission::pass(edge, &mut request, &head) {
         Ok(target) => authorize::url(edge, &request, target)?,
         Err(result) => return (*result).map(|reply| describe_reply(&reply)),

@@ -15,6 +15,7 @@ use super::{
     connection::Connection,
     context::Edge,
     error::ServeError,
+    health,
     outgoing::Outgoing,
     path::Family,
     read::{
@@ -30,7 +31,7 @@ use super::{
     resource::Resource,
     respond::{
         self,
-        finish::{finish, finish_reply},
+        finish::{finish, finish_reply, finish_uncounted},
     },
     trace,
 };
@@ -88,6 +89,11 @@ pub(super) fn refuse(edge: &Edge, connection: &Arc<Connection>, error: ServeErro
 
 fn start(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Answer<Outgoing> {
     let mut request = Request::new(edge, connection, &head);
+    // Rate limits do not apply: behind a proxy, viewers could otherwise take the region out of DNS.
+    if admission::is_health_check(edge, &head) {
+        request.headers = head.headers;
+        return Answer::Ready(finish_uncounted(edge, request, health::response(edge).into()));
+    }
     let url = match admit(edge, &mut request, &mut head) {
         Ok(url) => url,
         Err(result) => return Answer::Ready(finish(edge, request, *result)),

@@ -135,6 +135,7 @@ pub(super) fn start(
     let origins = PoolSelection::new(edge.fills.pool().clone(), disk.clone(), kept);
     let committees = CommitteeUpdater::new(Arc::clone(&edge.membership), disk.clone());
     if let (Some(disk), Some(dir)) = (&disk, &config.node.state_dir) {
+        tasks.spawn(edge.viewers.region_drain.persist(dir.clone(), shutdown.clone()));
         let names = Arc::clone(&edge.names);
         names.restore(dir, &disk.take_history());
         let releasing = startup::release_startup_lock(Arc::clone(&log), Arc::clone(disk));
@@ -196,6 +197,7 @@ pub(super) fn start(
         prefetcher,
         preloads: Arc::clone(&metrics.preloads),
         cordon: edge.viewers.cordon.clone(),
+        region_drain: edge.viewers.region_drain.clone(),
         join_status: join_status.clone(),
         issuer_keys: config.gossip.issuer_keys.clone(),
     };

@@ -191,6 +191,7 @@ impl Session {
             issuer_key: self.services.issuer.to_string(),
             lineage: self.services.nodes.lineage.id().to_owned(),
             unrelated_log: false,
+            region_drain: None,
         };
         self.send(Down::Welcome(welcome)).await?;
         if let Some(told) = &mut self.cordon {

@@ -76,6 +76,26 @@ pub(in crate::edge) fn finish_reply(
     Outgoing { response, hit, length, elapsed, source, id: request.id }
 }
 
+/// Finishes the reply to a health check, without metrics, billing or a log line. Its 503 would otherwise raise the error rate that
+/// alerts and self-healing act on.
+pub(in crate::edge) fn finish_uncounted(
+    edge: &Edge,
+    request: Request,
+    mut reply: Reply,
+) -> Outgoing {
+    add_common_headers(edge, &request, &mut reply);
+    if let Some(streams) = &request.connection.streams {
+        // An HTTP/2 connection that carries only health checks is not idle.
+        drop(streams.begin(()));
+    }
+    let Reply { mut response, hit, source, .. } = reply;
+    let length = Some(response.body().length());
+    if request.is_head {
+        *response.body_mut() = Body::empty();
+    }
+    Outgoing { response, hit, length, elapsed: request.began.elapsed(), source, id: request.id }
+}
+
 fn add_common_headers(edge: &Edge, request: &Request, reply: &mut Reply) {
     let headers = reply.response.headers_mut();
     // The prebuilt headers of a hit contain the CORS headers that are the same for every origin.
