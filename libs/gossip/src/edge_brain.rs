@@ -179,6 +179,12 @@ impl EdgeBrain {
         actions
     }
 
+    /// Continues from a snapshot that the sink has applied and saved outside of [`Action::CatchUp`].
+    pub(crate) fn rebase(&mut self, position: Position) {
+        self.progress.rebase(position);
+        self.is_ack_due = true;
+    }
+
     fn meet(&mut self, members: Vec<Member>) {
         self.peers = members;
         self.peers.retain(|member| member.node != self.settings.node);

@@ -29,6 +29,7 @@ pub const MAX_NAMES: usize = 5;
 /// What is signed in front of a body, so that a signature means nothing elsewhere.
 const FRAME_CONTEXT: &[u8] = b"wcdn frame 1\n";
 const LEASE_CONTEXT: &[u8] = b"wcdn lease 1\n";
+const POSITION_CONTEXT: &[u8] = b"wcdn position 1\n";
 
 /// Bytes of a frame beyond its events: the signature (64), the key's hint (4), epoch, seq and time
 /// (30 at most), and the tags and lengths around them.
@@ -100,6 +101,11 @@ impl SigningKey {
         self.0.sign(&lease(nonce, head)).as_ref().to_vec()
     }
 
+    /// Signs the statement that the log has reached `position`. Unlike a lease, it does not show when.
+    pub fn sign_position(&self, position: Position) -> Bytes {
+        Bytes::copy_from_slice(self.0.sign(&position_statement(position)).as_ref())
+    }
+
     /// Signs how far the audit log reaches: the message of an `AuditHead`, which begins as no frame and no
     /// lease does.
     pub fn sign_audit_head(&self, message: &[u8]) -> Vec<u8> {
@@ -168,6 +174,12 @@ impl IssuerKeys {
     /// Whether the head of the log was signed for `nonce` by one of them.
     pub fn verify_lease(&self, nonce: u64, head: Position, hint: &[u8], signature: &[u8]) -> bool {
         self.verify(&lease(nonce, head), hint, signature)
+    }
+
+    /// Returns whether one of these keys made `signature` with [`SigningKey::sign_position`].
+    pub fn verify_position(&self, position: Position, signature: &[u8]) -> bool {
+        let statement = position_statement(position);
+        self.0.iter().any(|key| key.verifies(&statement, signature))
     }
 
     fn verify(&self, message: &[u8], hint: &[u8], signature: &[u8]) -> bool {
@@ -324,6 +336,11 @@ fn split_names(names: Vec<Name>) -> Vec<Vec<Name>> {
 fn lease(nonce: u64, head: Position) -> Vec<u8> {
     let numbers = [nonce, head.epoch, head.seq].map(u64::to_be_bytes);
     [LEASE_CONTEXT, numbers.as_flattened()].concat()
+}
+
+fn position_statement(position: Position) -> Vec<u8> {
+    let numbers = [position.epoch, position.seq].map(u64::to_be_bytes);
+    [POSITION_CONTEXT, numbers.as_flattened()].concat()
 }
 
 #[cfg(test)]

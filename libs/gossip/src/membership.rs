@@ -112,6 +112,8 @@ pub(crate) struct Membership {
     pub(crate) members: watch::Sender<Members>,
     /// Where the highest head that a member tells of is published: a hint, and maybe a lie.
     pub(crate) head_hint: watch::Sender<Position>,
+    /// Addresses to contact once, in addition to the seeds.
+    pub(crate) introductions: watch::Receiver<Vec<SocketAddr>>,
     /// What is counted.
     pub(crate) metrics: Arc<GossipMetrics>,
 }
@@ -187,6 +189,7 @@ impl Membership {
         let died = handle.termination_watcher();
         tokio::pin!(died);
         let mut changes = handle.with_chitchat(|chitchat| chitchat.live_nodes_watcher()).await;
+        let mut introductions = self.introductions.clone();
         let mut round = time::interval(self.settings.interval);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -201,6 +204,12 @@ impl Membership {
                 _ = round.tick() => {}
                 // Its sender lives in chitchat, which `handle` holds.
                 Ok(()) = changes.changed() => {}
+                Ok(()) = introductions.changed() => {
+                    for address in introductions.borrow_and_update().iter() {
+                        // It fails only if chitchat has stopped, which `died` reports.
+                        drop(handle.gossip(*address));
+                    }
+                }
             }
             let (members, head) = handle.with_chitchat(|chitchat| self.look(chitchat)).await;
             self.publish(remembered.complete(members));

@@ -5,6 +5,8 @@ use std::{error::Error, fmt, future::Future};
 use bytes::Bytes;
 use wcdn_types::{Events, Position};
 
+use crate::frame::Frame;
+
 /// Where events become true: the edge.
 pub trait Sink: Send + Sync + 'static {
     /// Makes the events true here: a response that begins afterwards holds nothing that they removed,
@@ -13,6 +15,9 @@ pub trait Sink: Send + Sync + 'static {
     /// Frames come out of order and more than once. The first of a higher epoch makes everything
     /// that was fetched under a lower one unproven; those of a lower epoch are not given.
     fn apply(&self, events: &Events);
+
+    /// Receives each verified frame just before [`Self::apply`] receives its events.
+    fn observe_frame(&self, _frame: &Frame) {}
 
     /// Returns whether every event waits for [`Self::keep`]. Otherwise only blocks and unblocks do.
     fn keeps_every_event(&self) -> bool {

@@ -66,6 +66,8 @@ pub struct EdgePlane {
     positions: Arc<Positions>,
     members: watch::Receiver<Members>,
     hint: Arc<watch::Sender<Position>>,
+    base: watch::Sender<Position>,
+    introductions: watch::Sender<Vec<SocketAddr>>,
     socket: Arc<SealedSocket>,
 }
 
@@ -77,6 +79,8 @@ struct Driver<S, C> {
     positions: Arc<Positions>,
     /// What other ways than membership say of the head.
     hint: watch::Receiver<Position>,
+    /// The position from [`EdgePlane::rebase`].
+    base: watch::Receiver<Position>,
     /// The reading of the log under way.
     reading: Option<JoinHandle<Option<CaughtUp>>>,
     notes: Option<mpsc::Sender<Bytes>>,
@@ -125,6 +129,8 @@ impl EdgePlane {
             positions: positions.clone(),
             members: wiring.members.clone(),
             hint: hint.clone(),
+            base: watch::Sender::new(start),
+            introductions: wiring.introductions.clone(),
             socket: wiring.socket.clone(),
         };
         let notes = settings.notes.clone();
@@ -138,6 +144,7 @@ impl EdgePlane {
             catchup,
             positions,
             hint: hint.subscribe(),
+            base: running.base.subscribe(),
             reading: None,
             notes,
             keeping: None,
@@ -191,6 +198,16 @@ impl EdgePlane {
     /// [`MAX_NOTE`](crate::message::MAX_NOTE) do not.
     pub async fn note(&self, to: SocketAddr, content: Bytes) {
         self.socket.send(Plane::Event, &Message::Note(content).encode(), to).await;
+    }
+
+    /// Continues from a snapshot that did not come from [`Catchup`]. The sink must have applied and saved it.
+    pub fn rebase(&self, position: Position) {
+        self.base.send_replace(position);
+    }
+
+    /// Exchanges membership with these addresses once, without waiting for the next lookup of the seeds.
+    pub fn introduce(&self, addresses: Vec<SocketAddr>) {
+        self.introductions.send_replace(addresses);
     }
 
     /// Says that there is this much, as a session does; it is a reason to ask, not believed.
@@ -257,6 +274,10 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
                     let head = *self.hint.borrow_and_update();
                     self.take(Input::Hint(head)).await;
                 }
+                Ok(()) = self.base.changed() => {
+                    let position = *self.base.borrow_and_update();
+                    self.brain.rebase(position);
+                }
                 received = events.recv_many(&mut batch, BATCH) => {
                     if received == 0 {
                         // The socket is gone.
@@ -288,7 +309,10 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
         for action in if is_tick { brain.handle(input, now) } else { brain.take_in(input, now) } {
             match action {
                 Action::Send { to, message } => self.wiring.send(to, &message).await,
-                Action::Apply(frame) => self.sink.apply(frame.events()),
+                Action::Apply(frame) => {
+                    self.sink.observe_frame(&frame);
+                    self.sink.apply(frame.events());
+                }
                 Action::Keep => self.keep(),
                 Action::CatchUp { after } => self.catch_up(after),
             }

@@ -43,6 +43,7 @@ pub(super) struct Wiring {
     pub(super) events: mpsc::Receiver<ReceivedMessage>,
     pub(super) members: watch::Receiver<Members>,
     pub(super) head_hint: watch::Receiver<Position>,
+    pub(super) introductions: watch::Sender<Vec<SocketAddr>>,
     pub(super) metrics: Arc<GossipMetrics>,
 }
 
@@ -94,6 +95,7 @@ impl Wiring {
         };
         let (members_in, members) = watch::channel(Members::from([]));
         let (hint_in, head_hint) = watch::channel(Position::ORIGIN);
+        let introductions = watch::Sender::new(Vec::new());
         let membership = Membership {
             settings: membership.clone(),
             role,
@@ -101,11 +103,12 @@ impl Wiring {
             positions,
             members: members_in,
             head_hint: hint_in,
+            introductions: introductions.subscribe(),
             metrics: metrics.clone(),
         };
         tasks.spawn(inbound.run(shutdown.child_token()));
         tasks.spawn(membership.run(shutdown.child_token()));
-        Self { socket, events, members, head_hint, metrics }
+        Self { socket, events, members, head_hint, introductions, metrics }
     }
 
     /// What a datagram holds, unless it is malformed.

@@ -16,6 +16,7 @@ struct Node {
     members: watch::Receiver<Members>,
     head_hint: watch::Receiver<Position>,
     positions: Arc<Positions>,
+    introductions: watch::Sender<Vec<SocketAddr>>,
 }
 
 async fn node(name: &str, role: Role, seeds: &[SocketAddr]) -> Node {
@@ -34,6 +35,7 @@ async fn node(name: &str, role: Role, seeds: &[SocketAddr]) -> Node {
         interval: ROUND,
     };
     let (metrics, positions_told) = (door.metrics.clone(), positions.clone());
+    let introductions = watch::Sender::new(Vec::new());
     let membership = Membership {
         settings,
         role,
@@ -41,10 +43,11 @@ async fn node(name: &str, role: Role, seeds: &[SocketAddr]) -> Node {
         positions: positions_told,
         members,
         head_hint,
+        introductions: introductions.subscribe(),
         metrics,
     };
     door.tasks.spawn(membership.run(door.shutdown.clone()));
-    Node { door, members: seen, head_hint: hinted, positions }
+    Node { door, members: seen, head_hint: hinted, positions, introductions }
 }
 
 impl Node {
@@ -122,6 +125,14 @@ async fn membership_that_is_killed_starts_anew_and_is_found_again() {
     })
     .await;
     peer.sees("the target is one member, and live", both).await;
+}
+
+#[tokio::test]
+async fn a_node_without_seeds_joins_through_an_introduction() {
+    let first = node("first", Role::Edge, &[]).await;
+    let mut second = node("second", Role::Edge, &[]).await;
+    second.introductions.send_replace(vec![first.door.address]);
+    second.sees("it knows the first node", |members| members.len() == 2).await;
 }
 
 #[tokio::test]
