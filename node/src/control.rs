@@ -8,6 +8,7 @@
 //! - [`origins`]: which of their origin pools is in force
 //! - [`committee`]: which storage nodes are asked, of those that they name
 //! - [`open_sessions`]: a connection to any of them
+//! - `bulk`: separate connections for large responses
 //! - [`catchup`]: what was missed of the log, read again from one of them
 //! - `hosting`: calls for the host names, certificates and manifests of sites
 //! - `lookups`: lookups of names and CIDs, with failover
@@ -18,6 +19,7 @@
 //! Every control plane so knows all nodes, and answers for them without asking another. Viewers never
 //! wait for any of this.
 
+mod bulk;
 pub mod catchup;
 pub mod committee;
 pub mod endpoint;

@@ -5,17 +5,19 @@
 //! can name.
 
 mod leases;
+mod progress;
 #[cfg(test)]
 mod tests;
 
 use std::{
     fmt,
+    ops::Range,
     sync::{Arc, OnceLock, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::time::timeout;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_types::{
@@ -24,7 +26,10 @@ use wcdn_types::{
     pb::edge::v1::ReadPendingRequest,
 };
 
-use self::leases::{Lease, Leases};
+use self::{
+    leases::{Lease, Leases},
+    progress::Progress,
+};
 use crate::{
     cache::{Cache, fill::Fills},
     clients::Charge,
@@ -41,8 +46,12 @@ const READ_SLOTS: Capacity = Capacity { shared: 32, reserved: 8 };
 /// Maximum reads that run or wait for a slot. Joining a read does not count.
 const MAX_READS: Capacity = Capacity { shared: 12_288, reserved: 4_096 };
 
-/// Timeout for one chunk from all sources, including the wait for a slot.
-const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time without a byte from any control plane after which running and queued reads fail.
+const STALL_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Longest wait for a slot while other reads make progress. Reads outlive their viewers, so an
+/// unlimited wait would fill a slow link with abandoned chunks.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The reason that a chunk is unavailable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,10 +62,15 @@ pub(crate) enum PendingError {
     Unavailable,
 }
 
+/// A request to a control plane, and the record of its progress.
+pub(crate) struct ChunkRead {
+    pub(crate) request: ReadPendingRequest,
+    pub(crate) progress: Progress,
+}
+
 /// A function that reads from a control plane.
-pub(crate) type ReadFn = Box<
-    dyn Fn(ReadPendingRequest) -> BoxFuture<'static, Result<Bytes, PendingError>> + Send + Sync,
->;
+pub(crate) type ReadFn =
+    Box<dyn Fn(ChunkRead) -> BoxFuture<'static, Result<Bytes, PendingError>> + Send + Sync>;
 
 type ChunkResult = Result<(Arc<Entry>, ServedFrom), PendingError>;
 
@@ -74,6 +88,7 @@ pub(crate) struct PendingFiles {
     fills: Fills,
     peers: Option<Peers>,
     control_plane: OnceLock<ReadFn>,
+    progress: Progress,
     running: SingleFlight<ReadKey, ChunkResult>,
     /// Divides the capacity of `running` between owners.
     admission: FairSemaphore,
@@ -106,6 +121,7 @@ impl PendingFiles {
             fills,
             peers,
             control_plane: OnceLock::new(),
+            progress: Progress::default(),
             running: SingleFlight::new(MAX_READS.total()),
             admission: FairSemaphore::new(MAX_READS),
             control_plane_slots: FairSemaphore::new(READ_SLOTS),
@@ -183,11 +199,28 @@ impl PendingFiles {
         let is_running = |uses_peers| running.join(&ReadKey { item, uses_peers }).is_some();
         is_running(true) || is_running(false) || self.cached(id, Some(chunk)).is_some()
     }
+
+    async fn read_control_plane(&self, request: ReadPendingRequest) -> Result<Bytes, PendingError> {
+        let send = self.control_plane.get().ok_or(PendingError::Unavailable)?;
+        let owner = OwnerKey(request.owner_key);
+        let read = Box::pin(async move {
+            let slot = timeout(QUEUE_TIMEOUT, self.control_plane_slots.acquire(owner)).await;
+            let _slot = slot.map_err(|_| PendingError::Unavailable)?;
+            send(ChunkRead { request, progress: self.progress.clone() }).await
+        });
+        self.progress.unless_stalled(STALL_TIMEOUT, read).await.ok_or(PendingError::Unavailable)?
+    }
 }
 
 impl PendingReader {
     /// Returns a verified chunk, and its source.
     pub(crate) async fn chunk(&self, index: u32) -> ChunkResult {
+        self.chunk_with_read_ahead(index, Range::default()).await
+    }
+
+    /// Like [`Self::chunk`]. On a miss it also starts reading the chunks in `ahead`, so that their
+    /// connections pass TCP slow start at the same time.
+    pub(crate) async fn chunk_with_read_ahead(&self, index: u32, ahead: Range<u32>) -> ChunkResult {
         if let Some(entry) = self.files.cached(self.upload.id, Some(index)) {
             self.prefetch_hashes();
             return Ok((entry, ServedFrom::Memory));
@@ -196,7 +229,13 @@ impl PendingReader {
             true => Some(self.hashes().await?),
             false => None,
         };
-        self.read(Some(index), hashes).await
+        let start_ahead = async {
+            for index in ahead {
+                // The first poll spawns the read.
+                drop(self.read(Some(index), hashes.clone()).now_or_never());
+            }
+        };
+        tokio::join!(self.read(Some(index), hashes.clone()), start_ahead).0
     }
 
     /// Returns the chunk hashes, and keeps them with the lease.
@@ -245,9 +284,8 @@ impl PendingReader {
                 let (flight, leader) = running.start(key, ()).ok_or(PendingError::Unavailable)?;
                 let reader = self.clone();
                 files.fills.spawn(Box::pin(async move {
-                    let fill = reader.fill(chunk, hashes.as_deref(), uses_peers);
-                    let result = timeout(READ_TIMEOUT, fill).await;
-                    leader.finish(result.unwrap_or(Err(PendingError::Unavailable)));
+                    let result = reader.fill(chunk, hashes.as_deref(), uses_peers).await;
+                    leader.finish(result);
                     drop(permit);
                 }));
                 flight
@@ -305,15 +343,15 @@ impl PendingReader {
             (Some(_), None) => blake3::hash(bytes) == digest,
         };
         if let Some(peers) = files.peers.as_ref().filter(|_| uses_peers) {
-            let _slot = files.peer_slots.acquire(owner).await;
+            let slot = timeout(QUEUE_TIMEOUT, files.peer_slots.acquire(owner)).await;
+            let _slot = slot.map_err(|_| PendingError::Unavailable)?;
             if let Some(bytes) =
                 peers.read_pending(&routing_key(id), &request).await.filter(is_valid)
             {
                 return Ok((bytes, ServedFrom::Peer));
             }
         }
-        let _slot = files.control_plane_slots.acquire(owner).await;
-        let bytes = files.control_plane.get().ok_or(PendingError::Unavailable)?(request).await?;
+        let bytes = files.read_control_plane(request).await?;
         if !is_valid(&bytes) {
             tracing::error!(
                 file = self.request.file,

@@ -5,7 +5,7 @@
 #[doc(hidden)]
 pub use wcdn_types::codec::buffer_settings;
 use wcdn_types::codec::{self, CountingCodec, Field, RequestTable};
-pub use wcdn_types::pb::{EDGE_TOKEN_CONTEXT, edge, event, gossip};
+pub use wcdn_types::pb::{BULK_METADATA_KEY, EDGE_TOKEN_CONTEXT, edge, event, gossip};
 
 /// What operators can do.
 pub mod admin {

@@ -10,11 +10,12 @@ use wcdn_types::{
     BlobId, ContentId, MAX_BLOCKS, MAX_PINS, Position, REMOVAL_SLOTS,
     pb::edge::v1::{
         GetSnapshotRequest, GetSnapshotResponse, ListRoutesRequest, ReplayRequest, SnapshotHead,
-        get_snapshot_response::Part,
+        edge_service_client::EdgeServiceClient, get_snapshot_response::Part,
+        route_service_client::RouteServiceClient,
     },
 };
 
-use super::{Client, OpenSessions, Transport, hosting::route_client};
+use super::{Client, OpenSessions, bulk::BulkTransport};
 use crate::{
     event_log::{Log, removed::Removals},
     events::apply::{Applier, Snapshot},
@@ -47,7 +48,7 @@ enum Trouble {
     Malformed(&'static str),
 }
 
-/// Between two messages.
+/// Timeout for each message of a replay.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long a replay runs alone before it is also requested from another session. Keep-alives take up to 10 s to
@@ -56,6 +57,9 @@ const HEDGE_AFTER: Duration = Duration::from_secs(1);
 
 /// How long the snapshot of a new epoch waits for the routes of sites. Its blocks and the next lease wait as long.
 const ROUTES_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Maximum size of those routes.
+const MAX_ROUTES_BYTES: usize = 256 << 20;
 
 /// Bytes of frames that are taken at once; the rest is asked for again.
 const MAX_FRAMES: usize = 4 << 20;
@@ -72,11 +76,11 @@ impl ControlCatchup {
             // The first snapshot was taken. Another one would cost all that was filled since.
             return Ok(CaughtUp::Snapshot(applied));
         }
-        let transports = self.open_sessions.transports().await;
+        let sessions = self.open_sessions.connections().await;
         let mut trouble = Trouble::NotConnected;
         let mut for_snapshot = Vec::new();
-        for (number, transport) in transports {
-            let mut client = Client::new(transport.clone());
+        for (number, connections) in sessions {
+            let mut client = Client::new(connections.session());
             let frames = match after.epoch {
                 0 => Ok(None),
                 _ => tokio::select! {
@@ -89,7 +93,7 @@ impl ControlCatchup {
                     self.open_sessions.prefer(number);
                     return Ok(CaughtUp::Frames(frames));
                 }
-                Ok(None) => for_snapshot.push((number, transport)),
+                Ok(None) => for_snapshot.push((number, connections.bulk())),
                 Err(error) => trouble = error,
             }
         }
@@ -118,9 +122,9 @@ impl ControlCatchup {
         Some(frames)
     }
 
-    async fn take_snapshot(&self, transport: Transport) -> Result<Position, Trouble> {
-        let mut client = Client::new(transport.clone());
-        let snapshot = timed(client.get_snapshot(GetSnapshotRequest {})).await?.into_inner();
+    async fn take_snapshot(&self, transport: BulkTransport) -> Result<Position, Trouble> {
+        let mut client = EdgeServiceClient::new(transport.clone());
+        let snapshot = client.get_snapshot(GetSnapshotRequest {}).await?.into_inner();
         let (head, snapshot) = collect(snapshot).await?;
         let at = Position::from(head.position);
         if at.epoch > self.log.removed.epoch() {
@@ -135,9 +139,10 @@ impl ControlCatchup {
 
     /// Replaces the routes with ones that a downloaded snapshot will not discard. Otherwise every site would need a
     /// lookup at the same moment, and those beyond the limit on lookups would return 503.
-    async fn reload_routes(&self, transport: Transport) {
+    async fn reload_routes(&self, transport: BulkTransport) {
         let Some(names) = self.applier.names().filter(|names| names.has_routes()) else { return };
-        let mut client = route_client(transport);
+        let mut client =
+            RouteServiceClient::new(transport).max_decoding_message_size(MAX_ROUTES_BYTES);
         match timeout(ROUTES_TIMEOUT, client.list_routes(ListRoutesRequest::default())).await {
             Ok(Ok(routes)) => drop(names.insert_routes(routes.into_inner())),
             failure => tracing::warn!(
@@ -201,14 +206,14 @@ async fn timed<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, 
 async fn collect(
     mut parts: Streaming<GetSnapshotResponse>,
 ) -> Result<(SnapshotHead, Snapshot), Trouble> {
-    let Some(Part::Head(head)) = timed(parts.message()).await?.and_then(|first| first.part) else {
+    let Some(Part::Head(head)) = parts.message().await?.and_then(|first| first.part) else {
         return Err(Trouble::Malformed("does not start with a header"));
     };
     let mut collected = Collected::new(&head);
     if head.floor_seq > collected.position.seq {
         return Err(Trouble::Malformed("has a full purge later than its own log position"));
     }
-    while let Some(GetSnapshotResponse { part }) = timed(parts.message()).await? {
+    while let Some(GetSnapshotResponse { part }) = parts.message().await? {
         if let Some(part) = part {
             collected.add(part)?;
         }

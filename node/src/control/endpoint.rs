@@ -11,14 +11,13 @@ use std::{
 use tonic::{
     Request, Status,
     metadata::{Ascii, MetadataValue},
-    service::{Interceptor, interceptor::InterceptedService},
+    service::Interceptor,
     transport::{self, Certificate, ClientTlsConfig, Identity},
 };
 use wcdn_walrus::{Resolver, Unresolved};
 
 use wcdn_types::{Liveness, lineage::LINEAGE_METADATA_KEY, pb::EDGE_TOKEN_CONTEXT};
 
-use super::Transport;
 use crate::{config::Config, secrets::Secrets};
 
 /// The token that all nodes of a cluster show, derived from the cluster's key.
@@ -156,20 +155,20 @@ impl Endpoint {
         Ok(routes.into_iter().take(MAX_ROUTES).collect())
     }
 
-    /// Connects.
+    /// Returns the settings for connections over `route`.
     ///
     /// # Errors
-    /// When nobody answers.
-    pub(super) async fn connect(
-        &self,
-        route: Route,
-        lineage: ExpectedLineage,
-    ) -> Result<Transport, transport::Error> {
-        let channel = match route {
-            Route::Listed => self.named.connect().await?,
-            Route::Address(address) => self.at(address)?.connect().await?,
-        };
-        Ok(InterceptedService::new(channel, Token { lineage, ..self.token.clone() }))
+    /// If the TLS configuration is invalid.
+    pub(super) fn target(&self, route: Route) -> Result<transport::Endpoint, transport::Error> {
+        match route {
+            Route::Listed => Ok(self.named.clone()),
+            Route::Address(address) => self.at(address),
+        }
+    }
+
+    /// Returns the credentials for the calls of one session.
+    pub(super) fn token(&self, lineage: ExpectedLineage) -> Token {
+        Token { lineage, ..self.token.clone() }
     }
 
     /// The same at one address of its name; its certificate is that of the name all the same.

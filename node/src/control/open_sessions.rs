@@ -5,7 +5,10 @@ use std::{sync::Arc, time::Duration};
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::{sync::watch, time::timeout};
 
-use super::{Client, Transport};
+use super::{
+    Client, Transport,
+    bulk::{BulkTransport, Connections},
+};
 
 /// The connections of open sessions, the preferred one first. Sessions write it; whoever reads the log
 /// takes one, and says which was of use.
@@ -21,7 +24,7 @@ struct Open {
     number: u64,
     /// Which start of which control plane it is with; 0 if that does not say.
     instance: u64,
-    transport: Transport,
+    connections: Connections,
 }
 
 /// A session's place in the [`OpenSessions`], counted; dropped, it is over.
@@ -46,9 +49,21 @@ impl OpenSessions {
 
     /// Returns the connections behind [`Self::clients`], for calls to other services.
     pub(super) async fn transports(&self) -> Vec<(u64, Transport)> {
+        self.connections().await.iter().map(|(number, it)| (*number, it.session())).collect()
+    }
+
+    /// Like [`Self::transports`], for calls with large responses.
+    pub(super) async fn bulk_transports(&self) -> Vec<(u64, BulkTransport)> {
+        self.connections().await.iter().map(|(number, it)| (*number, it.bulk())).collect()
+    }
+
+    /// Like [`Self::transports`], for callers that need both kinds of transport.
+    pub(super) async fn connections(&self) -> Vec<(u64, Connections)> {
         let mut open = self.open.subscribe();
         match timeout(PATIENCE, open.wait_for(|open| !open.is_empty())).await {
-            Ok(Ok(open)) => open.iter().map(|open| (open.number, open.transport.clone())).collect(),
+            Ok(Ok(open)) => {
+                open.iter().map(|open| (open.number, open.connections.clone())).collect()
+            }
             Ok(Err(_)) | Err(_) => Vec::new(),
         }
     }
@@ -78,15 +93,15 @@ impl OpenSessions {
         let mut open = self.open.subscribe();
         let open = open.wait_for(|open| open.iter().any(|open| is_other(&open))).await.ok()?;
         let newest = open.iter().filter(is_other).max_by_key(|open| open.number)?;
-        Some((newest.number, Client::new(newest.transport.clone())))
+        Some((newest.number, Client::new(newest.connections.session())))
     }
 
     /// A session is open, and counts.
-    pub(super) fn open(&self, transport: Transport, instance: u64, count: Gauge) -> Place {
+    pub(super) fn open(&self, connections: Connections, instance: u64, count: Gauge) -> Place {
         let mut number = 0;
         self.open.send_modify(|open| {
             number = open.iter().map(|open| open.number).max().unwrap_or_default() + 1;
-            open.push(Open { number, instance, transport });
+            open.push(Open { number, instance, connections });
         });
         count.inc();
         Place { open_sessions: self.clone(), number, count }
@@ -121,14 +136,14 @@ impl Drop for Place {
 
 #[cfg(test)]
 mod tests {
-    use tonic::{service::interceptor::InterceptedService, transport::Endpoint};
+    use tonic::transport::Endpoint;
 
     use super::*;
     use crate::control::endpoint::Token;
 
-    fn client() -> Transport {
-        let channel = Endpoint::from_static("http://127.0.0.1:9").connect_lazy();
-        InterceptedService::new(channel, Token::new(&[1; 32]))
+    fn client() -> Connections {
+        let endpoint = Endpoint::from_static("http://127.0.0.1:9");
+        Connections::new(endpoint.connect_lazy(), endpoint, Token::new(&[1; 32]))
     }
 
     async fn numbers(open_sessions: &OpenSessions) -> Vec<u64> {

@@ -26,7 +26,8 @@ use wcdn_types::{
 #[doc(hidden)]
 pub use self::Context as Means;
 use super::{
-    Client, OpenSessions, Transport,
+    Client, OpenSessions,
+    bulk::Connections,
     committee::CommitteeUpdater,
     endpoint::{Endpoint, ExpectedLineage, Route},
     inspect::Inspector,
@@ -148,7 +149,7 @@ impl Ended {
 
 /// Both directions of a session.
 struct Opened {
-    transport: Transport,
+    connections: Connections,
     welcome: Welcome,
     down: Streaming<SessionResponse>,
     answers: mpsc::Sender<SessionRequest>,
@@ -255,7 +256,7 @@ impl Session {
             self.context.region_drain.apply(drain.clone());
         }
         let count = sources.log.metrics.sessions(self.endpoint.url());
-        let _place = open_sessions.open(opened.transport.clone(), welcome.instance, count);
+        let _place = open_sessions.open(opened.connections.clone(), welcome.instance, count);
         self.instance = welcome.instance;
         // The session is kept even so: receipts then name this node as one that is behind.
         let key = &welcome.issuer_key;
@@ -282,8 +283,9 @@ impl Session {
         let Context { register, gossip, sources, names, open_sessions, .. } = &*self.context;
         let log = &sources.log;
         let expected = ExpectedLineage::default();
-        let transport = self.endpoint.connect(self.route, Arc::clone(&expected)).await?;
-        let mut client = Client::new(transport.clone());
+        let token = self.endpoint.token(Arc::clone(&expected));
+        let connections = Connections::connect(self.endpoint.target(self.route)?, token).await?;
+        let mut client = Client::new(connections.session());
         let applied = Some(log.positions.applied().into());
         let proof = gossip.get().and_then(EdgePlane::newest).unwrap_or_default();
         // An open session counts, or an empty edge would alternate between two running logs.
@@ -305,7 +307,7 @@ impl Session {
                 {
                     expected.get_or_init(|| lineage);
                 }
-                Ok(Opened { transport, welcome, down, answers, reports })
+                Ok(Opened { connections, welcome, down, answers, reports })
             }
             _ => Err(Ended::Closed),
         }
@@ -317,7 +319,7 @@ impl Session {
         } = &*self.context;
         let mut preloads = Preloads::new(prefetcher.clone(), Arc::clone(preloads));
         let mut keys = ToldKeys::default();
-        let Opened { welcome, down, answers, reports, .. } = opened;
+        let Opened { connections, welcome, down, answers, reports } = opened;
         let mut head = Position::from(welcome.head);
         sources.log.positions.head(head);
         let mut asks = FuturesUnordered::new();
@@ -357,6 +359,7 @@ impl Session {
                 () = reporter.news() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = preloads.work() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = sleep_until(report_at) => {
+                    connections.close_idle();
                     report_at = Instant::now() + tell(reports, reporter, &mut preloads);
                 }
             }

@@ -36,6 +36,10 @@ const MAX_MANIFEST_BYTES: usize = 256 << 20;
 /// Timeout for one peer's whole response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Upper bound on the wait for a pending chunk. The peer fails the request as soon as its own
+/// transfer stalls, and pings detect a dead peer, so a slow link must not reach this timeout.
+const RELAY_TIMEOUT: Duration = Duration::from_secs(600);
+
 /// A peer's request.
 #[derive(Debug)]
 pub(crate) enum MetadataQuery {
@@ -87,7 +91,7 @@ impl Peers {
         let owner = self.route(key).into_iter().next()?;
         let response =
             Arc::clone(&owner).get(encode_path(PENDING_PREFIX, request), MAX_CHUNK_BYTES);
-        timeout(RESPONSE_TIMEOUT, response).await.inspect_err(|_| owner.suspected()).ok()?
+        timeout(RELAY_TIMEOUT, response).await.inspect_err(|_| owner.suspected()).ok()?
     }
 
     fn query<M: Message + Default + 'static>(

@@ -1,4 +1,5 @@
-use futures_util::FutureExt as _;
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_walrus::{Encoding, HttpClient, HttpOptions};
 
@@ -10,7 +11,7 @@ use crate::{
 
 const BODY: &[u8] = b"pending";
 
-fn files(max_reads: Capacity) -> Arc<PendingFiles> {
+fn files(max_reads: Capacity, source: ReadFn) -> Arc<PendingFiles> {
     let mut config = Config::default();
     config.verify.workers = 1;
     let encoding = Encoding::new(10).unwrap();
@@ -31,7 +32,7 @@ fn files(max_reads: Capacity) -> Arc<PendingFiles> {
     let mut files = PendingFiles::new(cache, Fills::new(&config, encoding, context), None);
     files.running = SingleFlight::new(max_reads.total());
     files.admission = FairSemaphore::new(max_reads);
-    files.connect(Box::new(|_| Box::pin(async { Ok(Bytes::from_static(BODY)) })));
+    files.connect(source);
     Arc::new(files)
 }
 
@@ -53,8 +54,34 @@ async fn read(files: &Arc<PendingFiles>, owner_key: u64, file: u8) -> Result<(),
 }
 
 #[tokio::test(start_paused = true)]
+async fn slow_reads_and_those_queued_behind_them_complete() {
+    async fn trickle(read: ChunkRead) -> Result<Bytes, PendingError> {
+        for _ in 0..6 {
+            sleep(STALL_TIMEOUT / 2).await;
+            read.progress.record();
+        }
+        Ok(Bytes::from_static(BODY))
+    }
+    let files = files(MAX_READS, Box::new(|read| Box::pin(trickle(read))));
+    let results = join_all((0..50).map(|file| read(&files, 1, file))).await;
+    assert_eq!(results, [Ok(()); 50]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn running_and_queued_reads_fail_without_progress() {
+    let files = files(MAX_READS, Box::new(|_| Box::pin(std::future::pending())));
+    let started = Instant::now();
+    let results = join_all((0..50).map(|file| read(&files, 1, file))).await;
+    assert_eq!(results, [Err(PendingError::Unavailable); 50]);
+    assert!(started.elapsed() < 2 * STALL_TIMEOUT);
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_owner_at_its_read_limit_leaves_capacity_for_others() {
-    let files = files(Capacity::of_total(4));
+    let files = files(
+        Capacity::of_total(4),
+        Box::new(|_| Box::pin(async { Ok(Bytes::from_static(BODY)) })),
+    );
     // The reads cannot finish before this task yields.
     let start = |owner, file| read(&files, owner, file).now_or_never();
     for file in 0..3 {

@@ -24,6 +24,9 @@ pub mod gossip {
 /// `derive_key`): whoever sees the one cannot tell the other.
 pub const EDGE_TOKEN_CONTEXT: &str = "wcdn 2026 edge session token";
 
+/// The metadata key that marks an edge's calls on a bulk connection.
+pub const BULK_METADATA_KEY: &str = "wcdn-bulk";
+
 /// The edges' session with the control plane.
 pub mod edge {
     /// The only version.

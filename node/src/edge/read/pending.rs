@@ -7,7 +7,7 @@ use wcdn_types::chunks::CHUNK_BYTES;
 
 use super::{
     source::{ByteSource, Content, ReadRequest},
-    upload_reader::{UploadReader, chunk_indexes},
+    upload_reader::{UploadReader, chunk_indexes, chunks_ahead},
 };
 use crate::{
     cache::Lookup,
@@ -67,8 +67,8 @@ pub(super) async fn open(
     let mut reader =
         edge.pending.reader(file, owner).ok_or_else(ServeError::pending_unavailable)?;
     let chunks = requested_chunks(read, reader.upload.size);
-    let first =
-        chunk_indexes(&read.bytes.first_range(reader.upload.size).unwrap_or_default()).start;
+    let range = read.bytes.first_range(reader.upload.size).unwrap_or_default();
+    let first = chunk_indexes(&range).start;
     let is_free =
         chunks.clone().all(|index| edge.pending.is_cached_or_running(reader.upload.id, index));
     let charge = (!is_free).then(|| edge.fills.charge(read.account)).transpose();
@@ -76,7 +76,7 @@ pub(super) async fn open(
         .map_err(|error| ServeError::from(&error))?
         .inspect(|charge| charge.spend())
         .map(Arc::new);
-    match reader.chunk(first).await {
+    match reader.chunk_with_read_ahead(first, chunks_ahead(&range)).await {
         Ok((entry, source)) => Ok(Some(content_of(read, file, entry, source, || Some(reader)))),
         Err(PendingError::Gone) => {
             file.mark_gone();

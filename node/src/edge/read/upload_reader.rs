@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Number of chunks that one response reads at a time.
-const READ_AHEAD_CHUNKS: usize = 4;
+const READ_AHEAD_CHUNKS: u32 = 4;
 
 /// A reader of one version, wherever its bytes are at the moment.
 #[derive(Clone)]
@@ -92,7 +92,7 @@ impl UploadReader {
             let chunks = chunks.clone();
             async move { chunks.chunk(index).await.map(|(entry, _)| entry) }
         });
-        CurrentSource::Spool(reads.buffered(READ_AHEAD_CHUNKS).boxed())
+        CurrentSource::Spool(reads.buffered(READ_AHEAD_CHUNKS as usize).boxed())
     }
 
     /// Opens `range` of the certified content. The response has promised verified bytes, so others are rejected.
@@ -182,6 +182,12 @@ impl Transfer {
         let end = self.range.end.min(span.end);
         PayloadSource::Entry(chunk, self.range.start - span.start..end - span.start)
     }
+}
+
+/// Returns the chunks that are read together with the first one of `range`.
+pub(super) fn chunks_ahead(range: &Range<u64>) -> Range<u32> {
+    let Range { start, end } = chunk_indexes(range);
+    start + 1..end.min(start.saturating_add(READ_AHEAD_CHUNKS))
 }
 
 /// Returns the chunks that a range touches: at least one.
