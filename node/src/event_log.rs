@@ -8,6 +8,7 @@
 //! - [`words`]: the latest event for each ID
 //! - [`positions`]: the known log position, and when the head was last confirmed
 //! - `lineage`: which database the log comes from
+//! - `proof`: a control plane's signature on the position
 //! - [`disk`]: state that must survive a crash
 //!
 //! A cache hit costs two atomic loads for purges, one for blocks and one for startup, plus a clock read if there is a
@@ -21,6 +22,7 @@ pub(crate) mod lineage;
 pub mod metrics;
 pub mod pins;
 pub mod positions;
+pub(crate) mod proof;
 pub mod removed;
 pub mod words;
 

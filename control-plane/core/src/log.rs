@@ -71,6 +71,7 @@ pub type OnCommit = Box<dyn Fn(&Commit<'_>) + Send + Sync>;
 #[derive(Debug, Clone)]
 pub struct Log {
     jobs: mpsc::Sender<Job>,
+    key: Arc<SigningKey>,
     head: watch::Receiver<Position>,
     pool: watch::Receiver<OriginPool>,
     state: Arc<RwLock<LogState>>,
@@ -141,6 +142,7 @@ impl Log {
         let key_changes = Arc::new(AtomicU64::new(0));
         let log = Self {
             jobs: sender,
+            key: Arc::clone(&key),
             head: head_seen,
             pool: pool_seen,
             state: Arc::clone(&state),
@@ -235,6 +237,11 @@ impl Log {
     /// The last event.
     pub fn head(&self) -> Position {
         *self.head.borrow()
+    }
+
+    /// Signs a position that this log has reached.
+    pub fn sign_position(&self, position: Position) -> bytes::Bytes {
+        self.key.sign_position(position)
     }
 
     /// The last event, whenever there is another.

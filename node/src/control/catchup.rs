@@ -17,7 +17,7 @@ use wcdn_types::{
 
 use super::{Client, OpenSessions, bulk::BulkTransport};
 use crate::{
-    event_log::{Log, removed::Removals},
+    event_log::{Log, proof::PositionProof, removed::Removals},
     events::apply::{Applier, Snapshot},
 };
 
@@ -129,6 +129,9 @@ impl ControlCatchup {
         let at = Position::from(head.position);
         if at.epoch > self.log.removed.epoch() {
             self.reload_routes(transport).await;
+        }
+        if let Some(proof) = PositionProof::from_signature(at, &head.signature) {
+            self.applier.set_proof(proof);
         }
         let earlier_purges_end = head.earlier_purges_end.map(Position::from);
         match self.applier.replace_keeping_disk(snapshot, earlier_purges_end).await {

@@ -40,7 +40,7 @@ use super::{
 use crate::{
     cache::fill::prefetch::Prefetcher,
     edge::Cordon,
-    event_log::lineage::Rejection,
+    event_log::{disk::Disk, lineage::Rejection, proof::PositionProof},
     names::NameCache,
     preload::{PreloadMetrics, Preloads},
     region_drain::RegionDrain,
@@ -77,6 +77,8 @@ pub struct Context {
     pub(crate) join_status: JoinStatus,
     /// The public keys whose events this node accepts, in hexadecimal.
     pub(crate) issuer_keys: Vec<String>,
+    /// Where the signed head is saved.
+    pub(crate) disk: Option<Arc<Disk>>,
 }
 
 /// A session with one control plane.
@@ -183,6 +185,20 @@ const RECONNECT_BACKOFF: Backoff =
 /// A session that lasts for so long has succeeded: the next attempt is a first one.
 const STEADY: Duration = Duration::from_secs(5);
 
+impl Context {
+    /// Renews the proof of the log position, which an upgrade or a key rotation may have left missing or invalid.
+    fn keep_signed_head(&self, welcome: &Welcome) {
+        let head = Position::from(welcome.head);
+        // The proof for another epoch comes with its snapshot.
+        if head.epoch == self.sources.log.positions.applied().epoch
+            && let Some(disk) = &self.disk
+            && let Some(proof) = PositionProof::from_signature(head, &welcome.head_signature)
+        {
+            disk.keep_proof(proof);
+        }
+    }
+}
+
 impl Session {
     /// None yet.
     pub(super) fn new(
@@ -262,6 +278,7 @@ impl Session {
         let key = &welcome.issuer_key;
         if key.is_empty() || issuer_keys.iter().any(|it| it.eq_ignore_ascii_case(key)) {
             self.failures.report_connected();
+            self.context.keep_signed_head(welcome);
         } else {
             self.failures.report_failure(JoinFailure::UntrustedIssuer, &UntrustedKey(key.clone()));
         }

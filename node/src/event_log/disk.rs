@@ -20,6 +20,7 @@
 mod blocks;
 mod journal;
 mod owner;
+mod proof;
 mod recovery;
 mod state;
 
@@ -44,7 +45,7 @@ use wcdn_types::{Backoff, BlobId, ContentId, NodeId, Position};
 
 use self::journal::{Journal, Record};
 pub(crate) use self::{owner::by_clock, recovery::History};
-use super::{Log, removed::Removals, words::Word};
+use super::{Log, proof::PositionProof, removed::Removals, words::Word};
 use crate::{
     config::OriginSpec,
     event_log::metrics::EventMetrics,
@@ -93,6 +94,8 @@ pub struct Disk {
     /// Whether a rewrite of the journal failed, so that a crash could bring back the previous file.
     is_rename_unsynced: AtomicBool,
     history: Mutex<History>,
+    proof: Mutex<Option<PositionProof>>,
+    is_proof_unsaved: AtomicBool,
     origins: Mutex<Option<Origins>>,
     /// What is yet to be written of it.
     committee: Mutex<Option<Vec<u8>>>,
@@ -134,6 +137,7 @@ impl Disk {
         // The journal is read first, because another process may compact it after saving a later checkpoint.
         let mut journal = Journal::lock(dir)?.read()?;
         journal.blocks.extend(blocks::decode(&read(&dir.join(OLD_BLOCK_JOURNAL))?));
+        let proof = journal.proof.take();
         let (kept, history) = recovery::recover(state::decode(&read(&dir.join(STATE))?), journal);
         let disk = Self {
             dir: dir.to_owned(),
@@ -144,6 +148,8 @@ impl Disk {
             saving: Mutex::default(),
             is_rename_unsynced: AtomicBool::new(false),
             history: Mutex::new(history),
+            proof: Mutex::new(proof),
+            is_proof_unsaved: AtomicBool::new(false),
             origins: Mutex::new(kept.origins.clone()),
             committee: Mutex::default(),
             changed: Notify::new(),
@@ -185,7 +191,7 @@ impl Disk {
 
     /// Appends encoded events to the journal, and returns once they are synced.
     pub(crate) async fn journal_events(self: &Arc<Self>, events: Vec<Vec<u8>>) {
-        let record = Record { events, ..Record::default() };
+        let record = Record { events, proof: self.proof(), ..Record::default() };
         self.write(move |disk| disk.append(&record)).await;
     }
 
@@ -294,8 +300,9 @@ impl Disk {
         if old.base.epoch == base.epoch {
             base = base.max(old.base);
         }
+        let proof = self.proof();
         journal
-            .rewrite(&journal::Contents { base, blocks: log.blocked.export(), ..old })
+            .rewrite(&journal::Contents { base, blocks: log.blocked.export(), proof, ..old })
             .inspect_err(|_| self.is_rename_unsynced.store(true, Relaxed))?;
         match fs::remove_file(self.dir.join(OLD_BLOCK_JOURNAL)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -312,6 +319,7 @@ impl Disk {
     /// The disk's; then the old state stays.
     pub fn save(&self, log: &Log) -> io::Result<usize> {
         self.save_committee();
+        self.save_proof();
         let _saving = self.saving.lock();
         // First of all: what is exported after may hold more than up to here, never less.
         let position = log.positions.applied();
@@ -325,13 +333,7 @@ impl Disk {
     }
 
     fn write_checkpoint(&self, log: &Log, position: Position) -> io::Result<usize> {
-        let removals = log.removed.export();
-        if position.epoch != removals.epoch {
-            return Ok(0);
-        }
-        let (words, pins) = (log.blocked.export(), log.pins.export());
-        let kept = Kept { position, removals, words, pins, origins: self.origins.lock().clone() };
-        let bytes = state::encode(&kept);
+        let Some(bytes) = self.encode_checkpoint(log, position) else { return Ok(0) };
         replace(&self.dir, STATE, &bytes)?;
         Ok(bytes.len())
     }

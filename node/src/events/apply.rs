@@ -13,7 +13,7 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
-use wcdn_gossip::seam::Sink;
+use wcdn_gossip::{frame::Frame, seam::Sink};
 use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge};
 
 use super::{
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     cache::{Cache, fill::Fills},
-    event_log::{Log, disk::Disk, removed::Removals, words::Word},
+    event_log::{Log, disk::Disk, proof::PositionProof, removed::Removals, words::Word},
     names::NameCache,
 };
 
@@ -117,6 +117,13 @@ impl Applier {
 
     pub(crate) fn names(&self) -> Option<&NameCache> {
         self.names.as_deref()
+    }
+
+    /// Sets the proof that is saved with the next events or snapshot.
+    pub(crate) fn set_proof(&self, proof: PositionProof) {
+        if let Some(disk) = &self.disk {
+            disk.set_proof(proof);
+        }
     }
 
     /// Puts a snapshot into force, and returns when it would outlast a crash; `false` if it is of an
@@ -336,6 +343,10 @@ impl Sink for Applier {
         if self.disk.is_some() {
             self.unkept.lock().add(events);
         }
+    }
+
+    fn observe_frame(&self, frame: &Frame) {
+        self.set_proof(PositionProof::from_frame(frame));
     }
 
     fn keeps_every_event(&self) -> bool {

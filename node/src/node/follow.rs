@@ -200,6 +200,7 @@ pub(super) fn start(
         region_drain: edge.viewers.region_drain.clone(),
         join_status: join_status.clone(),
         issuer_keys: config.gossip.issuer_keys.clone(),
+        disk,
     };
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);

@@ -297,7 +297,7 @@ impl EdgeService for ControlPlane {
                     position,
                     floor_seq: 0,
                     slots: REMOVAL_SLOTS,
-                    earlier_purges_end: None,
+                    ..SnapshotHead::default()
                 }),
                 Part::Removed(RemovedSlots { slots, seqs }),
                 Part::Blocked(BlockedIds { ids }),

@@ -179,6 +179,7 @@ impl Session {
     async fn converse(&mut self) -> Result<(), Refusal> {
         let head = *self.heads.borrow_and_update();
         let epoch = head.epoch;
+        let head_signature = self.services.records.log.sign_position(head);
         let head = Some(head.into());
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let welcome = edge::Welcome {
@@ -191,6 +192,7 @@ impl Session {
             issuer_key: self.services.issuer.to_string(),
             lineage: self.services.nodes.lineage.id().to_owned(),
             unrelated_log: false,
+            head_signature,
             region_drain: None,
         };
         self.send(Down::Welcome(welcome)).await?;

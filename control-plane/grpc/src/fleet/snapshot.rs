@@ -74,6 +74,7 @@ fn copy(log: &Log) -> Copied {
         floor_seq: state.floor(),
         slots: REMOVAL_SLOTS,
         earlier_purges_end: state.earlier_purges_end.map(Into::into),
+        signature: log.sign_position(state.position()),
     };
     let blocked = state.blocks().iter().map(|id| id.to_vec().into()).collect();
     let pinned = state.pins().iter().map(|id| id.as_bytes().to_vec().into()).collect();

@@ -20,7 +20,10 @@ use prost::Message as _;
 use wcdn_types::{ContentId, Events, Position, pb::event::v1 as event};
 
 use super::blocks;
-use crate::{event_log::words::Word, state_file};
+use crate::{
+    event_log::{proof::PositionProof, words::Word},
+    state_file,
+};
 
 pub(super) const FILE: &str = "events.journal";
 const LOCK_FILE: &str = "events.lock";
@@ -44,6 +47,9 @@ pub(super) struct Record {
     /// Encoded [`Events`], in the order of their arrival.
     #[prost(bytes = "vec", repeated, tag = "3")]
     pub(super) events: Vec<Vec<u8>>,
+    /// The latest proof at the time of the write, which covers `events`.
+    #[prost(message, optional, tag = "4")]
+    pub(super) proof: Option<PositionProof>,
 }
 
 /// The valid records of a journal.
@@ -53,6 +59,7 @@ pub(super) struct Contents {
     pub(super) base: Position,
     pub(super) blocks: Vec<(ContentId, Word)>,
     pub(super) events: Vec<Events>,
+    pub(super) proof: Option<PositionProof>,
     /// Whether a record that may have been synced is unreadable.
     pub(super) is_damaged: bool,
 }
@@ -93,7 +100,12 @@ impl<'a> Journal<'a> {
         let (blocks, events) =
             (blocks::encode(&contents.blocks), later.map(Events::encode).collect());
         let mut bytes = encode(&Record { base: Some(contents.base.into()), ..Record::default() })?;
-        bytes.extend(encode(&Record { base: None, blocks, events })?);
+        bytes.extend(encode(&Record {
+            base: None,
+            blocks,
+            events,
+            proof: contents.proof.clone(),
+        })?);
         state_file::replace(self.dir, FILE, &bytes)
     }
 }
@@ -129,6 +141,8 @@ pub(super) fn decode(bytes: &[u8]) -> (Contents, usize) {
         valid_end = offset;
         contents.base = contents.base.max(record.base.into());
         contents.blocks.extend(blocks::decode(&record.blocks));
+        let proofs = contents.proof.take().into_iter().chain(record.proof);
+        contents.proof = proofs.max_by_key(PositionProof::claimed);
         for encoded in &record.events {
             let events = Events::decode(encoded);
             contents.is_damaged |= events.is_err();

@@ -2,8 +2,8 @@
 
 use wcdn_types::{BlobId, Position};
 
-use super::{Kept, blocks};
-use crate::event_log::{removed::Removals, words::Word};
+use super::{Disk, Kept, blocks};
+use crate::event_log::{Log, removed::Removals, words::Word};
 
 const MAGIC: &[u8] = b"wcdn events 2\n";
 
@@ -11,6 +11,20 @@ const MAGIC: &[u8] = b"wcdn events 2\n";
 const WITHOUT_PINS: &[u8] = b"wcdn events 1\n";
 
 const DIGEST: usize = 32;
+
+impl Disk {
+    /// Encodes the state of `log`, which has applied `position`. Returns `None` if a later epoch has begun.
+    pub(crate) fn encode_checkpoint(&self, log: &Log, position: Position) -> Option<Vec<u8>> {
+        let kept = Kept {
+            position,
+            removals: log.removed.export(),
+            words: log.blocked.export(),
+            pins: log.pins.export(),
+            origins: self.origins.lock().clone(),
+        };
+        (position.epoch == kept.removals.epoch).then(|| encode(&kept))
+    }
+}
 
 pub(super) fn encode(kept: &Kept) -> Vec<u8> {
     let Kept { position, removals, words, pins, origins } = kept;
