@@ -29,6 +29,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/domains.proto",
     "wcdn/admin/v1/walrus_sites.proto",
     "wcdn/admin/v1/tenants.proto",
+    "wcdn/admin/v1/regions.proto",
 ];
 
 fn main() {

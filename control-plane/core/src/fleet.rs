@@ -6,6 +6,7 @@ pub mod lineage;
 pub mod ops;
 mod pins;
 mod preloads;
+pub mod regions;
 mod rollback;
 pub mod sessions;
 pub mod tracker;

@@ -151,6 +151,10 @@ refusals! {
     NoNode { node: String } => NotFound, "NODE_UNKNOWN",
     /// The node may still be running, so it cannot be forgotten.
     NodeNotLost { node: String, state: &'static str } => FailedPrecondition, "NODE_NOT_LOST",
+    /// The region has no edges, and has never been drained.
+    NoRegion { region: String } => NotFound, "REGION_UNKNOWN",
+    /// The drain would leave no serving region.
+    LastServingRegion { region: String } => FailedPrecondition, "LAST_SERVING_REGION",
     /// There is no such preload, or it is forgotten.
     NoPreload { id: String } => NotFound, "PRELOAD_UNKNOWN",
     /// No node of this region could do it; of any, if none is named.

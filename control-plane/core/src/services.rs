@@ -17,7 +17,7 @@ use crate::{
     doctor::Doctor,
     domains::DomainManager,
     files::ops::FileView,
-    fleet::{Nodes, healing::Cordons},
+    fleet::{Nodes, healing::Cordons, regions::RegionDrains},
     imports::Importer,
     lifecycle::Lifecycle,
     metrics::Metrics,
@@ -54,6 +54,8 @@ pub struct Services {
     pub health: Monitor,
     /// Nodes that are taken out of traffic.
     pub cordons: Cordons,
+    /// Regions that are taken out of DNS.
+    pub region_drains: RegionDrains,
     /// Alert evaluation and notification.
     pub alerting: Alerting,
     /// Committees of Walrus storage nodes.

@@ -2,6 +2,7 @@
 
 pub(crate) mod pins;
 pub(crate) mod preloads;
+pub(crate) mod regions;
 
 use axum::{
     Json,

@@ -20,6 +20,7 @@ use wcdn_core::{
     fleet::{
         Nodes, gossip,
         gossip::Gossip,
+        regions::RegionDrains,
         tracker::{Tracker, Windows},
     },
     imports,
@@ -290,6 +291,7 @@ async fn start_components(
         outbound_client: webhook_sender.outbound_client(),
     };
     let (cordons, alerting) = Box::pin(monitoring::start(deps, &mut registry, &jobs)).await?;
+    let region_drains = Box::pin(RegionDrains::start(records.store.clone(), &jobs)).await?;
     let view = Arc::new(FileView::new(Arc::clone(&nodes), committees.clone(), &config));
     let s3_roots = secrets.s3_roots.iter().map(|root| *root.expose()).collect();
     let s3 = S3Api {
@@ -324,6 +326,7 @@ async fn start_components(
         nodes,
         health,
         cordons,
+        region_drains,
         alerting,
         committees,
         planner,

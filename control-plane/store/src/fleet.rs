@@ -3,6 +3,7 @@
 pub mod cordons;
 pub mod model;
 pub mod pins;
+pub mod regions;
 pub mod unrelated;
 
 use std::time::Duration;

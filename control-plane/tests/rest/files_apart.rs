@@ -288,7 +288,9 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
                 (_, "/export") => json!({}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),
-                (_, "/link-key/rotate" | "/rotate" | "/cordon" | "/uncordon") => json!({}),
+                (_, "/link-key/rotate" | "/rotate" | "/cordon" | "/uncordon" | "/drain") => {
+                    json!({})
+                }
                 ("post", "/secrets") => {
                     json!({"after": 0, "recipient": "", "recovery": "", "copies": []})
                 }

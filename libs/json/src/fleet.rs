@@ -2,6 +2,7 @@
 
 pub mod pins;
 pub mod preloads;
+pub mod regions;
 
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -356,6 +356,13 @@ impl Refusal {
                 "edge {node:?} is {state} and may still be serving traffic; stop the edge, or wait until \
                  `wcdn edges list` shows it as lost"
             ),
+            Self::NoRegion { region } => {
+                format!("region {region:?} not found; `wcdn regions list` lists the regions")
+            }
+            Self::LastServingRegion { region } => format!(
+                "cannot drain {region}, because no other region is serving; resume or repair \
+                 another region first, or use --force"
+            ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
             Self::FileExpired { number } => {
                 format!(

@@ -9,7 +9,7 @@ use crate::{
     alerts, analytics, audit,
     auth::Operation,
     doctor, domains, explain, files, fleet,
-    fleet::ops::{pins, preloads},
+    fleet::ops::{pins, preloads, regions},
     imports, keys, log, members, origins,
     origins::ops::health,
     publishing, purge,
@@ -142,6 +142,11 @@ handlers! {
     CreateLink              => signed_urls::ops::create(records, access, file_view).await;
     GetLinkSecret           => signed_urls::ops::get_signing_secret(records, access).await;
     RotateLinkKey           => signed_urls::ops::rotate_signing_key(records).await;
+
+    // RegionService
+    ListRegions             => regions::list(nodes, cordons, region_drains).await;
+    DrainRegion             => regions::drain(records, nodes, cordons, region_drains).await;
+    ResumeRegion            => regions::resume(records, nodes, cordons, region_drains).await;
 
     // SiteService
     CreateSite              => sites::ops::create(records, sites, domains).await;

@@ -179,6 +179,7 @@ impl Session {
     async fn converse(&mut self) -> Result<(), Refusal> {
         let head = *self.heads.borrow_and_update();
         let epoch = head.epoch;
+        let mut drain = self.services.region_drains.subscribe(&self.who.region, epoch);
         let head_signature = self.services.records.log.sign_position(head);
         let head = Some(head.into());
         let version = env!("CARGO_PKG_VERSION").to_owned();
@@ -193,7 +194,7 @@ impl Session {
             lineage: self.services.nodes.lineage.id().to_owned(),
             unrelated_log: false,
             head_signature,
-            region_drain: None,
+            region_drain: Some(drain.current()),
         };
         self.send(Down::Welcome(welcome)).await?;
         if let Some(told) = &mut self.cordon {
@@ -224,6 +225,7 @@ impl Session {
                 }
                 Ok(()) = self.committees.changed() => self.tell_committee().await?,
                 cordon = next_cordon(&mut self.cordon) => self.send(Down::Cordon(cordon)).await?,
+                Some(state) = drain.changed() => self.send(Down::RegionDrain(state)).await?,
                 Ok(()) = moved => {
                     let head = *self.heads.borrow_and_update();
                     if head.epoch != epoch {

@@ -99,7 +99,9 @@ fn thing(path: &str) -> &'static str {
         "hooks" => "4f8k2m9q1r",
         "webhooks" => "whk_01jd8m5x2q9v7k3w4r6t8y0z",
         "deliveries" => "msg_01jd8m5x2q9v7k3w4r6t8y0z",
-        "vaults" | "reserved-names" | "nodes" | "alert-rules" | "alert-channels" => "example",
+        "vaults" | "reserved-names" | "nodes" | "regions" | "alert-rules" | "alert-channels" => {
+            "example"
+        }
         "silences" => "sil_01jd8m5x2q9v7k3w4r6t8y0z",
         "imports" => "imp_01jd8m5x2q9v7k3w4r6t8y0z",
         "files" => "fil_01jd8m5x2q9v7k3w4r6t8y0z",

@@ -68,6 +68,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0052_revoked_hooks"
     "0053_validators"
     "0054_spool_leases"
+    "0055_region_drains"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -51,6 +51,9 @@ operations! {
     // Uncordoning is the same operation, and is recorded as `NODE_UNCORDON`.
     CordonNode          [NodesAdmin]                 -           NODE_CORDON          [cordonNode(404), uncordonNode(404)];
     ForgetNode          [NodesAdmin]                 -           NODE_FORGET          [forgetNode(404, 409)];
+    ListRegions         [NodesRead]                  -           -                    [listRegions];
+    DrainRegion         [NodesAdmin]                 -           REGION_DRAIN         [drainRegion(404, 409)];
+    ResumeRegion        [NodesAdmin]                 -           REGION_RESUME        [resumeRegion(404)];
     GetStatus           [NodesRead]                  -           -                    [getStatus];
 
     // Origins

@@ -105,6 +105,8 @@ audit_actions! {
     PRELOAD = "preload",
     PUBLISHER_FAILING = "publisher.failing",
     PURGE = "purge",
+    REGION_DRAIN = "region.drain",
+    REGION_RESUME = "region.resume",
     REGION_SCALE = "region.scale",
     REPORT_DAILY = "report.daily",
     SILENCE_CREATE = "silence.create",
