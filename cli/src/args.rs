@@ -58,6 +58,7 @@ mod nodes;
 mod origins;
 mod overview;
 mod pins;
+pub(crate) mod regions;
 pub(crate) mod sites;
 mod stats;
 pub(crate) mod tenants;
@@ -238,7 +239,7 @@ pub(crate) enum Command {
     /// Takedowns, which make edges return 451: list, create URL, delete URL, import FILE
     #[command(after_long_help = examples(&["wcdn blocks list"]) + help::BLOCKS)]
     Blocks(BlocksArgs),
-    /// Cache servers: list, show, cordon (drain), uncordon, delete, ping, receipt, events
+    /// Cache servers: list, show, cordon, uncordon, delete, ping, receipt, events, regions VERB
     #[command(after_long_help = examples(&[
         "wcdn edges list",
         "wcdn edges cordon us-west-1 --reason 'disk replacement'",

@@ -21,8 +21,9 @@ use wcdn_proto::pb::admin::v1::{
     file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
     import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
     link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
-    site_service_client::SiteServiceClient, tenant_service_client::TenantServiceClient,
-    vault_service_client::VaultServiceClient, walrus_site_service_client::WalrusSiteServiceClient,
+    region_service_client::RegionServiceClient, site_service_client::SiteServiceClient,
+    tenant_service_client::TenantServiceClient, vault_service_client::VaultServiceClient,
+    walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -40,6 +41,7 @@ pub(crate) struct Admin {
     service: AdminServiceClient<Keyed>,
     pub(crate) alerts: AlertServiceClient<Keyed>,
     pub(crate) doctor: DoctorServiceClient<Keyed>,
+    pub(crate) regions: RegionServiceClient<Keyed>,
     pub(crate) keys: KeyServiceClient<Keyed>,
     pub(crate) links: LinkServiceClient<Keyed>,
     pub(crate) analytics: AnalyticsServiceClient<Keyed>,
@@ -66,6 +68,7 @@ impl Admin {
             service: AdminServiceClient::with_interceptor(channel.clone(), key.clone()),
             alerts: AlertServiceClient::with_interceptor(channel.clone(), key.clone()),
             doctor: DoctorServiceClient::with_interceptor(channel.clone(), key.clone()),
+            regions: RegionServiceClient::with_interceptor(channel.clone(), key.clone()),
             keys: KeyServiceClient::with_interceptor(channel.clone(), key.clone()),
             links: LinkServiceClient::with_interceptor(channel.clone(), key.clone()),
             analytics: AnalyticsServiceClient::with_interceptor(channel.clone(), key.clone())

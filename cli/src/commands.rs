@@ -40,6 +40,7 @@ mod pins;
 mod preload;
 mod propagation;
 mod purge;
+mod regions;
 mod reserved_names;
 mod secrets;
 mod server_side_encryption;

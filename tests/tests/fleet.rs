@@ -57,6 +57,8 @@ mod disk;
 mod doctor;
 #[path = "fleet/domains.rs"]
 mod domains;
+#[path = "fleet/draining.rs"]
+mod draining;
 #[path = "fleet/fills.rs"]
 mod fills;
 #[path = "fleet/frozen_clock.rs"]

@@ -53,6 +53,7 @@ const REWRITES: &[(&str, &[&str])] = &[
     ("cache purge", &["purge", ""]),
     ("files download", &["download", ""]),
     ("files upload", &["upload", ""]),
+    ("regions", &["edges regions"]),
     ("rollback *", &["*", "--to"]),
 ];
 

@@ -5,6 +5,7 @@ use clap::{Args as ClapArgs, Subcommand};
 use super::{
     EventsArgs, ReceiptArgs, WaitArgs,
     help::{self, examples},
+    regions::{self, RegionsArgs},
 };
 use crate::text;
 
@@ -53,6 +54,9 @@ pub(crate) enum NodesCommand {
     /// Show the event log, which records every change that is sent to the edges
     #[command(after_long_help = examples(&["wcdn edges events", "wcdn edges events --after 1:42 --follow"]) + help::EVENTS)]
     Events(EventsArgs),
+    /// Regions: list, drain, resume. The short form is `wcdn regions`
+    #[command(after_long_help = examples(&["wcdn edges regions list"]) + regions::HELP)]
+    Regions(RegionsArgs),
 }
 
 #[derive(Debug, ClapArgs)]

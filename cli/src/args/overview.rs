@@ -25,7 +25,7 @@ remembers the site and the folder. Scripts delete without a prompt, even without
 
 ";
 
-const EXAMPLES: [&str; 8] = [
+const EXAMPLES: [&str; 9] = [
     "wcdn deploy dist --site blog",
     "wcdn domains create www.example.com --site blog",
     "wcdn vaults create photos --access private",
@@ -34,6 +34,7 @@ const EXAMPLES: [&str; 8] = [
     "wcdn links create photos/cat.jpg --expires 7d",
     "wcdn keys create ci --scope files:write",
     "wcdn vaults members create ci --vault photos",
+    "wcdn edges regions drain eu-west",
 ];
 
 /// Replaces clap's single list of commands with one list per group.

@@ -9,7 +9,7 @@ use wcdn_proto::pb::{
 
 use super::{
     change::{self, Asked},
-    events,
+    events, regions,
 };
 use crate::{
     args::{NodesArgs, NodesCommand},
@@ -38,6 +38,9 @@ pub(super) async fn run(
         Some(NodesCommand::Ping(wait)) => return Asked::Barrier.make(client, output, &wait).await,
         Some(NodesCommand::Receipt(args)) => return change::receipt(client, output, &args).await,
         Some(NodesCommand::Events(args)) => return events::tail(client, output, &args).await,
+        Some(NodesCommand::Regions(args)) => {
+            return Box::pin(regions::run(client, output, args)).await;
+        }
         Some(NodesCommand::Forget { node }) => return forget(client, output, node).await,
         Some(NodesCommand::Cordon(args)) => (args, true),
         Some(NodesCommand::Uncordon(args)) => (args, false),
