@@ -15,6 +15,8 @@ mod blocks;
 mod control_plane;
 #[path = "following/control_planes.rs"]
 mod control_planes;
+#[path = "following/health.rs"]
+mod health;
 #[path = "following/joining.rs"]
 mod joining;
 #[path = "following/names.rs"]
