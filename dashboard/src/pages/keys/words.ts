@@ -19,7 +19,7 @@ export const words = selectTranslation({
       "blocks:read": "View blocked blobs",
       "blocks:write": "Block and unblock blobs",
       "nodes:read": "View edges and control plane status",
-      "nodes:admin": "Cordon edges and manage alerts",
+      "nodes:admin": "Cordon edges, drain regions and manage alerts",
       "origins:read": "View origins and their health",
       "origins:write": "Edit and probe origins",
       "analytics:read": "View traffic and alerts",

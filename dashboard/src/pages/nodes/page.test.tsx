@@ -48,6 +48,18 @@ describe("the page of nodes", () => {
     );
   });
 
+  it("drains a region with a reason, and resumes it", async () => {
+    await visitPage("/nodes");
+    const table = within(await screen.findByRole("table", { name: "Regions" }));
+    const row = within(table.getByRole("row", { name: /eu-west/ }));
+    const user = userEvent.setup();
+    await user.click(await row.findByRole("button", { name: "Drain" }));
+    await user.type(await screen.findByLabelText("Reason"), "upgrade{Enter}");
+    expect(await row.findByText("upgrade")).toBeTruthy();
+    await user.click(await row.findByRole("button", { name: "Resume" }));
+    await waitFor(() => expect(row.queryByText("drained")).toBeNull());
+  });
+
   it("says what hides the nodes", async () => {
     await visitPage("/nodes?region=nowhere");
     expect(await screen.findByText("No edges in nowhere")).toBeTruthy();

@@ -136,6 +136,8 @@ export const eventText = selectTranslation({
       "node.warm": createEventTitleFormatter("Edge", "started warming its cache"),
       "origins.probe": () => "Origins probed",
       "publisher.failing": createEventTitleFormatter("Publisher", "is failing to store uploads"),
+      "region.drain": createEventTitleFormatter("Region", "drained"),
+      "region.resume": createEventTitleFormatter("Region", "resumed"),
       "report.daily": () => "Daily report created",
       "silence.create": () => "Alert silence created",
       "silence.delete": () => "Alert silence deleted",
