@@ -70,7 +70,7 @@ pub(super) const FILES: &str = "\
 JSON output:
   A file: {id, vaultId, vault, name, tags, metadata, version, versions, blobId, status, problem, size, contentType, cid, urls, \
   served, endEpoch, endsAt, costFrost, estimatedCostFrost, publisher, uploadedAt, uploadedBy, urlsByName, createdAt, changedAt, \
-  trashedAt}
+  trashedAt, url, blobUrl}
   list: {files: [FILE]}
   versions: {versions: [{version, blobId, …}]}
   trash, restore, delete: {results: [{file, id, problem}], change}
@@ -81,7 +81,7 @@ JSON output:
   A file's `status` is received (by the control plane), storing, certified (stored on Walrus), failed or expired. `urls` has \
   one URL per region for this exact version of the file. `urlsByName` has the URLs that always serve the file's current \
   version. `served` lists the regions that have fetched the file. `endEpoch` is the Walrus epoch in which the file's storage \
-  expires.";
+  expires. `url` and `blobUrl` are the named URL and the blob URL to share. Each is omitted if edges would reject it.";
 
 pub(super) const VAULTS: &str = "\
 JSON output:
@@ -117,9 +117,10 @@ JSON output:
 
 pub(super) const LINK: &str = "\
 JSON output:
-  {path, urls, until}
+  {path, url, urls, until}
 
-  `urls` has one signed URL per region. `path` is the signed URL without its host, and works on every edge.";
+  `url` is the signed URL to share, and `urls` has one per region. `path` is the signed URL without its host, \
+  and works on every edge.";
 
 pub(super) const LINKS: &str = "\
 JSON output:

@@ -68,9 +68,9 @@ pub(crate) struct LinksArgs {
 pub(crate) enum LinksCommand {
     /// Create a signed URL, which gives temporary access to a file or folder without an API key
     ///
-    /// Prints one URL per region. A signed URL for a folder covers every file in it, so relative links in HTML pages
-    /// and playlists work. In a public vault, edges ignore a signed URL's expiry and restrictions, because the files
-    /// are public anyway.
+    /// Prints one URL if the deployment has a public URL, or else one per region. A signed URL for a folder covers every
+    /// file in it, so relative links in HTML pages and playlists work. In a public vault, edges ignore a signed URL's
+    /// expiry and restrictions, because the files are public anyway.
     ///
     /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
     /// all signed URLs of a vault.

@@ -12,7 +12,10 @@ use wcdn_proto::{
     },
 };
 
-use super::{files::signed, propagation};
+use super::{
+    files::{print::needs_pin, signed},
+    propagation,
+};
 use crate::{
     args::{LinkArgs, LinkTarget, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
@@ -33,7 +36,13 @@ struct RotatedKeyJson {
     change: Option<ChangeDocument>,
 }
 
-/// Creates a signed URL, and prints it for every region or for the selected one.
+/// The reason that a signed URL does not work yet.
+enum TargetProblem {
+    Missing,
+    NeedsPin,
+}
+
+/// Creates a signed URL, and prints it.
 async fn create(
     client: &mut Client,
     output: &Output,
@@ -51,10 +60,14 @@ async fn create(
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
     let link = client.call(SIGNED_URL_LABEL, request, rpc).await?;
-    if is_target_missing(client, &target).await {
+    if let Some(problem) = find_target_problem(client, &target).await {
         let LinkTarget { vault, path } = &target;
+        let (cause, remedy) = match problem {
+            TargetProblem::Missing => ("does not exist yet", "uploaded"),
+            TargetProblem::NeedsPin => ("is rejected by the edges (content.only)", "pinned"),
+        };
         complain(&format!(
-            "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
+            "warning: {vault}/{path} {cause}; the signed URL will work once it is {remedy}"
         ));
     }
     if !output.is_json() && !output.is_quiet() && is_vault_public(client, &target.vault).await {
@@ -72,20 +85,26 @@ async fn is_vault_public(client: &mut Client, vault: &str) -> bool {
     signed::vault(client, vault).await.is_ok_and(|vault| vault.access() == VaultAccess::Public)
 }
 
-/// Returns whether the target file or folder does not exist. Other errors are ignored, because the URL is already
-/// created.
-async fn is_target_missing(client: &mut Client, target: &LinkTarget) -> bool {
+/// Checks the target file, or one file of the target folder. Other errors are ignored, because the URL is already created.
+async fn find_target_problem(client: &mut Client, target: &LinkTarget) -> Option<TargetProblem> {
     const CALL_LABEL: &str = "the signed URL's target";
     let LinkTarget { vault, path } = target.clone();
     if target.is_folder() {
         let req =
             ListFilesRequest { vault, prefix: path, page_size: 1, ..ListFilesRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        return client.call(CALL_LABEL, req, rpc).await.is_ok_and(|page| page.files.is_empty());
+        let page = client.call(CALL_LABEL, req, rpc).await.ok()?;
+        return match page.files.first() {
+            Some(file) => needs_pin(file).then_some(TargetProblem::NeedsPin),
+            None => Some(TargetProblem::Missing),
+        };
     }
     let req = GetFileRequest { file: format!("{vault}/{path}") };
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    client.call(CALL_LABEL, req, rpc).await.is_err_and(|failure| failure.is_unknown())
+    match client.call(CALL_LABEL, req, rpc).await {
+        Ok(response) => needs_pin(&response.file?).then_some(TargetProblem::NeedsPin),
+        Err(failure) => failure.is_unknown().then_some(TargetProblem::Missing),
+    }
 }
 
 fn print_signed_urls(
@@ -94,6 +113,7 @@ fn print_signed_urls(
     region: Option<&Region>,
 ) -> Result<CommandOutcome, Failure> {
     let urls: BTreeMap<String, String> = link.urls.into_iter().collect();
+    let url = Some(link.url).filter(|url| !url.is_empty());
     let until = text::time(link.until_ms);
     if let Some(region) = region {
         let Some(url) = urls.get(region.as_str()) else {
@@ -109,19 +129,22 @@ fn print_signed_urls(
         }
     }
     if output.is_json() {
-        output.document(&Link { path: link.path, urls, until })?;
+        output.document(&Link { path: link.path, url, urls, until })?;
         return Ok(CommandOutcome::Done);
     }
-    if urls.is_empty() {
+    if let Some(public) = url.filter(|url| !urls.values().any(|regional| regional == url)) {
+        output.line(&text::plain(&public))?;
+    } else if urls.is_empty() {
         output.line(&text::plain(&link.path))?;
         complain("no edge is known, so only the path is shown; prefix it with the URL of an edge");
         return Ok(CommandOutcome::Done);
+    } else {
+        let mut table = Table::new(["REGION", "URL"]);
+        for (region, url) in &urls {
+            table.row([region.into(), url.into()]);
+        }
+        output.table(&table)?;
     }
-    let mut table = Table::new(["REGION", "URL"]);
-    for (region, url) in &urls {
-        table.row([region.into(), url.into()]);
-    }
-    output.table(&table)?;
     output.remark(&format!("expires at {}", until.unwrap_or_default()))?;
     Ok(CommandOutcome::Done)
 }
@@ -177,13 +200,13 @@ async fn show_signing_secret(
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
     let response = client.call(SIGNING_KEY_LABEL, GetLinkSecretRequest { vault }, rpc).await?;
-    let LinkSecret { secret, number } = response.into();
+    let key = LinkSecret::from(response);
     if output.is_json() {
-        output.document(&LinkSecret { secret, number })?;
+        output.document(&key)?;
         return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["KEY", "SECRET"]);
-    table.row([number.to_string().into(), secret.into()]);
+    table.row([key.number.to_string().into(), key.secret.into()]);
     output.table(&table)?;
     output.remark(
         "keep this secret safe: anyone who has it can sign URLs for every file in the vault",

@@ -205,7 +205,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
             or_dash(&site.live_deploy).into(),
             output.time(site.deployed_at_ms).into(),
             (&site.vault_id).into(),
-            or_dash(&site.url).into(),
+            or_dash(shown_url(&site.url, site.needs_pin)).into(),
             or_dash(protection::label(site)).into(),
         ]);
     }
@@ -265,6 +265,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
         owner,
         vault_id,
         url,
+        needs_pin,
         primary_domain,
         force_https,
         domains,
@@ -290,7 +291,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
             ("name", name),
             ("owner", owner),
             ("vault", vault_id),
-            ("URL", url),
+            ("URL", shown_url(&url, needs_pin).to_owned()),
             ("live", live),
             ("deployed", output.time(deployed_at_ms)),
             ("domains", domains.join(", ")),
@@ -370,6 +371,11 @@ fn print_fields(
         output.line(&text::plain(&format!("{label:<width$} {}", or_dash(&value))))?;
     }
     Ok(())
+}
+
+/// Returns the URL of a site or deploy, or the reason that edges reject it.
+fn shown_url(url: &str, needs_pin: bool) -> &str {
+    if needs_pin && !url.is_empty() { "none until pinned (content.only)" } else { url }
 }
 
 fn or_dash(value: &str) -> &str {

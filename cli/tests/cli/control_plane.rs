@@ -367,6 +367,8 @@ impl AdminService for Service {
         let nodes = self.state().holdings.clone();
         Ok(Response::new(ExplainResponse {
             resolved_by_host: false,
+            public_url: String::new(),
+            blob_url_rejected: false,
             restriction: String::new(),
             id: asked.into_inner().id,
             blocked: true,

@@ -3,6 +3,7 @@
 mod alerts;
 mod analytics;
 mod backup;
+mod cdn;
 mod encryption;
 mod healing;
 mod health;
@@ -25,6 +26,7 @@ pub use self::{
     alerts::Alerts,
     analytics::Analytics,
     backup::{Backup, BackupDestination},
+    cdn::Cdn,
     encryption::Encryption,
     healing::Healing,
     health::Health,
@@ -89,6 +91,8 @@ pub struct Config {
     pub encryption: Encryption,
     /// Automatic backups.
     pub backup: Backup,
+    /// The public URL of all regions.
+    pub cdn: Cdn,
     /// The S3-compatible API.
     pub s3: S3,
     /// Website hosting and custom domains.
@@ -137,6 +141,7 @@ impl Config {
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
         self.encryption.check(&self.uploads, &mut problems);
         self.backup.check(&mut problems);
+        self.cdn.check(&self.sites.domain, &self.walrus_sites.domain, &mut problems);
         self.s3.check(&mut problems);
         self.sites.check(&mut problems);
         self.walrus_sites.check(&self.walrus, &self.sites, &mut problems);

@@ -11,6 +11,7 @@ mod encryption;
 mod event_log;
 mod fleet;
 mod full_nodes;
+mod global_url;
 pub mod ops;
 mod public_urls;
 mod publishers;
@@ -95,9 +96,28 @@ impl Doctor {
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::fetch_edge_clocks_and_settings(nodes, &statuses).await;
-        let (regions, urls, publishers, database, committee, quilts, full_nodes, renewals) = tokio::join!(
+        let global = nodes.public_url.as_ref();
+        let (
+            regions,
+            urls,
+            global_check,
+            publishers,
+            database,
+            committee,
+            quilts,
+            full_nodes,
+            renewals,
+        ) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
-            public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
+            public_urls::check(
+                &self.http,
+                health,
+                &edges.tested,
+                global,
+                blob,
+                self.is_public_network
+            ),
+            Box::pin(global_url::check(&self.http, global, &statuses)),
             publishers::check(health, store),
             fleet::measure_database_clock_skew(store),
             storage_nodes::read_committee(committees),
@@ -127,6 +147,7 @@ impl Doctor {
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
+        checks.extend(global_check);
         checks.extend(urls.checks);
         checks.extend(fleet::check_clocks(&edges.tested, database));
         checks.extend(certificates::check(

@@ -14,7 +14,6 @@ mod schedule;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use tokio::time::Instant;
 use tokio_rustls::rustls::RootCertStore;
 use wcdn_config::{Config, Sites};
 use wcdn_daemon::config::Problems;
@@ -28,6 +27,7 @@ use wcdn_store::{
     now_ms,
     sealing::Sealer,
 };
+use wcdn_walrus::BaseUrl;
 
 use self::{dns::DnsChecker, job::DomainJob, schedule::Schedule};
 use crate::{fleet::Nodes, jobs::Jobs};
@@ -86,11 +86,11 @@ impl DomainManager {
         hosts
     }
 
-    /// Returns the host names or IP addresses in the edges' public URLs.
+    /// Returns the host names or IP addresses in `cdn.public_url` and in the edges' own URLs.
     fn edge_hosts(&self) -> BTreeSet<String> {
-        let nodes = self.nodes.tracker.lock().nodes(Instant::now());
-        let urls = nodes.iter().filter_map(|node| node.who.edge_url.parse::<http::Uri>().ok());
-        urls.filter_map(|url| url.host().map(str::to_ascii_lowercase)).collect()
+        let urls =
+            self.nodes.viewer_urls().into_iter().filter_map(|url| url.parse::<BaseUrl>().ok());
+        urls.map(|url| url.host().to_ascii_lowercase()).collect()
     }
 
     /// Returns whether a site with this name would have one of the deployment's own host names, or be a parent of one.

@@ -10,15 +10,19 @@ pub mod regions;
 mod rollback;
 pub mod sessions;
 pub mod tracker;
+pub(crate) mod urls;
 mod verification;
 
 use std::sync::Arc;
 
 use http::HeaderValue;
 use parking_lot::Mutex;
+use tokio::time::Instant;
+use wcdn_config::Config;
 use wcdn_gossip::frame::IssuerKeys;
-use wcdn_proto::{MAX_PINS, Position, billing::internal_read_token};
+use wcdn_proto::{MAX_PINS, Position, Region, billing::internal_read_token};
 use wcdn_store::fleet::model::NodeRegistration;
+use wcdn_walrus::BaseUrl;
 
 use self::{
     gossip::Gossip, lineage::LineageCheck, pins::Pins, preloads::Preloads, rollback::RollbackCheck,
@@ -28,6 +32,10 @@ use self::{
 /// State of all edges in the cluster.
 #[derive(Debug)]
 pub struct Nodes {
+    /// The URL at which viewers reach any region: `cdn.public_url`.
+    pub(crate) public_url: Option<BaseUrl>,
+    /// The region in which this control plane runs.
+    pub(crate) local_region: Region,
     /// Marks this control plane's reads from edges, so that no tenant is billed for them.
     pub(crate) internal_read_token: HeaderValue,
     /// Locked briefly, and never across an await.
@@ -47,6 +55,7 @@ impl Nodes {
     /// Creates the state for up to `max_sessions` concurrent sessions. `issuers` holds the keys of this cluster's
     /// control planes.
     pub fn new(
+        config: &Config,
         tracker: Arc<Mutex<Tracker>>,
         gossip: Option<Gossip>,
         issuers: IssuerKeys,
@@ -57,6 +66,8 @@ impl Nodes {
         let mut token = HeaderValue::from_str(&token).expect("hex digits are valid in a header");
         token.set_sensitive(true);
         Self {
+            public_url: config.cdn.public_url.clone(),
+            local_region: config.gossip.region.clone(),
             internal_read_token: token,
             tracker,
             // Nodes report all existing pins, even if the configured limit is now lower.
@@ -68,6 +79,18 @@ impl Nodes {
             lineage: LineageCheck::new(pepper),
             gossip,
         }
+    }
+
+    /// Returns `cdn.public_url`, or an empty string if it is not set.
+    pub(crate) fn public_url_text(&self) -> String {
+        self.public_url.as_ref().map(BaseUrl::to_string).unwrap_or_default()
+    }
+
+    /// Returns every base URL at which viewers reach an edge, starting with the public URL.
+    pub(crate) fn viewer_urls(&self) -> Vec<String> {
+        let edges = self.tracker.lock().nodes(Instant::now());
+        let regional = edges.iter().map(|edge| edge.who.edge_url.clone());
+        self.public_url.iter().map(BaseUrl::to_string).chain(regional).collect()
     }
 
     /// Passes a position reported over a session to gossip, so that those frames are not resent.

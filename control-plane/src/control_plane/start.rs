@@ -213,7 +213,8 @@ async fn start_components(
     );
     let pepper = records.store.pepper().await?.of_edges();
     let nodes =
-        Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions, pepper.as_bytes()));
+        Nodes::new(&config, tracker, gossip, secrets.issuers, max_sessions, pepper.as_bytes());
+    let nodes = Arc::new(nodes);
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
@@ -292,7 +293,8 @@ async fn start_components(
     };
     let (cordons, alerting) = Box::pin(monitoring::start(deps, &mut registry, &jobs)).await?;
     let region_drains = Box::pin(RegionDrains::start(records.store.clone(), &jobs)).await?;
-    let view = Arc::new(FileView::new(Arc::clone(&nodes), committees.clone(), &config));
+    let view = FileView::new(Arc::clone(&nodes), records.log.clone(), committees.clone(), &config);
+    let view = Arc::new(view);
     let s3_roots = secrets.s3_roots.iter().map(|root| *root.expose()).collect();
     let s3 = S3Api {
         records: records.clone(),

@@ -224,6 +224,7 @@ pub(crate) fn register(name: &str, applied: Option<Position>) -> Register {
         keys: false,
         cordons: false,
         pending_files: true,
+        content_only: 0,
         followed_log: None,
     }
 }

@@ -27,6 +27,11 @@ pub struct File {
     pub current: Version,
     /// Number of versions of the file.
     pub versions: u32,
+    /// Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
+    /// file is in the trash, if `needsPin` is true, or if no host is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub url: Option<String>,
     /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
     /// Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
     /// has disabled `uploads.serve_pending`. Empty for a file in the trash.
@@ -99,6 +104,20 @@ pub struct Version {
     /// before WCDN recorded CIDs.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     pub cid: Option<String>,
+    /// Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
+    /// `serverSideEncryption` is true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub blob_url: Option<String>,
+    /// True if an edge rejects blob URLs, because its `content.only` is `names`. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub names_only: bool,
+    /// True if an edge rejects every URL of this version until it is pinned, because its `content.only` is `pinned`.
+    /// Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_pin: bool,
     /// URL that serves this exact version by its blob ID, for each region.
     pub urls: BTreeMap<String, String>,
     /// Regions that have fetched this version.
@@ -249,6 +268,7 @@ impl From<admin::File> for File {
             metadata: file.metadata.into_iter().collect(),
             current: file.current.unwrap_or_default().into(),
             versions: file.versions,
+            url: some(file.url),
             urls_by_name: file.urls.into_iter().collect(),
             site_url: some(file.site_url),
             created_at: time(file.created_at_ms),
@@ -274,6 +294,9 @@ impl From<admin::Version> for Version {
             server_side_encryption: version.server_side_encryption,
             content_type: version.media_type,
             cid: some(version.cid),
+            blob_url: some(version.blob_url),
+            names_only: version.names_only,
+            needs_pin: version.needs_pin,
             urls: version.urls.into_iter().collect(),
             served: version.served,
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),

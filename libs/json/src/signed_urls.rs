@@ -11,7 +11,7 @@ use crate::{
     keys::{moment, span},
     now_ms,
     purge::Change,
-    time,
+    some, time,
 };
 
 /// Settings for a new signed URL: the files that it gives access to, and when it expires.
@@ -48,6 +48,11 @@ pub struct Link {
     /// Path of the signed URL, valid on any edge.
     #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
     pub path: String,
+    /// Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
+    /// host is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub url: Option<String>,
     /// Full signed URL for an edge in each available region.
     pub urls: BTreeMap<String, String>,
     /// Time when the URL expires.
@@ -57,11 +62,16 @@ pub struct Link {
 
 /// The secret for creating signed URLs in your own code.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct LinkSecret {
     /// The 32-byte signing secret, in hexadecimal.
     pub secret: String,
     /// Version number of the signing secret. Every signed URL includes the version number of the secret that signed it.
     pub number: u32,
+    /// The deployment's public URL (`cdn.public_url`). Omitted if it is not set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub public_url: Option<String>,
 }
 
 /// Options for revoking a vault's signed URLs.
@@ -122,13 +132,13 @@ impl LinkRotation {
 impl From<admin::CreateLinkResponse> for Link {
     fn from(link: admin::CreateLinkResponse) -> Self {
         let urls = link.urls.into_iter().collect();
-        Self { path: link.path, urls, until: time(link.until_ms) }
+        Self { path: link.path, url: some(link.url), urls, until: time(link.until_ms) }
     }
 }
 
 impl From<admin::GetLinkSecretResponse> for LinkSecret {
     fn from(key: admin::GetLinkSecretResponse) -> Self {
-        Self { secret: hex(&key.secret), number: key.number }
+        Self { secret: hex(&key.secret), number: key.number, public_url: some(key.public_url) }
     }
 }
 

@@ -27,6 +27,10 @@ pub struct Site {
     /// URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null.
     #[schema(example = "https://blog.sites.example.com/")]
     pub url: Option<String>,
+    /// True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_pin: bool,
     /// ID of the live deploy. Null before the first deploy.
     pub live_deploy: Option<String>,
     /// Message of the live deploy. Null if it has none, or before the first deploy.
@@ -143,6 +147,10 @@ pub struct Deploy {
     /// URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
     /// `sites.domain`. Also null if the deploy was password-protected, is not live, and the site no longer has a password.
     pub url: Option<String>,
+    /// True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_pin: bool,
     /// Description of the deploy, such as a commit message.
     pub message: Option<String>,
     /// Number of files.
@@ -275,6 +283,7 @@ impl From<admin::Site> for Site {
             owner: site.owner,
             vault_id: site.vault_id,
             url: some(site.url),
+            needs_pin: site.needs_pin,
             live_deploy: some(site.live_deploy),
             live_deploy_message: some(site.live_deploy_message),
             renews: site.renews,
@@ -334,6 +343,7 @@ impl From<admin::Deploy> for Deploy {
             id: deploy.id,
             site: deploy.site,
             url: some(deploy.url),
+            needs_pin: deploy.needs_pin,
             message: some(deploy.message),
             files: deploy.files,
             bytes: deploy.bytes,

@@ -21,6 +21,10 @@ pub struct WalrusSite {
         example = "https://29gjzk8yjl1v7zm2etee1siyzaqfj9jaru5ufs6yyh1yqsgun2.wal.example.com/"
     )]
     pub url: String,
+    /// True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_pin: bool,
     /// SuiNS names that are known to point to the site. `docs.sui` is served at the subdomain `docs`.
     #[schema(example = json!(["docs.sui"]))]
     pub suins_names: Vec<String>,
@@ -89,6 +93,7 @@ impl From<admin::WalrusSite> for WalrusSite {
             object_id: site.object_id,
             name: site.name,
             url: site.url,
+            needs_pin: site.needs_pin,
             suins_names: site.suins_names,
             version: site.version,
             files: site.files,

@@ -21,6 +21,10 @@ pub(super) fn response(edge: &Edge) -> Response<Body> {
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // `wcdn doctor` compares the name with the edges of its deployment.
+    if let Ok(name) = HeaderValue::from_str(edge.response_headers.node()) {
+        headers.insert("x-edge", name);
+    }
     response
 }
 

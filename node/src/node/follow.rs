@@ -11,13 +11,13 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_crypto::content::KeyTransport;
 use wcdn_daemon::secret::Key;
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_types::pb::edge::v1::{FindNamesRequest, Register};
+use wcdn_types::pb::edge::v1::{ContentOnly, FindNamesRequest, Register};
 use wcdn_walrus::Resolver;
 
 use super::{checkpoint::Checkpointer, startup};
 use crate::{
     cache::fill::prefetch::Prefetcher,
-    config::Config,
+    config::{Config, Only},
     control::{
         ControlCatchup, OpenSessions, Sessions,
         committee::CommitteeUpdater,
@@ -317,6 +317,11 @@ fn renew_spool_leases(edge: &Edge, sessions: OpenSessions) {
 }
 
 fn register(config: &Config, address: SocketAddr, incarnation: u64) -> Register {
+    let content_only = match config.content.only {
+        None => ContentOnly::Unspecified,
+        Some(Only::Names) => ContentOnly::Names,
+        Some(Only::Pinned) => ContentOnly::Pinned,
+    };
     Register {
         node: config.node.id.to_string(),
         region: config.node.region.to_string(),
@@ -334,6 +339,7 @@ fn register(config: &Config, address: SocketAddr, incarnation: u64) -> Register 
         keys: true,
         cordons: true,
         pending_files: true,
+        content_only: content_only.into(),
         followed_log: None,
     }
 }

@@ -142,11 +142,17 @@ pub(super) fn print_file_details(
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
-        print_fields(output, &file_document(file), extras)
+        let named_url = pin_hint(&file).unwrap_or_else(|| url_by_name(&file).to_owned());
+        print_fields(output, &file_document(file), named_url, extras)
     }
 }
 
-fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails) -> io::Result<()> {
+fn print_fields(
+    output: &Output,
+    file: &json::File,
+    named_url: String,
+    extras: &FileDisplayDetails,
+) -> io::Result<()> {
     let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
@@ -173,7 +179,7 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
     for (label, value) in [
         ("id", file.id.clone()),
         ("file", format!("{}/{}", file.vault, file.name)),
-        ("named URL", file.urls_by_name.values().next().cloned().unwrap_or_default()),
+        ("named URL", named_url),
         ("tags", file.tags.join(", ")),
         ("metadata", metadata.join(", ")),
         ("version", format!("{} of {}", version.version, file.versions)),
@@ -199,9 +205,19 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
     }
     if version.server_side_encryption {
         output.line(&format!("{:<15} server-side", "encrypted"))?;
+    }
+    if version.names_only || version.needs_pin {
+        return Ok(());
+    }
+    if version.server_side_encryption {
         output.line(&format!("{:<15} {ENCRYPTED_BLOB_URLS}", "blob URLs"))?;
     } else if signed.is_some() && !version.urls.is_empty() {
         output.line(&format!("{:<15} {BLOB_URLS}", "blob URLs"))?;
+    }
+    if let Some(url) = &version.blob_url
+        && !version.urls.values().any(|regional| regional == url)
+    {
+        output.line(&text::plain(&format!("{:<15} {url}", "blob URL")))?;
     }
     for (region, url) in &version.urls {
         output.line(&text::plain(&format!("{region:<15} {url}")))?;
@@ -224,19 +240,41 @@ pub(in crate::commands) fn blob(version: &Version) -> &str {
     if version.content_id.is_empty() { NOTHING } else { &version.content_id }
 }
 
-/// Returns a version's blob URL in one region, or a placeholder if the URL does not return the uploaded bytes.
+/// Returns a version's blob URL, or a placeholder if the URL does not return the uploaded bytes.
 pub(in crate::commands) fn url(version: &Version) -> &str {
-    first_region_url(&version.urls).filter(|_| !version.server_side_encryption).unwrap_or(NOTHING)
+    if version.server_side_encryption || version.names_only || version.needs_pin {
+        return NOTHING;
+    }
+    preferred_url(&version.blob_url, &version.urls).unwrap_or(NOTHING)
 }
 
-/// Returns a file's named URL in one region; empty if there is none.
+/// Returns a file's named URL; empty if there is none, or if edges reject it.
 pub(in crate::commands) fn url_by_name(file: &File) -> &str {
-    first_region_url(&file.urls).unwrap_or_default()
+    preferred_url(&file.url, &file.urls).filter(|_| !needs_pin(file)).unwrap_or_default()
 }
 
-/// Returns the URL of the alphabetically first region.
-pub(super) fn first_region_url(urls: &HashMap<String, String>) -> Option<&str> {
-    urls.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
+/// Returns whether edges reject a file until it is pinned.
+pub(in crate::commands) fn needs_pin(file: &File) -> bool {
+    file.current.as_ref().is_some_and(|version| version.needs_pin)
+}
+
+/// Returns the text that replaces the URLs of a file that must be pinned first.
+pub(in crate::commands) fn pin_hint(file: &File) -> Option<String> {
+    (needs_pin(file) && file.trashed_at_ms == 0).then(|| {
+        let command = format!("wcdn cache pins create {}", text::quoted(&path(file)));
+        format!("none until the file is pinned (content.only); once it is stored, run: {command}")
+    })
+}
+
+/// Returns the URL that the control plane chose. Older ones send only regional URLs, of which this takes the first.
+pub(super) fn preferred_url<'a>(
+    chosen: &'a str,
+    regional: &'a HashMap<String, String>,
+) -> Option<&'a str> {
+    if !chosen.is_empty() {
+        return Some(chosen);
+    }
+    regional.iter().min_by_key(|(region, _)| *region).map(|(_, url)| url.as_str())
 }
 
 /// Returns a version's state as a coloured table cell.

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{CreateLinkRequest, File, GetVaultRequest, Vault, VaultAccess};
 
-use super::print::{first_region_url, path};
+use super::print::{path, pin_hint, preferred_url};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -36,6 +36,9 @@ pub(super) async fn signed_url_hint_if_not_public(
 
 /// Returns a signed URL for a single file. For several files, or if the key may not sign, returns the command that creates one.
 pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]) -> String {
+    if let Some(hint) = files.iter().find_map(pin_hint) {
+        return hint;
+    }
     if let [file] = files {
         let (vault, path) = (file.vault.clone(), file.name.clone());
         let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
@@ -44,7 +47,7 @@ pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]
             let expires_at = text::time(link.until_ms).unwrap_or_default();
             return format!(
                 "{} (expires {expires_at})",
-                first_region_url(&link.urls).unwrap_or(&link.path)
+                preferred_url(&link.url, &link.urls).unwrap_or(&link.path)
             );
         }
     }

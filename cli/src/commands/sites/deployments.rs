@@ -12,7 +12,7 @@ use super::{
     deploy::{DEPLOY_LABEL, MIN_CALL_TIMEOUT},
     fetch_pages, fetch_site, or_dash, print_fields,
     published::{Published, state_label},
-    report_deletion, server_side_encryption,
+    report_deletion, server_side_encryption, shown_url,
 };
 use crate::{
     args::sites::{DeploysCommand, RollbackArgs},
@@ -139,7 +139,9 @@ async fn show(
 /// Returns the deploy's own URL, or an empty string if edges do not serve it.
 fn served_url(deploy: &Deploy) -> &str {
     match deploy.state() {
-        DeployState::Live | DeployState::Superseded | DeployState::Preview => &deploy.url,
+        DeployState::Live | DeployState::Superseded | DeployState::Preview => {
+            shown_url(&deploy.url, deploy.needs_pin)
+        }
         _ => "",
     }
 }

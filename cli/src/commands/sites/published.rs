@@ -6,7 +6,7 @@ use serde::Serialize;
 use wcdn_json::sites as json;
 use wcdn_proto::pb::admin::v1::{Change, Deploy, DeployState, Receipt, Site};
 
-use super::{date, print_fields, warn_if_no_url};
+use super::{date, print_fields, shown_url, warn_if_no_url};
 use crate::{
     args::{WaitArgs, sites::NoWaitArgs},
     client::Client,
@@ -143,7 +143,7 @@ impl Published {
             let command = format!("wcdn promote {} --site {}", deploy.id, deploy.site);
             fields.push(("next", format!("to make it live, run: {command}")));
         }
-        fields.push(("URL", self.url().to_owned()));
+        fields.push(("URL", shown_url(self.url(), deploy.needs_pin).to_owned()));
         print_fields(output, fields)
     }
 }

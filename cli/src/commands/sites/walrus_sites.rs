@@ -12,7 +12,7 @@ use wcdn_proto::{
     walrus_site::WalrusSiteName,
 };
 
-use super::{PAGE_SIZE, date, fetch_pages, or_dash};
+use super::{PAGE_SIZE, date, fetch_pages, or_dash, shown_url};
 use crate::{
     args::{WaitArgs, sites::WalrusSitesCommand},
     client::{Admin, Client},
@@ -180,7 +180,8 @@ fn print_table(output: &Output, sites: &[WalrusSite]) -> io::Result<()> {
             or_dash(&describe_problems(site, is_expired)).into(),
         ]);
         let url = suins_url(site).filter(|_| !output.shows_details());
-        table.row([url.as_deref().unwrap_or(&site.url), "", "", "", "", "", ""].map(Cell::from));
+        let url = shown_url(url.as_deref().unwrap_or(&site.url), site.needs_pin);
+        table.row([url, "", "", "", "", "", ""].map(Cell::from));
     }
     output.uncut_table(&table)
 }

@@ -43,7 +43,7 @@ struct FailedUploadJson<'a> {
     problem: String,
 }
 
-/// Prints each file with its blob URL and named URL in one region.
+/// Prints each file with its blob URL and named URL.
 pub(super) fn print_upload_results(output: &Output, results: &UploadResults) -> io::Result<()> {
     let UploadResults { files, failed, .. } = results;
     for (name, failure) in failed {

@@ -4,7 +4,7 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 use super::{UploadResults, cost::StoragePurchases, is_failed, waiting};
 use crate::{
-    commands::files::print::{BLOB_URLS, ENCRYPTED_BLOB_URLS, path, url_by_name},
+    commands::files::print::{BLOB_URLS, ENCRYPTED_BLOB_URLS, path, pin_hint, url_by_name},
     output::{Output, complain},
     text::{self, bytes, count, wal},
 };
@@ -108,6 +108,9 @@ fn describe_expiry(results: &UploadResults) -> String {
 pub(super) fn describe_url(results: &UploadResults, first: &File) -> String {
     if let Some(url_or_hint) = &results.signed_url {
         return format!("signed URL: {url_or_hint}");
+    }
+    if let Some(hint) = results.files.iter().find_map(pin_hint) {
+        return format!("URL: {hint}");
     }
     let is_pending = results.files.iter().any(waiting::is_in_progress);
     let pending_note = if is_pending && !results.terms.is_some_and(|terms| terms.serves_pending) {

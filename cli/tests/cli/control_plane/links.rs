@@ -21,7 +21,12 @@ impl LinkService for Service {
         let CreateLinkRequest { vault, path, .. } = request.into_inner();
         let path = format!("/cdn/l/1~1~f~x/{vault}/{path}");
         let urls = [("eu".to_owned(), format!("https://eu.example{path}"))].into();
-        Ok(Response::new(CreateLinkResponse { path, urls, until_ms: COMMITTED_AT_MS }))
+        Ok(Response::new(CreateLinkResponse {
+            path,
+            url: String::new(),
+            urls,
+            until_ms: COMMITTED_AT_MS,
+        }))
     }
 
     async fn rotate_link_key(

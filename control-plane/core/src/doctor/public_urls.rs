@@ -28,11 +28,12 @@ pub(super) struct PublicUrlResults {
     pub(super) expiries: Vec<CertificateExpiry>,
 }
 
-/// Checks every configured `node.url`, and one address in each region that has none.
+/// Checks every configured `node.url`, and one address in each region that has none. Also reads the certificate of `global_url`.
 pub(super) async fn check(
     http: &HttpClient,
     health: &Monitor,
     edges: &[TestedEdge],
+    global_url: Option<&BaseUrl>,
     blob: Option<BlobId>,
     is_public_network: bool,
 ) -> PublicUrlResults {
@@ -44,7 +45,7 @@ pub(super) async fn check(
     let checks =
         distinct.values().map(|edge| check_public_url(http, health, edge, blob, is_public_network));
     let urls = distinct.keys().filter_map(|(_, url)| url.and_then(|url| url.parse().ok()));
-    let mut urls: Vec<BaseUrl> = urls.collect();
+    let mut urls: Vec<BaseUrl> = urls.chain(global_url.cloned()).collect();
     urls.sort_by_key(BaseUrl::to_string);
     urls.dedup();
     let expiries =
@@ -109,7 +110,7 @@ fn is_address_usable_by_viewers(url: &BaseUrl, is_public_network: bool) -> bool 
 }
 
 /// Requests `/status`, to which an edge responds with "OK".
-async fn probe_status_endpoint(http: &HttpClient, url: &BaseUrl) -> Result<(), String> {
+pub(super) async fn probe_status_endpoint(http: &HttpClient, url: &BaseUrl) -> Result<(), String> {
     let mut request = Request::new(Full::<Bytes>::default());
     *request.uri_mut() = url.join("/status");
     let response = http.send(request).await.map_err(|error| with_causes(&error))?;

@@ -2,6 +2,7 @@
 
 use wcdn_config::{Sites, is_host_name};
 use wcdn_proto::site::is_within;
+use wcdn_walrus::BaseUrl;
 
 use super::dns::OWNERSHIP_PREFIX;
 use crate::refusal::Refusal;
@@ -38,8 +39,7 @@ pub(super) fn check_claimable(
     edge_urls: &[String],
 ) -> Result<(), Refusal> {
     let is_edge = |url: &String| {
-        url.parse::<http::Uri>()
-            .is_ok_and(|url| url.host().is_some_and(|edge| edge.eq_ignore_ascii_case(host)))
+        url.parse::<BaseUrl>().is_ok_and(|url| url.host().eq_ignore_ascii_case(host))
     };
     if config
         .reserved_hosts

@@ -1,6 +1,5 @@
 //! Domain operations: add, list, check, set the certificate and remove.
 
-use tokio::time::Instant;
 use wcdn_config::Limits;
 use wcdn_proto::pb::admin::v1::{self as admin, DomainState};
 use wcdn_store::{
@@ -40,8 +39,7 @@ pub async fn add(
 ) -> Result<admin::AddDomainResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
     let host = host::parse(&request.host)?;
-    let nodes = domains.nodes.tracker.lock().nodes(Instant::now());
-    let edge_urls: Vec<String> = nodes.iter().map(|node| node.who.edge_url.clone()).collect();
+    let edge_urls = domains.nodes.viewer_urls();
     host::check_claimable(&host, &domains.config, &domains.walrus_sites_domain, &edge_urls)?;
     if let DomainSite::Walrus(id) = site {
         // The claim keeps the requested ID, so that it follows a pointer object to another site.

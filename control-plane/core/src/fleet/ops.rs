@@ -18,6 +18,7 @@ use super::{
     Nodes,
     healing::Cordons,
     tracker::{NodeStatus, State},
+    urls::UrlRestrictions,
 };
 use crate::{
     analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, doctor::Doctor,
@@ -150,6 +151,9 @@ pub async fn explain(
         let blocked = is_blocked(&content) || is_blocked(&wcdn_proto::ContentId::Blob(blob));
         (blocked, state.pins().contains(&blob))
     };
+    let public_url = nodes.public_url_text();
+    let restrictions = UrlRestrictions::of(nodes);
+    let blob_url_rejected = restrictions.names_only || (restrictions.pinned_only && !pinned);
     let known = nodes.tracker.lock().nodes(Instant::now());
     let asked = known.into_iter().filter(|node| node.state != State::Lost).map(|node| async move {
         let answer = nodes.sessions.ask(&node.who.node, content, ANSWER).await;
@@ -170,6 +174,8 @@ pub async fn explain(
     };
     let resolved_by_host = resolved.is_some_and(|it| it.is_by_host);
     Ok(admin::ExplainResponse {
+        public_url,
+        blob_url_rejected,
         id: named.to_string(),
         blocked,
         pinned,

@@ -17,7 +17,7 @@ use tokio::{
 use tokio_util::sync::{CancellationToken, DropGuard};
 use wcdn_proto::{
     ContentId, NodeId,
-    pb::edge::v1::{Answer, Ask, Holding},
+    pb::edge::v1::{Answer, Ask, ContentOnly, Holding},
 };
 use wcdn_store::fleet::model::NodeRegistration;
 
@@ -40,6 +40,7 @@ struct Handle {
     number: u64,
     incarnation: u64,
     serves_pending_files: bool,
+    content_only: ContentOnly,
     questions: mpsc::Sender<Question>,
     /// Another handle takes its place: the session ends.
     _present: DropGuard,
@@ -97,6 +98,7 @@ impl Sessions {
         &self,
         who: &NodeRegistration,
         serves_pending_files: bool,
+        content_only: ContentOnly,
     ) -> Result<SessionGuard, Refusal> {
         let place = Arc::clone(&self.room).try_acquire_owned();
         let place = place.map_err(|_| Refusal::Full { what: "sessions" })?;
@@ -113,6 +115,7 @@ impl Sessions {
             incarnation: who.incarnation,
             questions: sender,
             serves_pending_files,
+            content_only,
             _present,
         };
         open.insert(who.node.clone(), handle);
@@ -129,6 +132,11 @@ impl Sessions {
     /// Returns false while an edge is connected that predates pending files.
     pub fn all_serve_pending_files(&self) -> bool {
         self.open.lock().values().all(|handle| handle.serves_pending_files)
+    }
+
+    /// Returns whether a connected edge has this restriction. One is enough to hide a URL, which may reach any edge.
+    pub(crate) fn any_serves_only(&self, restriction: ContentOnly) -> bool {
+        self.open.lock().values().any(|handle| handle.content_only == restriction)
     }
 
     /// Asks a node what it holds of an id.

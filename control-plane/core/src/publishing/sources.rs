@@ -28,16 +28,16 @@ const MAX_AGGREGATOR_SOURCES: usize = 3;
 
 /// The edges that may hold a copy of expired content.
 pub(crate) struct AllEdges {
-    /// The live edges, in random order.
+    /// The live edges, starting with those of the control plane's region.
     pub(crate) live: Vec<Aggregator>,
     /// Whether an edge is known that cannot be queried now.
     pub(crate) has_unreachable: bool,
 }
 
-/// Picks live edges of different regions. `http` must be allowed to reach private addresses. The edges bill these
-/// reads to no tenant.
+/// Picks live edges of different regions, starting with the control plane's own. `http` must be allowed to reach private
+/// addresses. The edges bill these reads to no tenant.
 pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
-    let edges = shuffled_edges(nodes);
+    let edges = edges_local_first(nodes);
     let mut regions = BTreeSet::new();
     let clients = edges
         .iter()
@@ -51,7 +51,7 @@ pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
 
 /// Like [`pick_edges`], but lists every edge.
 pub(crate) fn all_edges(nodes: &Nodes, http: &HttpClient) -> AllEdges {
-    let edges = shuffled_edges(nodes);
+    let edges = edges_local_first(nodes);
     let live = Vec::from_iter(edges.iter().filter_map(|edge| client_if_live(edge, nodes, http)));
     let has_unreachable = live.len() < edges.len();
     AllEdges { live, has_unreachable }
@@ -66,9 +66,11 @@ pub(crate) fn pick_aggregators(health: &Monitor) -> Vec<Aggregator> {
     targets.map(|target| health.prober.aggregator(target)).collect()
 }
 
-fn shuffled_edges(nodes: &Nodes) -> Vec<NodeStatus> {
+fn edges_local_first(nodes: &Nodes) -> Vec<NodeStatus> {
     let mut edges = nodes.tracker.lock().nodes(Instant::now());
     edges.shuffle(&mut rand::rng());
+    // The sort is stable, so the load stays spread within each group.
+    edges.sort_by_key(|edge| edge.who.region != nodes.local_region);
     edges
 }
 

@@ -52,10 +52,10 @@ pub async fn edge_url(
         return Err(S3Code::NoSuchKey.error("only signed requests can read a folder marker"));
     }
     let no_edge = || S3Code::ServiceUnavailable.error("no edge is available; retry later");
-    let edge = view.region_urls().into_values().next().ok_or_else(no_edge)?;
     let name = if vault.name == bucket { bucket } else { vault.id.as_str() };
     let slash = if key.ends_with('/') { "/" } else { "" };
-    Ok(Some(format!("{edge}/cdn/n{}{slash}", encode_path(name, key))))
+    let path = format!("/cdn/n{}{slash}", encode_path(name, key));
+    Ok(Some(view.base_urls().preferred(&path).ok_or_else(no_edge)?))
 }
 
 #[cfg(test)]

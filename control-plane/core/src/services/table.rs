@@ -140,7 +140,7 @@ handlers! {
 
     // LinkService
     CreateLink              => signed_urls::ops::create(records, access, file_view).await;
-    GetLinkSecret           => signed_urls::ops::get_signing_secret(records, access).await;
+    GetLinkSecret           => signed_urls::ops::get_signing_secret(records, access, nodes).await;
     RotateLinkKey           => signed_urls::ops::rotate_signing_key(records).await;
 
     // RegionService
@@ -181,8 +181,8 @@ handlers! {
     ReleaseReservedName     => reserved_names::release(records).await;
 
     // WalrusSiteService
-    ListWalrusSites         => walrus_sites::ops::list(records, walrus_sites).await;
-    RefreshWalrusSites      => walrus_sites::ops::refresh(records, walrus_sites, limits).await;
+    ListWalrusSites         => walrus_sites::ops::list(records, walrus_sites, nodes).await;
+    RefreshWalrusSites      => walrus_sites::ops::refresh(records, walrus_sites, nodes, limits).await;
     PreloadWalrusSite       => walrus_sites::ops::preload(records, walrus_sites, nodes, limits).await;
 
     // WebhookService

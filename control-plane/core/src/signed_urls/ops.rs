@@ -25,6 +25,7 @@ use wcdn_store::{
 use crate::{
     auth::{AccessControl, Caller, Operation},
     files::ops::{FileView, encode_path},
+    fleet::Nodes,
     keys::ops,
     records::Records,
     refusal::Refusal,
@@ -67,14 +68,16 @@ pub async fn create(
     let until_ms = expires_at_s.saturating_mul(1_000);
     let detail = json!({AUDIT_EXPIRY: until_ms, AUDIT_SIGNING_KEY: key});
     record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault, detail);
-    let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
-    let urls = view.region_urls().into_iter().map(url).collect();
-    Ok(admin::CreateLinkResponse { path, urls, until_ms })
+    let bases = view.base_urls();
+    let url = bases.preferred(&path).unwrap_or_default();
+    let urls = bases.by_region(&path);
+    Ok(admin::CreateLinkResponse { path, urls, until_ms, url })
 }
 
 pub async fn get_signing_secret(
     records: &Records,
     access: &AccessControl,
+    nodes: &Nodes,
     caller: &Caller,
     request: admin::GetLinkSecretRequest,
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
@@ -83,7 +86,7 @@ pub async fn get_signing_secret(
     let action = const { Operation::GetLinkSecret.audit_action() };
     record_audit(records, caller, action, &vault, json!({AUDIT_SIGNING_KEY: number}));
     let secret = Bytes::copy_from_slice(secret.as_bytes());
-    Ok(admin::GetLinkSecretResponse { secret, number })
+    Ok(admin::GetLinkSecretResponse { secret, number, public_url: nodes.public_url_text() })
 }
 
 pub async fn rotate_signing_key(

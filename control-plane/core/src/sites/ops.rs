@@ -19,6 +19,7 @@ use super::SiteHosting;
 use crate::{
     auth::Caller,
     domains::DomainManager,
+    fleet::urls::UrlRestrictions,
     ops::{page::PageBuilder, parse},
     records::Records,
     refusal::Refusal,
@@ -220,6 +221,18 @@ async fn count_plain_text_files(records: &Records, site: &Site) -> Result<u64, R
     Ok(records.store.in_turn(site.vault.owner_key(), count).await?)
 }
 
+/// Returns whether an edge rejects a deploy's home page until it is pinned.
+async fn needs_pin(records: &Records, sites: &SiteHosting, site: &Site, deploy: &str) -> bool {
+    let restrictions = UrlRestrictions::of(&sites.nodes);
+    if !restrictions.pinned_only {
+        return false;
+    }
+    let store = &records.store;
+    let content = store.in_time(store.home_page_content(site, deploy)).await;
+    // The caller may have committed a change already, so a failed read only hides the URL.
+    restrictions.needs_pin(&records.log, content.ok().flatten())
+}
+
 async fn to_wire(
     records: &Records,
     sites: &SiteHosting,
@@ -231,12 +244,14 @@ async fn to_wire(
         true => count_plain_text_files(records, site).await?,
         false => 0,
     };
+    let needs_pin = needs_pin(records, sites, site, &site.live).await;
     let primary_domain = domains.iter().find(|it| **it == site.primary_domain);
     Ok(admin::Site {
         name: site.name.clone(),
         owner: site.vault.settings.owner.clone(),
         vault_id: site.vault.id.to_string(),
         url: sites.home_url(&site.name, primary_domain.or(domains.first())),
+        needs_pin,
         live_deploy: site.live.clone(),
         live_deploy_message: site.live_message.clone(),
         renews: site.vault.settings.renews,

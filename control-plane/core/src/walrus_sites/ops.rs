@@ -17,7 +17,7 @@ use wcdn_store::{
 use super::{SiteError, WalrusSites};
 use crate::{
     auth::{Caller, Operation},
-    fleet::{Nodes, ops::preloads},
+    fleet::{Nodes, ops::preloads, urls::UrlRestrictions},
     ops::page::PageBuilder,
     records::Records,
     refusal::Refusal,
@@ -30,6 +30,7 @@ const RESPONSE_TIME_RESERVE: Duration = Duration::from_secs(2);
 pub async fn list(
     records: &Records,
     sites: &WalrusSites,
+    nodes: &Nodes,
     _caller: &Caller,
     request: admin::ListWalrusSitesRequest,
 ) -> Result<admin::ListWalrusSitesResponse, Refusal> {
@@ -41,9 +42,8 @@ pub async fn list(
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let batch = records.store.in_time(records.store.list_walrus_sites(&after, rows)).await?;
-        page.extend(
-            batch.into_iter().map(|site| (site.id.to_string().into_bytes(), to_wire(sites, site))),
-        );
+        let batch = list_to_wire(records, sites, nodes, batch).await?;
+        page.extend(batch.into_iter().map(|site| (site.object_id.clone().into_bytes(), site)));
     }
     let domain = sites.config().domain.clone();
     let (sites, next_page_token) = page.finish();
@@ -53,6 +53,7 @@ pub async fn list(
 pub async fn refresh(
     records: &Records,
     sites: &WalrusSites,
+    nodes: &Nodes,
     limits: &Limits,
     caller: &Caller,
     request: admin::RefreshWalrusSitesRequest,
@@ -73,7 +74,7 @@ pub async fn refresh(
     records.audit.note(AuditDraft { target, detail: json!({"sites": refreshed.len()}), ..draft });
     // Even if nothing changed now, a poll may have just stored an update that the edges have not applied yet.
     let change = try_notify_edges(records, caller).await;
-    let sites = refreshed.into_iter().map(|site| to_wire(sites, site)).collect();
+    let sites = list_to_wire(records, sites, nodes, refreshed).await?;
     Ok(admin::RefreshWalrusSitesResponse { sites, change })
 }
 
@@ -169,10 +170,42 @@ async fn distinct_blobs(records: &Records, site: &WalrusSite) -> Result<Vec<Blob
     Ok(blobs.into_iter().collect())
 }
 
-fn to_wire(sites: &WalrusSites, site: WalrusSite) -> admin::WalrusSite {
+/// Returns the content ID of a site's `/index.html`, or of its first file if it has no such page.
+async fn home_page_content(
+    records: &Records,
+    site: &WalrusSite,
+) -> Result<Option<ContentId>, Refusal> {
+    let store = &records.store;
+    let manifest = store.in_time(store.walrus_site_manifest(&site.manifest_id)).await?;
+    let Some(manifest) = manifest else { return Ok(None) };
+    let files = &manifest.resources;
+    let page = files.iter().find(|file| file.path == "/index.html").or(files.first());
+    Ok(page.and_then(|file| ContentId::try_from(&file.content[..]).ok()))
+}
+
+async fn list_to_wire(
+    records: &Records,
+    sites: &WalrusSites,
+    nodes: &Nodes,
+    list: Vec<WalrusSite>,
+) -> Result<Vec<admin::WalrusSite>, Refusal> {
+    let restrictions = UrlRestrictions::of(nodes);
+    let mut converted = Vec::with_capacity(list.len());
+    for site in list {
+        let home_page = match restrictions.pinned_only {
+            true => Box::pin(home_page_content(records, &site)).await?,
+            false => None,
+        };
+        converted.push(to_wire(sites, site, restrictions.needs_pin(&records.log, home_page)));
+    }
+    Ok(converted)
+}
+
+fn to_wire(sites: &WalrusSites, site: WalrusSite, needs_pin: bool) -> admin::WalrusSite {
     admin::WalrusSite {
         object_id: site.id.to_string(),
         url: sites.site_url(&site),
+        needs_pin,
         name: site.name,
         suins_names: site.suins_names,
         version: site.version,

@@ -94,13 +94,14 @@ pub(crate) async fn open(
     };
     let (proof, preloads, tells_keys) = (register.proof.clone(), register.preloads, register.keys);
     let (heeds, pending_files) = (register.cordons, register.pending_files);
+    let content_only = register.content_only();
     let followed = register.followed_log.clone().unwrap_or_default();
     let (who, applied) = parse::register(register)?;
     if !Box::pin(services.nodes.lineage.admit(&services.records, &who, &followed)).await? {
         return report_unrelated_log(services, up).await;
     }
     services.nodes.rollback.verify_position(&services.records, applied, proof).await?;
-    let entered = services.nodes.sessions.enter(&who, pending_files)?;
+    let entered = services.nodes.sessions.enter(&who, pending_files, content_only)?;
     tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
     let detail = json!({"region": who.region.to_string(), "version": who.version});
     let draft = AuditDraft::system(AuditAction::NODE_REGISTERED, who.node.to_string(), detail);

@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 
 use data_encoding::HEXLOWER;
-use wcdn_proto::pb::admin::v1::MissingFile;
+use wcdn_proto::{ContentId, pb::admin::v1::MissingFile};
 
 use super::model::{Deploy, DeployProgress, NewDeployFile, Site};
 use crate::{
@@ -117,6 +117,30 @@ impl Store {
         Ok(unique
             .map(|(path, name)| MissingFile { path: text(path), upload_name: text(name) })
             .collect())
+    }
+
+    /// Returns the content ID of a deploy's `index.html`, or of its first file if it has no such page. Returns `None` while
+    /// that file has no ID.
+    pub async fn home_page_content(
+        &self,
+        site: &Site,
+        deploy: &str,
+    ) -> Result<Option<ContentId>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let content: Option<Option<Vec<u8>>> = sqlx::query_scalar(concat!(
+            "SELECT b.content",
+            from_deploy_content!(),
+            " AND d.path = COALESCE(\
+             (SELECT e.path FROM deploy_files e WHERE e.deploy = $1 AND e.path = $3), \
+             (SELECT e.path FROM deploy_files e WHERE e.deploy = $1 ORDER BY e.path LIMIT 1))"
+        ))
+        .bind(deploy)
+        .bind(site.vault.id.as_str())
+        .bind(&b"index.html"[..])
+        .fetch_optional(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        Ok(content.flatten().and_then(|bytes| ContentId::try_from(&bytes[..]).ok()))
     }
 
     /// Counts a deploy's files by storage state.

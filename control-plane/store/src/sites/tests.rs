@@ -23,6 +23,7 @@ use crate::{
 };
 
 on_both!(
+    the_home_page_is_index_html_or_else_the_first_file,
     the_version_that_a_deploy_uses_is_renewed_after_an_overwrite,
     a_deployed_version_that_expires_with_its_overwrite_is_recoverable,
     edges_get_the_assets_of_the_next_and_previous_deploy,
@@ -144,6 +145,23 @@ impl Scene {
             "SELECT id, SUBSTR(folded, 18) FROM files WHERE trashed_at_ms = 0 ORDER BY name";
         sqlx::query_as(select).fetch_all(&self.store.readers).await.unwrap()
     }
+}
+
+async fn the_home_page_is_index_html_or_else_the_first_file(on: Backend) {
+    let scene = Scene::new(on).await;
+    let site = scene.site().await;
+    let mut found = Vec::new();
+    for files in [
+        [("a.html", 1), ("index.html", 2)],
+        [("b.html", 2), ("c.html", 1)],
+        [("b.html", 1), ("c.html", 2)],
+    ] {
+        let (deploy, _) = scene.upload(&files).await;
+        found.push(scene.store.home_page_content(&site, &deploy.id).await.unwrap().unwrap());
+    }
+    assert_eq!(found[0], found[1]);
+    assert_ne!(found[0], found[2]);
+    assert_eq!(scene.store.home_page_content(&site, "").await.unwrap(), None);
 }
 
 async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {

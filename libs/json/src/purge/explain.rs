@@ -40,6 +40,14 @@ pub struct Explanation {
     /// The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     restriction: String,
+    /// The deployment's public URL (`cdn.public_url`). Omitted if it is not set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    public_url: Option<String>,
+    /// True if an edge rejects the blob URL because of `content.only`. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    blob_url_rejected: bool,
 }
 
 /// The cache and pin status of a blob, as reported by one edge.
@@ -107,6 +115,8 @@ impl From<admin::ExplainResponse> for Explanation {
             pinned: response.pinned,
             resolved_by_host: response.resolved_by_host,
             restriction: response.restriction,
+            public_url: some(response.public_url),
+            blob_url_rejected: response.blob_url_rejected,
             nodes,
         }
     }

@@ -61,14 +61,14 @@ pub async fn list_folder(
     }
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     let query = build_file_query(records, view, caller, request).await?;
-    let regions = view.region_urls();
+    let edges = view.edge_urls();
     while let Some(rows) = page.next_batch_size() {
         let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_page_token_error)?;
         let batch =
             records.store.in_time(records.store.list_folder_level(&query, after, rows)).await?;
         // A folder counts towards the page's limits as a file that has only a name.
         page.extend(batch.into_iter().map(|(position, entry)| match entry {
-            FolderEntry::File(file) => (position.token(), view.file_with_urls(&file, &regions)),
+            FolderEntry::File(file) => (position.token(), view.file_with_urls(&file, &edges)),
             FolderEntry::Folder(name) => {
                 (position.token(), admin::File { name, ..Default::default() })
             }

@@ -1,16 +1,19 @@
 //! Conversion of files to their API form, with URLs and expiry times.
 
-use std::{collections::BTreeMap, iter, sync::Arc};
+use std::{iter, sync::Arc};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tokio::time::Instant;
 use wcdn_config::{Config, Sites};
 use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
 use wcdn_store::files::model::{File, Version};
 
 use crate::{
     committee::CommitteeTracker,
-    fleet::{Nodes, tracker::State},
+    fleet::{
+        Nodes,
+        urls::{BaseUrls, UrlRestrictions},
+    },
+    log::Log,
     price::PriceModel,
     renewal::text,
     sites::site_url,
@@ -21,6 +24,7 @@ use crate::{
 #[derive(Debug)]
 pub struct FileView {
     nodes: Arc<Nodes>,
+    log: Log,
     committees: CommitteeTracker,
     n_shards: u16,
     /// Storage term of an upload for which neither the uploader nor the vault sets one.
@@ -30,17 +34,21 @@ pub struct FileView {
     sites: Sites,
 }
 
-/// The URL of one live edge per region.
-type RegionUrls = BTreeMap<String, String>;
+/// The state of the edges from which the URLs in one response are built.
+pub(super) struct EdgeUrls {
+    bases: BaseUrls,
+    restrictions: UrlRestrictions,
+}
 
 /// Characters to percent-encode in a path segment: all except the unreserved ones.
 const PATH_SEGMENT_ENCODE_SET: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl FileView {
-    pub fn new(nodes: Arc<Nodes>, committees: CommitteeTracker, config: &Config) -> Self {
+    pub fn new(nodes: Arc<Nodes>, log: Log, committees: CommitteeTracker, config: &Config) -> Self {
         Self {
             nodes,
+            log,
             committees,
             n_shards: config.walrus.n_shards,
             default_epochs: config.storing.epochs,
@@ -92,22 +100,24 @@ impl FileView {
     }
 
     pub fn file(&self, file: &File) -> admin::File {
-        self.file_with_urls(file, &self.region_urls())
+        self.file_with_urls(file, &self.edge_urls())
     }
 
     pub fn files(&self, files: &[File]) -> Vec<admin::File> {
-        let regions = self.region_urls();
-        files.iter().map(|file| self.file_with_urls(file, &regions)).collect()
+        let edges = self.edge_urls();
+        files.iter().map(|file| self.file_with_urls(file, &edges)).collect()
     }
 
     pub fn versions(&self, versions: &[Version]) -> Vec<admin::Version> {
-        let regions = self.region_urls();
-        versions.iter().map(|version| self.version_with_urls(version, &regions)).collect()
+        let edges = self.edge_urls();
+        versions.iter().map(|version| self.version_with_urls(version, &edges)).collect()
     }
 
-    pub(super) fn file_with_urls(&self, file: &File, regions: &RegionUrls) -> admin::File {
-        let path = named_url_path(file);
-        let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
+    pub(super) fn file_with_urls(&self, file: &File, edges: &EdgeUrls) -> admin::File {
+        let current = self.version_with_urls(&file.current, edges);
+        // The name of a trashed file does not resolve.
+        let path = (file.trashed_at_ms == 0).then(|| named_url_path(file));
+        let served_path = path.as_deref().filter(|_| !current.needs_pin);
         admin::File {
             id: file.id.to_string(),
             vault_id: file.vault.to_string(),
@@ -115,7 +125,7 @@ impl FileView {
             name: file.name.to_string(),
             tags: file.tags.clone(),
             metadata: file.metadata.clone().into_iter().collect(),
-            current: Some(self.version_with_urls(&file.current, regions)),
+            current: Some(current),
             versions: file.versions,
             created_at_ms: file.created_at_ms,
             changed_at_ms: file.changed_at_ms,
@@ -123,8 +133,8 @@ impl FileView {
             revision: file.revision,
             warning: file.warning.clone(),
             site_url: self.url_on_site(file).unwrap_or_default(),
-            // The name of a trashed file does not resolve.
-            urls: regions.iter().filter(|_| file.trashed_at_ms == 0).map(url).collect(),
+            url: served_path.and_then(|path| edges.bases.preferred(path)).unwrap_or_default(),
+            urls: path.map(|path| edges.bases.by_region(&path)).unwrap_or_default(),
         }
     }
 
@@ -134,14 +144,15 @@ impl FileView {
         Some([root.strip_suffix('/')?, encode_segments(path.split('/').skip(1)).as_str()].concat())
     }
 
-    fn version_with_urls(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
+    fn version_with_urls(&self, version: &Version, edges: &EdgeUrls) -> admin::Version {
         let stored = &version.stored;
         let content_id = stored.content.map(|content| content.to_string()).unwrap_or_default();
-        let url = |(region, base): (&String, &String)| {
-            (region.clone(), format!("{base}/cdn/{content_id}"))
-        };
         // There are no URLs until the content ID is known.
-        let urls = regions.iter().filter(|_| !content_id.is_empty()).map(url).collect();
+        let path = stored.content.map(|content| format!("/cdn/{content}"));
+        let names_only = edges.restrictions.names_only;
+        let needs_pin = edges.restrictions.needs_pin(&self.log, stored.content);
+        let is_usable = !names_only && !needs_pin && !version.has_server_side_encryption();
+        let usable_path = path.as_deref().filter(|_| is_usable);
         admin::Version {
             number: version.number,
             server_side_encryption: version.has_server_side_encryption(),
@@ -160,7 +171,10 @@ impl FileView {
             cost_frost: stored.cost_frost,
             estimated_cost_frost: stored.estimated_cost_frost,
             publisher: stored.publisher.clone(),
-            urls,
+            blob_url: usable_path.and_then(|path| edges.bases.preferred(path)).unwrap_or_default(),
+            urls: path.map(|path| edges.bases.by_region(&path)).unwrap_or_default(),
+            names_only,
+            needs_pin,
             served: stored.served_regions.clone(),
             cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
             content_id,
@@ -174,23 +188,19 @@ impl FileView {
         match current.state() {
             VersionState::Failed | VersionState::Expired => true,
             VersionState::Certified => {
-                self.region_urls().keys().all(|region| current.served.contains(region))
+                self.base_urls().regions.keys().all(|region| current.served.contains(region))
             }
             _ => false,
         }
     }
 
-    /// Returns one edge URL per region. This scans all nodes, so call it once per response.
-    pub fn region_urls(&self) -> RegionUrls {
-        let nodes = self.nodes.tracker.lock().nodes(Instant::now());
-        let is_live = |state: State| !matches!(state, State::Lost);
-        let live_nodes = nodes.into_iter().filter(|node| is_live(node.state));
-        let mut regions = BTreeMap::new();
-        for node in live_nodes.filter(|node| !node.who.edge_url.is_empty()) {
-            let url = node.who.edge_url.trim_end_matches('/').to_owned();
-            regions.entry(node.who.region.to_string()).or_insert(url);
-        }
-        regions
+    /// Returns the edges' URLs and restrictions. This scans all edges, so call it once per response.
+    pub(super) fn edge_urls(&self) -> EdgeUrls {
+        EdgeUrls { bases: self.base_urls(), restrictions: UrlRestrictions::of(&self.nodes) }
+    }
+
+    pub(crate) fn base_urls(&self) -> BaseUrls {
+        BaseUrls::of(&self.nodes)
     }
 }
 
@@ -220,6 +230,8 @@ fn named_url_path(file: &File) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use http::Uri;
     use percent_encoding::percent_decode_str;
     use proptest::prelude::*;

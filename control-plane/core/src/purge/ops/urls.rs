@@ -17,7 +17,6 @@ use std::{
     sync::Arc,
 };
 
-use tokio::time::Instant;
 use url::Url;
 use wcdn_proto::{RemovalTarget, VaultUrl};
 use wcdn_site::Rules;
@@ -199,8 +198,7 @@ impl UrlContext {
         let Self { records, nodes, domains, s3, .. } = self;
         let list = domains::edges::list_hosts(records, domains, Default::default());
         let list = records.store.in_turn(caller.owner_key(), Box::pin(list)).await?;
-        let nodes = nodes.tracker.lock().nodes(Instant::now());
-        let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
+        let edges = nodes.viewer_urls().into_iter().filter_map(|url| url.parse().ok());
         Ok(Hosts::new(list, edges.collect(), s3.clone()))
     }
 

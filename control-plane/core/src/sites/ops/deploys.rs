@@ -10,7 +10,7 @@ use wcdn_store::{
     sites::model::{Deploy, DeployProgress, Site, Switch},
 };
 
-use super::{find as find_site, manifest, passwords, renewal::deploy_problem};
+use super::{find as find_site, manifest, needs_pin, passwords, renewal::deploy_problem};
 use crate::{
     auth::Caller,
     files::ops::names::notify_edges,
@@ -64,7 +64,7 @@ pub async fn create(
     let missing = store.in_turn(site.vault.owner_key(), missing).await?;
     let progress = progress(records, sites, &site, &mut deploy).await?;
     Ok(admin::CreateDeployResponse {
-        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        deploy: Some(to_wire(records, sites, &site, deploy, progress).await),
         missing,
         warnings,
         is_protected,
@@ -81,7 +81,9 @@ pub async fn get(
     let site = find_site(records, caller, &request.site).await?;
     let mut deploy = find(records, &site, &request.deploy).await?;
     let progress = progress(records, sites, &site, &mut deploy).await?;
-    Ok(admin::GetDeployResponse { deploy: Some(to_wire(sites, &site, deploy, progress)) })
+    Ok(admin::GetDeployResponse {
+        deploy: Some(to_wire(records, sites, &site, deploy, progress).await),
+    })
 }
 
 pub async fn list(
@@ -112,7 +114,7 @@ pub async fn list(
             };
             batch.push((
                 deploy.number.to_be_bytes().to_vec(),
-                to_wire(sites, &site, deploy, progress),
+                to_wire(records, sites, &site, deploy, progress).await,
             ));
         }
         page.extend(batch.into_iter());
@@ -172,7 +174,7 @@ pub async fn publish(
     }
     let change = try_notify_edges(records, caller).await;
     Ok(admin::PublishDeployResponse {
-        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        deploy: Some(to_wire(records, sites, &site, deploy, progress).await),
         change,
     })
 }
@@ -213,7 +215,7 @@ pub async fn roll_back(
         announce_and_publish(records, sites, caller, &site, &deploy, Some(switch)).await?;
     let change = try_notify_edges(records, caller).await;
     Ok(admin::RollBackSiteResponse {
-        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        deploy: Some(to_wire(records, sites, &site, deploy, progress).await),
         change,
     })
 }
@@ -338,7 +340,8 @@ fn is_stored(progress: &DeployProgress) -> bool {
     [progress.missing, progress.storing, progress.failed] == [0; 3]
 }
 
-fn to_wire(
+async fn to_wire(
+    records: &Records,
     sites: &SiteHosting,
     site: &Site,
     deploy: Deploy,
@@ -365,8 +368,10 @@ fn to_wire(
     } else {
         sites.url(&format!("{}--{}", deploy.id, site.name))
     };
+    let needs_pin = needs_pin(records, sites, site, &deploy.id).await;
     admin::Deploy {
         url,
+        needs_pin,
         id: deploy.id,
         site: site.name.clone(),
         state: state.into(),
