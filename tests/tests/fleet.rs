@@ -109,6 +109,8 @@ mod preload;
 mod proofs;
 #[path = "fleet/protocols.rs"]
 mod protocols;
+#[path = "fleet/public_url.rs"]
+mod public_url;
 #[path = "fleet/purchases.rs"]
 mod purchases;
 #[path = "fleet/purge.rs"]
