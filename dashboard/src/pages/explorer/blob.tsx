@@ -39,7 +39,9 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
   const version = file ?? stored.version;
   const onlyFile = stored.files?.find(({ blobId }, _, all) => all.length === 1 && blobId === id);
   const isCiphertext = version?.blobId === id && version.serverSideEncryption;
-  const url = nearest && !isCiphertext ? edgeUrlForPath(nearest, path) : undefined;
+  const host = explanation?.publicUrl ? { edgeUrl: explanation.publicUrl } : nearest;
+  const isServed = !explanation?.blobUrlRejected;
+  const url = host && isServed && !isCiphertext ? edgeUrlForPath(host, path) : undefined;
   const { statusText } = words;
   const pageStatus = explanation
     ? explorerStatus({ explanation, isPatch, file: file ?? onlyFile, version })
@@ -51,6 +53,7 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
         {...pageStatus}
         actions={
           url &&
+          !query.isPending &&
           !explanation?.blocked && (
             <a href={url} target="_blank" rel="noreferrer" className={buttonVariants()}>
               <ExternalLink /> {words.open}
@@ -72,7 +75,7 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
             </>
           }
         >
-          {serving.length > 0 && <EdgeProbePanel nodes={serving} path={path} />}
+          {isServed && serving.length > 0 && <EdgeProbePanel nodes={serving} path={path} />}
           <CacheStatus explanation={explanation} />
         </TwoColumnLayout>
       ) : (

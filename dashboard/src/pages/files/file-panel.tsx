@@ -12,7 +12,7 @@ import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
 import { formatSentence } from "@/format/words";
 import { describeStorageFailure } from "@/pages/uploads/describe-upload";
-import { blobUrl, urlForRegion, useIsFileInPublicVault } from "@/pages/uploads/links";
+import { blobUrl, namedUrl, useIsFileInPublicVault } from "@/pages/uploads/links";
 import { regionCoverage } from "@/pages/uploads/upload";
 import { Badge } from "@/ui/badge";
 import { Button, buttonVariants, CloseButton } from "@/ui/button";
@@ -57,7 +57,7 @@ function FileDetails({ file }: { file: File }) {
   const close = () => setDialog(undefined);
   const isPublic = useIsFileInPublicVault()(file);
   const byId = file.problem ? undefined : blobUrl(file, region);
-  const sign = !file.trashedAt && canLink && (
+  const sign = !file.trashedAt && !file.needsPin && canLink && (
     <Button onClick={() => setDialog("link")}>
       <LinkIcon /> {words.link}
     </Button>
@@ -84,8 +84,9 @@ function FileDetails({ file }: { file: File }) {
             {sign}
           </div>
         )}
-        <UrlRow name={words.siteUrl} url={file.siteUrl ?? undefined} />
-        <UrlRow name={words.byName} url={urlForRegion(file.urlsByName, region)} />
+        {file.needsPin && !file.trashedAt && <Notice tone="warn">{words.needsPin}</Notice>}
+        {!file.needsPin && <UrlRow name={words.siteUrl} url={file.siteUrl ?? undefined} />}
+        <UrlRow name={words.byName} url={namedUrl(file, region)} />
         <UrlRow name={words.byId} url={byId} />
         {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
         <DescriptionList

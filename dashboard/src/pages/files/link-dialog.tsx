@@ -8,7 +8,7 @@ import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { appendTimeZone, formatTimestamp } from "@/format/times";
-import { copyLinks, urlForRegion } from "@/pages/uploads/links";
+import { copyLinks, preferredUrl, publicUrl } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
@@ -48,7 +48,8 @@ export function SignedUrlDialog({
     },
   });
   const link = create.data?.[0];
-  const urls = create.data?.map(({ urls, path }) => urlForRegion(urls, region) ?? path) ?? [];
+  const urls = create.data?.map((signed) => preferredUrl(signed, region) ?? signed.path) ?? [];
+  const globalUrl = link && publicUrl(link);
   const [first] = targets;
   const single = first && targets.length === 1 ? `${first.vault}/${first.path}` : undefined;
   const actions = (
@@ -86,7 +87,7 @@ export function SignedUrlDialog({
             )}
           </p>
           {single ? (
-            <RegionUrls urls={link.urls} />
+            <RegionUrls urls={globalUrl ? { [words.allRegions]: globalUrl } : link.urls} />
           ) : (
             <Button onClick={() => copyLinks(urls)}>{words.copyLinks}</Button>
           )}

@@ -4,7 +4,7 @@ import type { File, Vault } from "@wcdn/client";
 import { ExternalLink } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { useViewFilter } from "@/api/view";
-import { urlForRegion } from "@/pages/uploads/links";
+import { namedUrl } from "@/pages/uploads/links";
 import { buttonVariants } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -13,7 +13,7 @@ import { words } from "./words";
 /** Derives a vault's root URL from the named URL of one of its files. */
 export function siteUrl(files: readonly File[], region?: string): string | undefined {
   return files
-    .map(({ urlsByName }) => urlForRegion(urlsByName, region)?.match(/^.*?\/cdn\/n\/[^/]+\//)?.[0])
+    .map((file) => namedUrl(file, region)?.match(/^.*?\/cdn\/n\/[^/]+\//)?.[0])
     .find(Boolean);
 }
 
@@ -32,7 +32,8 @@ export function SiteAddress({ vault }: { vault: Vault }) {
   if (!isPublic) return <span className="text-muted-foreground">{words.siteRestricted}</span>;
   if (!files.data) return "–";
   const url = siteUrl(files.data.items, region);
-  if (!url) return <span className="text-muted-foreground">{words.siteEmpty}</span>;
+  const absence = files.data.items.some((file) => file.needsPin) ? words.needsPin : words.siteEmpty;
+  if (!url) return <span className="text-muted-foreground">{absence}</span>;
   return (
     <div className="grid justify-items-start gap-1.5">
       <span className="flex items-start gap-1">

@@ -33,6 +33,8 @@ export const words = selectTranslation({
     compression: "Compression",
     repacking: "Repacking",
     siteUrl: "Site URL",
+    needsPin: "No URL until the content is pinned: edges serve only pinned content",
+    allRegions: "All regions",
     siteEmpty: "Available after the first upload",
     siteRestricted: "Not public. Create a signed URL to open the site.",
     copySiteUrl: "Copy site URL",

@@ -65,9 +65,10 @@ export function DeployResultDialog({ result, site, close }: ResultProps) {
   const { id, state, change, uploaded, files, costFrost, expiresAt } = result;
   const isPreview = state === "preview";
   const url = isPreview || !site ? result.url : primaryUrl(site);
+  const address = <SiteUrl key="url" url={url} needsPin={result.needsPin} />;
   const actions = (
     <>
-      {url && <VisitSiteLink url={url} />}
+      {url && !result.needsPin && <VisitSiteLink url={url} />}
       <Button kind="primary" onClick={close}>
         {text.close}
       </Button>
@@ -78,7 +79,7 @@ export function DeployResultDialog({ result, site, close }: ResultProps) {
     <Dialog isOpen wide close={close} title={title} actions={actions}>
       <DescriptionList
         items={[
-          [words.url, isPreview && !url ? words.noPreviewUrl : <SiteUrl key="url" url={url} />],
+          [words.url, isPreview && !url ? words.noPreviewUrl : address],
           [words.deploys.id, <CopyableId key="id" value={id} />],
           [text.uploaded, text.count(formatInteger(uploaded), formatInteger(files))],
           [words.deploys.cost, formatWal(costFrost)],

@@ -36,10 +36,10 @@ const COLUMNS: readonly Column<Deploy>[] = [
   {
     id: "id",
     header: text.id,
-    cell: ({ id, url, state, message, createdAt }) => (
+    cell: ({ id, url, needsPin, state, message, createdAt }) => (
       <>
         {message && <UntrustedText truncate="lines" text={message} className="font-medium" />}
-        {url && SERVED_STATES.includes(state) ? (
+        {url && !needsPin && SERVED_STATES.includes(state) ? (
           <a href={url} title={url} target="_blank" rel="noreferrer" className="link font-mono">
             {id}
           </a>

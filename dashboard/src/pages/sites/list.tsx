@@ -32,7 +32,7 @@ const siteColumns = (
         >
           {site.name}
         </Link>
-        <SiteUrl url={primaryUrl(site)} />
+        <SiteUrl url={primaryUrl(site)} needsPin={site.needsPin} />
       </div>
     ),
   },

@@ -27,7 +27,7 @@ export function SiteSettings({ site }: { site: Site }) {
       <PanelBody>
         <DescriptionList
           items={[
-            [words.url, <SiteUrl key="url" url={site.url} />],
+            [words.url, <SiteUrl key="url" url={site.url} needsPin={site.needsPin} />],
             [words.owner, <UntrustedText key="owner" text={site.owner} />],
             [words.created, <FormattedTimestamp key="created" at={site.createdAt} />],
             [words.storage, site.renews ? words.renews : words.doesNotRenew],

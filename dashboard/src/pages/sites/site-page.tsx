@@ -40,10 +40,10 @@ export function SitePage({ name, query, deployButton }: Props) {
         name={site ? escapeInvisible(site.name) : formatInlineName(name)}
         tone={status?.tone ?? "ok"}
         summary={status?.summary}
-        detail={site && <SiteUrl url={url} />}
+        detail={site && <SiteUrl url={url} needsPin={site.needsPin} />}
         actions={
           <>
-            {url && site?.liveDeploy && <VisitSiteLink url={url} />}
+            {url && site?.liveDeploy && !site.needsPin && <VisitSiteLink url={url} />}
             {deployButton}
           </>
         }

@@ -4,8 +4,15 @@ import type { Site } from "@wcdn/client";
 import { CopyButton } from "@/ui/copy";
 import { words } from "./words";
 
-export function SiteUrl({ url }: { url: string | null | undefined }) {
+interface Props {
+  url: string | null | undefined;
+  /** Whether edges reject the URL until its content is pinned. */
+  needsPin: boolean | undefined;
+}
+
+export function SiteUrl({ url, needsPin }: Props) {
   if (!url) return <span className="text-muted-foreground">{words.noUrl}</span>;
+  if (needsPin) return <span className="text-muted-foreground">{words.needsPin}</span>;
   return (
     <span className="flex items-start gap-1">
       <a href={url} target="_blank" rel="noreferrer" className="link wrap-anywhere">

@@ -19,6 +19,7 @@ export const words = selectTranslation({
     name: "Site",
     url: "URL",
     noUrl: "No URL until a custom domain is verified",
+    needsPin: "No URL until the site's files are pinned",
     noPreviewUrl: "No URL: previews need the operator to set sites.domain",
     pendingDomain: (host: string) => `${host} (waiting for DNS)`,
     copyUrl: "Copy site URL",

@@ -8,7 +8,7 @@ import { useViewFilter } from "@/api/view";
 import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
-import { blobUrl, copyLinks, urlForRegion, useIsFileInPublicVault } from "./links";
+import { blobUrl, copyLinks, namedUrl, useIsFileInPublicVault } from "./links";
 import { words } from "./words";
 
 interface Props {
@@ -21,9 +21,9 @@ export function CopyLinksButton({ files, children }: Props) {
   const [isSigning, setSigning] = useState(false);
   const { region } = useViewFilter();
   const isPublic = files.every(useIsFileInPublicVault());
-  const named = files.filter(({ trashedAt }) => !trashedAt);
+  const named = files.filter(({ trashedAt, needsPin }) => !trashedAt && !needsPin);
   const canSign = useCanCall("createLink") && named.length > 0;
-  const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);
+  const byName = named.flatMap((file) => namedUrl(file, region) ?? []);
   const byId = files.flatMap((file) => blobUrl(file, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (

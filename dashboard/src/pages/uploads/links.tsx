@@ -7,15 +7,35 @@ import { WITHOUT_SITE_VAULTS } from "@/pages/files/site-vaults";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
-/** Returns the URL for the selected region, or else for the first region. */
-export function urlForRegion(urls: Record<string, string>, region?: string): string | undefined {
-  return (region && urls[region]) || urls[Object.keys(urls).sort()[0] ?? ""];
+interface Urls {
+  /** The URL that the control plane chose. */
+  url?: string | undefined;
+  /** The URL in each region. */
+  urls: Record<string, string>;
 }
 
-/** Returns a file's blob URL, unless it does not work yet or would return ciphertext from server-side encryption. */
+/** Returns the URL on the deployment's public host name, if it has one besides the regional ones. */
+export function publicUrl({ url, urls }: Urls): string | undefined {
+  return url && !Object.values(urls).includes(url) ? url : undefined;
+}
+
+/** Returns the public URL, or else the URL for the selected region, or else for the first region. */
+export function preferredUrl({ url, urls }: Urls, region?: string): string | undefined {
+  const regional = (region && urls[region]) || urls[Object.keys(urls).sort()[0] ?? ""];
+  return publicUrl({ url, urls }) ?? regional;
+}
+
+/** Returns a file's named URL, unless edges reject it. */
+export function namedUrl(file: Stored, region?: string): string | undefined {
+  if (file.needsPin) return undefined;
+  return preferredUrl({ url: file.url, urls: file.urlsByName }, region);
+}
+
+/** Returns a file's blob URL, unless it does not work or would return ciphertext from server-side encryption. */
 export function blobUrl(file: Stored, region?: string): string | undefined {
   if (file.status !== "certified" || file.serverSideEncryption) return undefined;
-  return urlForRegion(file.urls, region);
+  if (file.namesOnly || file.needsPin) return undefined;
+  return preferredUrl({ url: file.blobUrl, urls: file.urls }, region);
 }
 
 export function copyLinks(links: readonly string[]): void {

@@ -64,8 +64,8 @@ export function WalrusSiteDetails({ objectId }: { objectId: string }) {
             {site?.suinsNames.length === 0 && <Tag>{words.noSuinsName}</Tag>}
           </>
         }
-        detail={site && <SiteUrl url={readableUrl(site)} />}
-        actions={site && <VisitSiteLink url={readableUrl(site)} />}
+        detail={site && <SiteUrl url={readableUrl(site)} needsPin={site.needsPin} />}
+        actions={site && !site.needsPin && <VisitSiteLink url={readableUrl(site)} />}
       />
       <TwoColumnLayout aside={details}>
         <DomainsPanel site={objectId} />

@@ -33,7 +33,7 @@ const COLUMNS: readonly Column<WalrusSite>[] = [
           {site.suinsNames.length === 0 && <Tag>{words.noSuinsName}</Tag>}
           {hasExpired(site) && <Badge tone="bad">{words.expired}</Badge>}
         </div>
-        <SiteUrl url={readableUrl(site)} />
+        <SiteUrl url={readableUrl(site)} needsPin={site.needsPin} />
         {site.problem && (
           <UntrustedText truncate="lines" text={site.problem} className="text-xs text-warn" />
         )}
