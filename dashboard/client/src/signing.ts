@@ -4,7 +4,7 @@ import type { LinkSecret } from "./generated/schemas.js";
 
 /** Options of `signUrl`. */
 export interface SignOptions {
-  /** Base URL of the edge, such as "https://cdn.example.com". If omitted, the result is a path that works on any edge. */
+  /** Base URL of the CDN, such as the secret's `publicUrl`. If omitted, the result is a path that works on any edge. */
   edge?: string | undefined;
   /** Expiry, in seconds from now or as a date. The default is one hour. */
   expires?: number | Date | undefined;
