@@ -1,6 +1,7 @@
 //! The connection to a control plane: the key in every call, a deadline on every answer, and another
 //! one where the first is gone.
 
+mod connector;
 mod throttle;
 
 use std::{
@@ -27,6 +28,7 @@ use wcdn_proto::pb::admin::v1::{
     webhook_service_client::WebhookServiceClient,
 };
 
+use self::connector::Connector;
 pub(crate) use self::throttle::RateLimitRetries;
 use crate::{
     config::{ApiKey, CONNECT_TIMEOUT, Connection, Way},
@@ -138,8 +140,9 @@ impl Interceptor for Key {
 impl Way {
     async fn connect(&self, key: ApiKey) -> Result<Admin, Failure> {
         let Self { endpoint, address } = self;
+        let connecting = Box::pin(endpoint.connect_with_connector(Connector::default()));
         // All of it together: looking up the name, too, which no limit of the endpoint covers.
-        let Ok(connected) = timeout(CONNECT_TIMEOUT, endpoint.connect()).await else {
+        let Ok(connected) = timeout(CONNECT_TIMEOUT, connecting).await else {
             return Err(Failure::Silent { address: address.clone(), waited: CONNECT_TIMEOUT });
         };
         match connected {

@@ -293,9 +293,9 @@ pub(crate) struct UploadArgs {
     /// Storage period in Walrus epochs (two weeks each on mainnet), at most 53 [default: the vault's setting]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     pub(crate) epochs: u32,
-    /// Number of files to upload in parallel
-    #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=64))]
-    pub(crate) jobs: u16,
+    /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: Option<u16>,
     /// Wait until every file is stored on Walrus and cached in every region
     #[arg(long)]
     pub(crate) wait: bool,

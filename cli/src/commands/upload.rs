@@ -112,8 +112,12 @@ impl PreparedUpload {
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
-        let keys = EncryptionKeys::load(client, &self.args).await?;
-        let vault = signed::vault(client, &self.args.vault).await;
+        let mut vault_client = Box::new(client.clone());
+        let (keys, vault) = tokio::join!(
+            Box::pin(EncryptionKeys::load(client, &self.args)),
+            Box::pin(signed::vault(&mut vault_client, &self.args.vault)),
+        );
+        let keys = keys?;
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
@@ -128,7 +132,6 @@ impl PreparedUpload {
         self.decide(&risks, vault.as_ref())?;
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
-            large_jobs: self.args.jobs,
             settings: UploadSettings {
                 args: &self.args,
                 keys: keys.as_ref(),

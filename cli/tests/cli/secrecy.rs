@@ -61,7 +61,7 @@ async fn serve(control_plane: &ControlPlane, place: &str) {
 
 /// Uploads the film, which breaks off once; and has it served.
 async fn upload(control_plane: &ControlPlane, shell: &Shell) {
-    control_plane.state().shelf.breaks_at = Some(1);
+    control_plane.state().shelf.breaks_at = Some(1 << 20);
     shell.run("upload film.mp4 --vault safe -q").await.done();
     let token = control_plane.state().shelf.heads[0].token.clone();
     serve(control_plane, &token).await;

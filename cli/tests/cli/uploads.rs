@@ -25,7 +25,7 @@ fn offsets(control_plane: &ControlPlane) -> Vec<u64> {
     control_plane.state().shelf.heads.iter().map(|head| head.offset).collect()
 }
 
-/// A file of three pieces and a bit.
+/// A file of a little over 3 MiB.
 fn film(shell: &Shell) -> PathBuf {
     shell.file("film.mp4", &"film".repeat(800_000))
 }
@@ -99,11 +99,31 @@ async fn links_to_files_are_followed_and_links_to_folders_are_not() {
 }
 
 #[tokio::test]
+async fn small_files_are_uploaded_32_at_a_time() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    for n in 0..40 {
+        shell.file(&format!("dist/{n}.txt"), "text");
+    }
+    control_plane.state().shelf.holds_uploads = true;
+    let running = shell.start("upload dist/ --vault photos -q");
+    let all_started = async {
+        while offsets(&control_plane).len() < 32 {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), all_started).await.expect("32 uploads start");
+    running.interrupt();
+    running.end().await;
+    assert_eq!(offsets(&control_plane).len(), 32);
+}
+
+#[tokio::test]
 async fn interrupted_upload_resumes_from_its_offset() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let film = std::fs::read(film(&shell)).expect("it was written");
-    control_plane.state().shelf.breaks_at = Some(1);
+    control_plane.state().shelf.breaks_at = Some(1 << 20);
     shell.run("upload film.mp4 --vault photos -q").await.done();
     assert_eq!(offsets(&control_plane), [0, 1 << 20]);
     let state = control_plane.state();
@@ -144,7 +164,7 @@ async fn rerun_resumes_a_cancelled_upload() {
     film(&shell);
     {
         let mut state = control_plane.state();
-        (state.shelf.breaks_at, state.shelf.stalls) = (Some(1), true);
+        (state.shelf.breaks_at, state.shelf.stalls) = (Some(1 << 20), true);
     }
     let running = shell.start("upload film.mp4 --vault photos -q");
     while control_plane.state().shelf.breaks_at.is_some() {

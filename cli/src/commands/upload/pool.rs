@@ -30,6 +30,13 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 const SMALL_FILE_BYTES: u64 = 64 << 10;
 
+/// Default number of parallel uploads. Small files are limited by round trips, and share commits.
+const DEFAULT_JOBS: u16 = 32;
+
+/// Default number of connections, and of parallel uploads above [`SMALL_FILE_BYTES`]. More of
+/// those would time out on a slow link.
+const DEFAULT_LARGE_JOBS: u16 = 8;
+
 /// The settings and the progress line that all uploads of a command share.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct UploadPool<'a> {
@@ -37,8 +44,6 @@ pub(super) struct UploadPool<'a> {
     pub(super) progress: &'a Progress,
     /// Number and size of all files of the command.
     pub(super) total: (usize, u64),
-    /// Number of connections, and of jobs that may send a file above [`SMALL_FILE_BYTES`] at a time.
-    pub(super) large_jobs: u16,
 }
 
 /// The state that the jobs share.
@@ -68,28 +73,40 @@ impl UploadPool<'_> {
         files: &[LocalFile],
         results: &mut UploadResults,
     ) -> Result<(), Failure> {
+        let jobs = self.settings.args.jobs.unwrap_or(DEFAULT_JOBS);
+        let large_jobs = self.settings.args.jobs.unwrap_or(DEFAULT_LARGE_JOBS);
         let shared = UploadQueue {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
-            large_slots: Semaphore::new(self.large_jobs.into()),
+            large_slots: Semaphore::new(large_jobs.into()),
             unfinished: watch::Sender::new(files.len()),
-            sent_bytes: vec![Cell::new(0); files.len().min(self.settings.args.jobs.into())],
+            sent_bytes: vec![Cell::new(0); files.len().min(jobs.into())],
         };
         let connections = shared
             .sent_bytes
-            .chunks(shared.sent_bytes.len().div_ceil(self.large_jobs.into()).max(1));
+            .chunks(shared.sent_bytes.len().div_ceil(large_jobs.into()).max(1))
+            .enumerate()
+            .map(|(n, jobs)| self.run_connection(client, &shared, jobs, n == 0));
         tokio::select! {
-            _all = join_all(connections.map(|jobs| self.run_connection(client, &shared, jobs))) => {}
+            _all = join_all(connections) => {}
             () = self.report_progress(&shared) => {}
         }
         self.progress.clear();
         shared.fatal.into_inner().map_or(Ok(()), Err)
     }
 
-    /// Runs the jobs that share one connection.
-    async fn run_connection(&self, client: &Client, shared: &UploadQueue<'_>, jobs: &[Cell<u64>]) {
-        match client.another().await {
+    /// Runs the jobs that share one connection. The first reuses that of `client`, to save a handshake.
+    async fn run_connection(
+        &self,
+        client: &Client,
+        shared: &UploadQueue<'_>,
+        jobs: &[Cell<u64>],
+        is_first: bool,
+    ) {
+        let connected =
+            if is_first { Ok(client.clone()) } else { Box::pin(client.another()).await };
+        match connected {
             Ok(client) => {
                 let run =
                     |(n, sent_bytes)| self.run_worker(client.clone(), shared, sent_bytes, n > 0);

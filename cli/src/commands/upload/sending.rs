@@ -26,13 +26,13 @@ use crate::{
 
 const CALL_LABEL: &str = "the upload";
 
-/// Content bytes per gRPC message.
-const CHUNK_SIZE: u64 = 1 << 20;
+/// Content bytes per gRPC message. The stall timeouts of both sides see progress only per message.
+const CHUNK_SIZE: u64 = 256 << 10;
 
 /// Chunks to read ahead.
-const READ_AHEAD_CHUNKS: usize = 2;
+const READ_AHEAD_CHUNKS: usize = 4;
 
-/// Timeout for sending one chunk. A connection slower than 17 kB/s counts as dropped.
+/// Timeout for sending one chunk. After it, the connection counts as dropped.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
