@@ -5,6 +5,7 @@ mod hosting;
 mod pending;
 mod session;
 mod snapshot;
+mod vault_replica;
 
 use std::future::pending;
 

@@ -151,6 +151,19 @@ impl Store {
         row.map(Row::into_key).transpose()
     }
 
+    /// Returns the keys with these IDs, except revoked ones.
+    pub async fn unrevoked_keys(&self, ids: &[String]) -> Result<Vec<Key>, StoreError> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut connection = self.readers.acquire().await?;
+        let mut select =
+            Statement::new(&connection, select!("WHERE k.revoked_at_ms = 0 AND k.id IN "));
+        select.list(ids.iter().cloned());
+        let rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
+        rows.into_iter().map(Row::into_key).collect()
+    }
+
     /// Keys in the order of their ids, after this one; also those that have ended before `ended_ms`, which
     /// is 0 for all.
     pub async fn list_keys(

@@ -4,6 +4,7 @@ pub mod change;
 pub mod export;
 pub mod model;
 mod owner_budget;
+pub mod replica;
 mod reserved;
 mod size_limit;
 
@@ -100,6 +101,7 @@ macro_rules! select {
         )
     };
 }
+pub(crate) use select;
 
 impl Row {
     fn into_vault(self) -> Result<Vault, StoreError> {

@@ -60,6 +60,7 @@ mod span;
 pub mod stored_headers;
 mod text;
 pub mod typos;
+pub mod vault_replica;
 mod vault_url;
 pub mod walrus_site;
 pub mod written;

@@ -3,6 +3,7 @@
 mod encryption;
 pub mod export;
 mod lifetime;
+pub mod replica;
 pub mod reserved_names;
 
 use wcdn_config::Storing;

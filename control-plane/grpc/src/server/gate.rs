@@ -17,6 +17,7 @@ use wcdn_core::{
 use wcdn_proto::pb::edge::v1::{
     edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
     pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
+    vault_replica_service_server::VaultReplicaServiceServer,
 };
 
 use super::{
@@ -95,6 +96,7 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
     } else if service == EdgeServiceServer::<GrpcHandlers>::NAME
         || service == PendingServiceServer::<GrpcHandlers>::NAME
         || service == RouteServiceServer::<GrpcHandlers>::NAME
+        || service == VaultReplicaServiceServer::<GrpcHandlers>::NAME
         || service == HostingServiceServer::<GrpcHandlers>::NAME
     {
         let member = admit::recognise_edge(&services.access, head)?;

@@ -31,7 +31,7 @@ const MAX_PATHS: usize = 16;
 const MAX_TEXT_BYTES: usize = 4_096;
 
 /// The operation whose permissions define read access to files.
-const READ_ACCESS_OPERATION: Operation = Operation::GetFile;
+pub(crate) const READ_ACCESS_OPERATION: Operation = Operation::GetFile;
 
 /// Publishes pending name changes to edges. An edge that has applied the returned change resolves the new names.
 ///
@@ -160,7 +160,7 @@ fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 }
 
 /// Converts a vault to the form that edges use.
-fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
+pub(crate) fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
     let link_key =
         |key: &UrlSigningKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
     edge::NamedVault {
@@ -193,25 +193,32 @@ async fn lookup_read_access(
 
 /// Decides whether a key may read a vault, from its settings and memberships.
 fn may_read(key: &Key, vault: &Vault, memberships: &[Membership], now_ms: u64) -> edge::KeyReads {
+    let grants_read = |membership: &&Membership| {
+        membership.vault == vault.id && membership.role >= READ_ACCESS_OPERATION.role()
+    };
+    let until_ms = memberships.iter().find(grants_read).map(|membership| membership.until_ms);
+    key_to_edge_wire(key, now_ms).read_access(vault.id.as_str(), &vault.settings.owner, until_ms)
+}
+
+/// Converts a key's read permissions to the form that edges use.
+pub(crate) fn key_to_edge_wire(key: &Key, now_ms: u64) -> edge::ReplicatedKey {
     let settings = &key.settings;
-    let is_key_valid = key.revoked_at_ms == 0
+    let reads_files = key.revoked_at_ms == 0
         && (settings.expires_at_ms == 0 || settings.expires_at_ms > now_ms)
         && READ_ACCESS_OPERATION.admits(settings.scopes)
         // The client address is unknown here.
         && settings.admits(None);
-    let grants_read = |memberships: &&Membership| {
-        memberships.vault == vault.id && memberships.role >= READ_ACCESS_OPERATION.role()
+    let wire = edge::ReplicatedKey {
+        id: key.id.to_string(),
+        reads_files,
+        until_ms: settings.expires_at_ms,
+        ..Default::default()
     };
-    let until_ms = match VaultScope::from_key_settings(settings).includes(vault) {
-        true => Some(0),
-        false => memberships.iter().find(grants_read).map(|memberships| memberships.until_ms),
-    };
-    match until_ms.filter(|_| is_key_valid) {
-        None => edge::KeyReads::default(),
-        Some(until_ms) => {
-            let expiries =
-                [until_ms, settings.expires_at_ms].into_iter().filter(|expiry| *expiry > 0);
-            edge::KeyReads { reads: true, until_ms: expiries.min().unwrap_or(0) }
+    match VaultScope::from_key_settings(settings) {
+        VaultScope::All => edge::ReplicatedKey { all_vaults: true, ..wire },
+        VaultScope::Only { owners, vaults } => {
+            let vaults = vaults.iter().map(ToString::to_string).collect();
+            edge::ReplicatedKey { owners, vaults, ..wire }
         }
     }
 }

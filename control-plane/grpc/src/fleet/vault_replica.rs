@@ -1,0 +1,23 @@
+//! The service through which edges load all vaults and API keys.
+
+use tonic::Request;
+use wcdn_core::vaults::ops::replica;
+use wcdn_proto::pb::edge::v1::{self as edge, vault_replica_service_server::VaultReplicaService};
+
+use super::access::admit_edge;
+use crate::server::{
+    handlers::GrpcHandlers,
+    response::{GrpcResult, to_grpc_response},
+};
+
+#[tonic::async_trait]
+impl VaultReplicaService for GrpcHandlers {
+    async fn list_replica_records(
+        &self,
+        request: Request<edge::ListReplicaRecordsRequest>,
+    ) -> GrpcResult<edge::ListReplicaRecordsResponse> {
+        admit_edge(&self.0, &request)?;
+        let found = replica::list_records(&self.0.records, request.into_inner());
+        to_grpc_response(&self.0.metrics, found.await)
+    }
+}
