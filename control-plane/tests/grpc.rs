@@ -6,6 +6,8 @@
 mod access;
 #[path = "grpc/audit.rs"]
 mod audit;
+#[path = "grpc/connections.rs"]
+mod connections;
 #[path = "grpc/edges.rs"]
 mod edges;
 #[path = "grpc/hooks.rs"]

@@ -9,6 +9,7 @@ pub(crate) mod concurrency;
 pub mod connections;
 mod decision;
 mod shared;
+pub mod windows;
 
 use std::{net::IpAddr, time::Duration};
 

@@ -8,15 +8,26 @@ pub(crate) mod handlers;
 mod operator_api;
 mod reflection;
 pub(crate) mod response;
+mod slot;
+mod windows;
 
-use std::{sync::Arc, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
-use tokio::net::TcpListener;
+use futures_util::FutureExt as _;
+use tokio::{net::TcpListener, sync::mpsc};
+use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{codec::CompressionEncoding::Gzip, transport::Server};
 use tonic_health::server::HealthReporter;
 use tower::layer::layer_fn;
-use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
+use wcdn_core::{
+    limits::{
+        connections::ConnectionLimits,
+        windows::{LARGE_WINDOW_BYTES, SMALL_WINDOW_BYTES},
+    },
+    secrets::ServerTls,
+    services::Services,
+};
 use wcdn_proto::{
     Liveness,
     pb::{
@@ -31,7 +42,11 @@ use wcdn_proto::{
 
 pub use self::operator_api::OperatorApi;
 use self::{
-    call_timeout::CallTimeoutMiddleware, connections::Incoming, gate::Gate, handlers::GrpcHandlers,
+    call_timeout::CallTimeoutMiddleware,
+    connections::{Connection, Incoming},
+    gate::Gate,
+    handlers::GrpcHandlers,
+    windows::ServerQueues,
 };
 
 /// After how much silence a peer is pinged, and how long it may take to answer.
@@ -74,7 +89,7 @@ pub async fn serve(
     let vaults = VaultReplicaServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
-    let mut server = Server::builder()
+    let server = Server::builder()
         .layer(layer_fn(move |service| {
             CallTimeoutMiddleware::new(patience, Gate::new(Arc::clone(&gated), service))
         }))
@@ -82,8 +97,7 @@ pub async fn serve(
         .http2_keepalive_timeout(Some(port.liveness.scale(KEEP_ALIVE_TIMEOUT)))
         .http2_max_header_list_size(MAX_HEAD)
         .max_concurrent_streams(limits.max_streams);
-    let router = server
-        .add_routes(reflection::all_services())
+    let router = reflection::all_services()
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(hosting.max_decoding_message_size(MAX_EDGE))
         .add_service(pending.max_decoding_message_size(MAX_EDGE))
@@ -91,21 +105,32 @@ pub async fn serve(
         .add_service(vaults.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip));
     services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
-    let refused = refuse.cancelled_owned();
     let Port { listener, tls, clients, .. } = port;
     let most = limits.max_connections;
     let incoming =
         Incoming { listener, clients, most, cut: services.lifecycle.close_connections.clone() };
-    match tls {
-        None => {
-            let incoming = connections::plain(incoming);
-            router.serve_with_incoming_shutdown(incoming, refused).await
-        }
-        Some(tls) => {
-            let incoming = connections::encrypted(incoming, &tls);
-            router.serve_with_incoming_shutdown(incoming, refused).await
-        }
-    }
+    let incoming = match tls {
+        None => connections::plain(incoming),
+        Some(tls) => connections::encrypted(incoming, &tls),
+    };
+    let [(large, large_server), (small, small_server)] = [LARGE_WINDOW_BYTES, SMALL_WINDOW_BYTES]
+        .map(|window| {
+            let (queue, accepted) = mpsc::channel::<io::Result<Connection>>(1);
+            let serving = server
+                .clone()
+                .initial_stream_window_size(window)
+                .initial_connection_window_size(window)
+                .add_routes(router.clone())
+                .serve_with_incoming_shutdown(
+                    ReceiverStream::new(accepted),
+                    refuse.clone().cancelled_owned(),
+                );
+            (queue, serving.boxed())
+        });
+    let dispatch = ServerQueues { large, small }.dispatch(incoming, &services.receive_windows);
+    let dispatch = refuse.run_until_cancelled(dispatch.boxed());
+    let (_, large_result, small_result) = tokio::join!(dispatch, large_server, small_server);
+    large_result.and(small_result)
 }
 
 /// Whoever asks for health hears that the process leaves before it refuses.

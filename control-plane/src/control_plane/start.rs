@@ -339,6 +339,7 @@ async fn start_components(
         urls,
         publishing,
         pending_reads: Default::default(),
+        receive_windows: Default::default(),
         block_matcher,
         importer,
         s3,

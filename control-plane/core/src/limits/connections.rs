@@ -83,6 +83,18 @@ impl ConnectionLimits {
     }
 }
 
+/// Limits the bytes that the kernel queues for a client, which can otherwise be megabytes.
+///
+/// The stall timeout then sees a slow reader's progress, and a keepalive ping does not time out
+/// behind a large response.
+#[cfg(target_os = "linux")]
+pub fn limit_unsent_bytes(stream: &TcpStream) {
+    const MAX_UNSENT_BYTES: u32 = 128 << 10;
+    if let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES) {
+        tracing::debug!(%error, "cannot set TCP_NOTSENT_LOWAT");
+    }
+}
+
 fn limit_error(peer: IpAddr) -> io::Error {
     io::Error::other(format!(
         "{peer} reached the per-client connection limit (limits.max_connections_per_client)"

@@ -33,7 +33,7 @@ pub(crate) async fn recognise_operator(
 
 /// From where a call comes, by the word of a trusted proxy if one brings it.
 pub(crate) fn address(access: &AccessControl, head: &Parts) -> Option<IpAddr> {
-    let ConnectionInfo { peer, .. } = *head.extensions.get()?;
+    let peer = head.extensions.get::<ConnectionInfo>()?.peer;
     Some(access.client_address(peer, &head.headers))
 }
 

@@ -4,12 +4,16 @@ use std::{
     io,
     net::IpAddr,
     pin::Pin,
-    sync::Arc,
+    sync::{Arc, Weak},
     task::{Context, Poll},
     time::Duration,
 };
 
-use futures_util::{FutureExt as _, Stream, StreamExt as _, future::BoxFuture, stream};
+use futures_util::{
+    FutureExt as _, Stream, StreamExt as _,
+    future::BoxFuture,
+    stream::{self, BoxStream},
+};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
@@ -17,12 +21,23 @@ use tokio::{
     time::{Sleep, sleep, timeout},
 };
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
-use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
+use tokio_util::{
+    either::Either,
+    sync::{CancellationToken, WaitForCancellationFutureOwned},
+};
 use tonic::transport::server::Connected;
 use wcdn_core::{
-    limits::connections::{ConnectionLimits, ConnectionPermit},
+    limits::{connections::ConnectionLimits, windows::ReceiveWindow},
     secrets::ServerTls,
 };
+
+use super::slot::Slot;
+
+/// A plain or encrypted connection.
+pub(crate) type Connection = Admitted<Either<TcpStream, TlsStream<TcpStream>>>;
+
+/// The connections of the port, as they become ready.
+pub(crate) type ConnectionStream = BoxStream<'static, io::Result<Connection>>;
 
 /// A connection, and its permit among those that may be. It ends when it is cut: the library itself waits
 /// for as long as somebody reads a stream.
@@ -33,7 +48,7 @@ pub(crate) struct Admitted<S> {
     /// Until it has said what a client says first: from then on it is watched by pings.
     silent: Option<Pin<Box<Sleep>>>,
     heard: usize,
-    _permits: Permits,
+    slot: Arc<Slot>,
 }
 
 /// Where connections come in.
@@ -46,7 +61,7 @@ pub(crate) struct Incoming {
 }
 
 /// Who came, as far as a connection tells.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct ConnectionInfo {
     /// By the word of a PROXY header, if it must bring one.
     pub(crate) peer: IpAddr,
@@ -54,6 +69,10 @@ pub(crate) struct ConnectionInfo {
     pub(crate) has_certificate: bool,
     /// Whether the connection is above its client's limit. Its calls are rejected.
     pub(crate) is_excess: bool,
+    /// The permits. A call that outlives its connection must not keep them.
+    pub(crate) slot: Weak<Slot>,
+    /// Absent if the call arrived on the REST port.
+    pub(crate) window: Option<ReceiveWindow>,
 }
 
 /// How long a connection may take to begin: once it is encrypted, if it is.
@@ -72,30 +91,27 @@ const ALPN: [&[u8]; 1] = [b"h2"];
 const PREFACE: usize = 24;
 
 /// Connections as they come. Whoever is slow to say who it is holds up nobody else.
-pub(crate) fn plain(incoming: Incoming) -> impl Stream<Item = io::Result<Admitted<TcpStream>>> {
+pub(crate) fn plain(incoming: Incoming) -> ConnectionStream {
     let (most, cut) = (incoming.most.max(1), incoming.cut.clone());
     let arrived = accept(incoming).map(move |arriving| {
         let cut = cut.clone();
         async move {
-            let (stream, info, permits) = arriving.await?;
-            Ok(Admitted::new(stream, info, permits, &cut))
+            let (stream, info, slot) = arriving.await?;
+            Ok(Connection::new(Either::Left(stream), info, slot, &cut))
         }
     });
-    arrived.buffer_unordered(most)
+    arrived.buffer_unordered(most).boxed()
 }
 
 /// The same, encrypted: each begins with the certificate that is current then.
-pub(crate) fn encrypted(
-    incoming: Incoming,
-    tls: &ServerTls,
-) -> impl Stream<Item = io::Result<Admitted<TlsStream<TcpStream>>>> {
+pub(crate) fn encrypted(incoming: Incoming, tls: &ServerTls) -> ConnectionStream {
     let config = tls.certificates.server_config(&ALPN, tls.clients.as_ref());
     let acceptor = TlsAcceptor::from(config);
     let (most, cut) = (incoming.most.max(1), incoming.cut.clone());
     let encrypted = accept(incoming).map(move |arriving| {
         let (acceptor, cut) = (acceptor.clone(), cut.clone());
         async move {
-            let (stream, info, permits) = arriving.await?;
+            let (stream, info, slot) = arriving.await?;
             let handshake = timeout(HANDSHAKE, acceptor.accept(stream)).await;
             let stream = handshake.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             let stream = stream.inspect_err(
@@ -103,29 +119,29 @@ pub(crate) fn encrypted(
             )?;
             let shown = stream.get_ref().1.peer_certificates();
             let has_certificate = shown.is_some_and(|chain| !chain.is_empty());
-            Ok(Admitted::new(stream, ConnectionInfo { has_certificate, ..info }, permits, &cut))
+            let info = ConnectionInfo { has_certificate, ..info };
+            Ok(Connection::new(Either::Right(stream), info, slot, &cut))
         }
     });
-    encrypted.buffer_unordered(most)
+    encrypted.buffer_unordered(most).boxed()
 }
 
-/// A permit among all connections, and among those of its client.
-type Permits = (OwnedSemaphorePermit, ConnectionPermit);
-
 /// A connection, from where it comes, and its permits, once it has said so.
-type Arriving = BoxFuture<'static, io::Result<(TcpStream, ConnectionInfo, Permits)>>;
+type Arriving = BoxFuture<'static, io::Result<(TcpStream, ConnectionInfo, Arc<Slot>)>>;
 
 /// Accepts whenever there is room; meanwhile others wait in the system's queue.
 fn accept(incoming: Incoming) -> impl Stream<Item = Arriving> {
     let Incoming { listener, clients, most, .. } = incoming;
     let (room, clients) = (Arc::new(Semaphore::new(most)), Arc::new(clients));
-    stream::unfold((listener, room, clients), |(listener, room, clients)| async {
+    let bulk = Arc::new(Semaphore::new(most));
+    stream::unfold((listener, room, clients, bulk), |(listener, room, clients, bulk)| async {
         let permit = Arc::clone(&room).acquire_owned().await.ok()?;
         loop {
             match listener.accept().await {
                 Ok((stream, _)) => {
-                    let arriving = arrive(stream, Arc::clone(&clients), permit).boxed();
-                    return Some((arriving, (listener, room, clients)));
+                    let arriving =
+                        arrive(stream, Arc::clone(&clients), permit, Arc::clone(&bulk)).boxed();
+                    return Some((arriving, (listener, room, clients, bulk)));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection on the gRPC port");
@@ -140,20 +156,34 @@ async fn arrive(
     mut stream: TcpStream,
     clients: Arc<ConnectionLimits>,
     permit: OwnedSemaphorePermit,
-) -> io::Result<(TcpStream, ConnectionInfo, Permits)> {
+    bulk_limit: Arc<Semaphore>,
+) -> io::Result<(TcpStream, ConnectionInfo, Arc<Slot>)> {
     stream.set_nodelay(true)?;
+    #[cfg(target_os = "linux")]
+    wcdn_core::limits::connections::limit_unsent_bytes(&stream);
     let entered = clients.admit_with_excess(&mut stream).await;
     let (peer, own, excess) = entered
         .inspect_err(|error| tracing::debug!(%error, "connection rejected on the gRPC port"))?;
-    let info = ConnectionInfo { peer, has_certificate: false, is_excess: excess.is_some() };
-    Ok((stream, info, (permit, own)))
+    let slot = Arc::new(Slot::new(permit, own, bulk_limit));
+    let info = ConnectionInfo {
+        peer,
+        has_certificate: false,
+        is_excess: excess.is_some(),
+        slot: Arc::downgrade(&slot),
+        window: None,
+    };
+    Ok((stream, info, slot))
 }
 
 impl<S> Admitted<S> {
-    fn new(stream: S, info: ConnectionInfo, permits: Permits, cut: &CancellationToken) -> Self {
+    fn new(stream: S, info: ConnectionInfo, slot: Arc<Slot>, cut: &CancellationToken) -> Self {
         let cut = Box::pin(cut.clone().cancelled_owned());
         let silent = Some(Box::pin(sleep(if info.is_excess { EXCESS_LIFETIME } else { BEGIN })));
-        Self { stream, info, cut, silent, heard: 0, _permits: permits }
+        Self { stream, info, cut, silent, heard: 0, slot }
+    }
+
+    pub(super) fn set_window(&mut self, window: ReceiveWindow) {
+        self.info.window = Some(window);
     }
 }
 
@@ -161,7 +191,7 @@ impl<S> Connected for Admitted<S> {
     type ConnectInfo = ConnectionInfo;
 
     fn connect_info(&self) -> ConnectionInfo {
-        self.info
+        self.info.clone()
     }
 }
 
@@ -173,6 +203,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for Admitted<S> {
     ) -> Poll<io::Result<()>> {
         if self.cut.as_mut().poll(cx).is_ready() {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
+        }
+        // A bulk connection is no longer above its client's limit.
+        if self.silent.is_some() && self.slot.is_bulk() {
+            self.silent = None;
         }
         if self.silent.as_mut().is_some_and(|silent| silent.as_mut().poll(cx).is_ready()) {
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
@@ -203,7 +237,7 @@ mod tests {
         Incoming { listener, clients, most: 1, cut }
     }
 
-    async fn pair(cut: CancellationToken) -> (TcpStream, Admitted<TcpStream>) {
+    async fn pair(cut: CancellationToken) -> (TcpStream, Connection) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let client = TcpStream::connect(address).await.unwrap();

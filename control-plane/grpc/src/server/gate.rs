@@ -14,10 +14,13 @@ use tower::Service;
 use wcdn_core::{
     auth::Caller, limits::Decision, ops::parse::entries, refusal::Refusal, services::Services,
 };
-use wcdn_proto::pb::edge::v1::{
-    edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
-    pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
-    vault_replica_service_server::VaultReplicaServiceServer,
+use wcdn_proto::pb::{
+    BULK_METADATA_KEY,
+    edge::v1::{
+        edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+        pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
+        vault_replica_service_server::VaultReplicaServiceServer,
+    },
 };
 
 use super::{
@@ -84,9 +87,21 @@ where
     }
 }
 
+/// Checks the connection limit. An edge's bulk call moves its connection to the limit for those.
+fn is_within_limit(services: &Services, head: &Parts, connection: &ConnectionInfo) -> bool {
+    if head.headers.contains_key(BULK_METADATA_KEY)
+        && admit::recognise_edge(&services.access, head).is_ok()
+        && let Some(slot) = connection.slot.upgrade()
+    {
+        return slot.move_to_bulk();
+    }
+    !connection.is_excess
+}
+
 /// Notes who calls, for those who answer. Health and reflection are for everybody, as often as an address may.
 async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
-    if head.extensions.get().is_some_and(|it: &ConnectionInfo| it.is_excess) {
+    if head.extensions.get().is_some_and(|it: &ConnectionInfo| !is_within_limit(services, head, it))
+    {
         return Err(Refusal::TooManyConnections);
     }
     let service = head.uri.path().split('/').nth(1).unwrap_or_default();
@@ -101,6 +116,12 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
     {
         let member = admit::recognise_edge(&services.access, head)?;
         head.extensions.insert(member);
+        // Edges send only small messages.
+        if let Some(ConnectionInfo { window: Some(window), .. }) =
+            head.extensions.get::<ConnectionInfo>()
+        {
+            window.release();
+        }
     } else {
         services.access.check_anonymous_rate_limit(admit::address(&services.access, head)).await?;
     }

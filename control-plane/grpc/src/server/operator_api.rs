@@ -1,6 +1,9 @@
 //! The operator services as a handler that another listener can call.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{
+    net::IpAddr,
+    sync::{Arc, Weak},
+};
 
 use http::{Request, Response};
 use tokio::time::timeout_at;
@@ -29,6 +32,8 @@ impl OperatorApi {
             peer,
             has_certificate: false,
             is_excess: false,
+            slot: Weak::new(),
+            window: None,
         });
         // On the gRPC port, tonic's server enforces the client's deadline.
         let deadline = deadline(&MetadataMap::from_headers(request.headers().clone()));

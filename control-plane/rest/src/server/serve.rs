@@ -219,7 +219,7 @@ impl Connection {
     async fn run(self, mut stream: TcpStream) -> Result<(), Failure> {
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
-        super::timeouts::limit_unsent_bytes(&stream);
+        wcdn_core::limits::connections::limit_unsent_bytes(&stream);
         let (peer, _permit, excess) = self.clients.admit_with_excess(&mut stream).await?;
         match self.acceptor.clone() {
             Some(acceptor) => {
@@ -242,6 +242,7 @@ impl Connection {
         let (streams, stall) =
             (self.services.limits.max_streams, self.services.limits.stall_timeout);
         let timer = StallTimer::new(stall.duration());
+        let window = self.services.receive_windows.grant();
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder
             .http1()
@@ -254,6 +255,8 @@ impl Connection {
             .timer(TokioTimer::new())
             .max_header_list_size(MAX_HEAD_H2)
             .max_concurrent_streams(streams)
+            .initial_stream_window_size(window.bytes)
+            .initial_connection_window_size(window.bytes)
             .keep_alive_interval(Some(Duration::from_secs(20)))
             .keep_alive_timeout(Duration::from_secs(20));
         let asked = CancellationToken::new();
@@ -263,6 +266,9 @@ impl Connection {
         let App { router, rewrite, .. } = self.app;
         let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
             has_asked.cancel();
+            if request.version() != Version::HTTP_2 {
+                window.release();
+            }
             request.extensions_mut().insert(PeerAddress(peer));
             request.extensions_mut().insert(under_way.clone());
             if let Some(excess) = excess {

@@ -23,17 +23,6 @@ const IDLE: Duration = Duration::from_secs(75);
 /// What a client begins with that speaks HTTP/2 (RFC 9113 §3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// Limits the bytes that the kernel queues for a client, so that the stall timeout sees a slow reader's progress.
-///
-/// Otherwise the socket becomes writable only after a third of its buffer has drained, which can be more than a megabyte.
-#[cfg(target_os = "linux")]
-pub(super) fn limit_unsent_bytes(stream: &tokio::net::TcpStream) {
-    const MAX_UNSENT_BYTES: u32 = 128 << 10;
-    if let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES) {
-        tracing::debug!(%error, "cannot set TCP_NOTSENT_LOWAT");
-    }
-}
-
 /// Requests of a connection that wait for their answers: a large file is hashed and scanned in silence. Clones share them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct UnderWay(TaskTracker);
@@ -253,7 +242,7 @@ mod tests {
         client.set_recv_buffer_size(64 << 10).unwrap();
         let _client = client.connect(listener.local_addr().unwrap()).await.unwrap();
         let (server, _) = listener.accept().await.unwrap();
-        limit_unsent_bytes(&server);
+        wcdn_core::limits::connections::limit_unsent_bytes(&server);
         server.writable().await.unwrap();
         let mut queued = 0;
         while let Ok(count) = server.try_write(&[0; 4_096]) {
