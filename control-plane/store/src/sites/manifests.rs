@@ -138,9 +138,11 @@ impl Store {
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
         let deploy = id.split('-').next().unwrap_or_default();
         let mut tx = self.begin_index_scan_snapshot().await?;
+        // The flag changes every entry. Later deploys inherit it, so that edges can reuse the entries of unchanged files.
         let found: Option<(String, Vec<u8>, Vec<u8>, i64)> = sqlx::query_as(
-            "SELECT vault, redirects, headers, instant FROM deploys WHERE id = $1 \
-             AND (remove_at_ms = 0 OR fallback_until_ms > 0)",
+            "SELECT p.vault, p.redirects, p.headers, (SELECT MAX(q.instant) FROM deploys q \
+             WHERE q.vault = p.vault AND q.number <= p.number) FROM deploys p WHERE p.id = $1 \
+             AND (p.remove_at_ms = 0 OR p.fallback_until_ms > 0)",
         )
         .bind(deploy)
         .fetch_optional(&mut *tx)
@@ -150,7 +152,7 @@ impl Store {
             let tag = id.split('-').nth(1).unwrap_or_default();
             Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy, tag).await?, false)
         } else {
-            let select = sqlx::query_as(select!("")).bind(deploy).bind(&vault);
+            let select = sqlx::query_as(select!(" ORDER BY d.path")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
             Manifest { redirects, headers, ..Manifest::from_rows(&rows, instant != 0) }
         };

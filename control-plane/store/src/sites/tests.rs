@@ -28,6 +28,7 @@ on_both!(
     a_deployed_version_that_expires_with_its_overwrite_is_recoverable,
     edges_get_the_assets_of_the_next_and_previous_deploy,
     retention_trashes_only_content_that_no_deploy_uses,
+    an_unchanged_deploy_after_an_instant_one_has_the_same_manifest,
     deleting_a_file_invalidates_the_manifest,
     deploys_rollbacks_and_new_domains_get_later_dates,
     a_protected_preview_lends_no_assets_while_it_is_announced,
@@ -241,6 +242,24 @@ async fn deploys_rollbacks_and_new_domains_get_later_dates(on: Backend) {
     super::last_modified::claim_host(&mut tx, vault, "example.com").await.unwrap();
     tx.commit().await.unwrap();
     assert_eq!(date().await, FUTURE + 3);
+}
+
+async fn an_unchanged_deploy_after_an_instant_one_has_the_same_manifest(on: Backend) {
+    let scene = Scene::new(on).await;
+    let (first, _) = scene.upload(&[("index.html", 1)]).await;
+    scene.publish(&first).await;
+    scene.store.run("UPDATE deploys SET instant = 1").await;
+    // Only content with a CID has upload details.
+    scene
+        .store
+        .run("UPDATE blobs SET cid = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'")
+        .await;
+    let (second, _) = scene.upload(&[("index.html", 1)]).await;
+    scene.publish(&second).await;
+
+    let instant = scene.store.manifest(&first.id).await.unwrap().unwrap().files;
+    assert!(instant[0].details.as_ref().is_some_and(|details| details.upload.is_some()));
+    assert_eq!(scene.store.manifest(&second.id).await.unwrap().unwrap().files, instant);
 }
 
 async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
