@@ -1,20 +1,18 @@
 //! Sites: the URLs of their host names, and what edges look up to serve them.
 
 pub mod edges;
+pub mod manifests;
 pub mod ops;
 
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use moka::sync::Cache;
-use tokio::{
-    sync::OnceCell,
-    time::{Instant, timeout},
-};
+use tokio::time::{Instant, timeout};
 use wcdn_config as config;
 use wcdn_daemon::fair::{Capacity, FairSemaphore};
-use wcdn_proto::pb::edge::v1::{Ask, GetManifestResponse};
+use wcdn_proto::pb::edge::v1::Ask;
 
+use self::manifests::ManifestCache;
 use crate::{
     committee::CommitteeTracker,
     fleet::{Nodes, tracker::State},
@@ -23,36 +21,25 @@ use crate::{
 /// The longest wait for edges to confirm an announcement. A deploy then goes live anyway, and its receipt names the missing edges.
 const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a loaded manifest is kept. All edges request it shortly after a deploy.
-const MANIFEST_CACHE_TTL: Duration = Duration::from_secs(10);
-
-const MAX_CACHED_MANIFESTS: u64 = 8;
-
-/// A manifest, as the messages that carry it.
-type ManifestPages = Arc<[GetManifestResponse]>;
-
 /// State that the operations on sites share.
 #[derive(Debug)]
 pub struct SiteHosting {
     config: config::Sites,
     nodes: Arc<Nodes>,
     committees: CommitteeTracker,
-    manifests: Cache<String, Arc<OnceCell<ManifestPages>>>,
+    /// The manifests that edges load.
+    pub manifests: ManifestCache,
     /// Limits the threads that hash passwords.
     hashing: FairSemaphore,
 }
 
 impl SiteHosting {
     pub fn new(config: config::Sites, nodes: Arc<Nodes>, committees: CommitteeTracker) -> Self {
-        let manifests = Cache::builder()
-            .max_capacity(MAX_CACHED_MANIFESTS)
-            .eviction_policy(moka::policy::EvictionPolicy::lru())
-            .time_to_live(MANIFEST_CACHE_TTL);
         Self {
             config,
             nodes,
             committees,
-            manifests: manifests.build(),
+            manifests: ManifestCache::new(),
             hashing: FairSemaphore::new(Capacity::of_total(2)),
         }
     }

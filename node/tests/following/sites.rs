@@ -13,8 +13,9 @@ use wcdn_types::{
             Access, ApiKeys, CheckWalrusSiteRequest, CheckWalrusSiteResponse, CustomHost,
             FindChallengeRequest, FindChallengeResponse, GetCertificatesRequest,
             GetCertificatesResponse, GetManifestRequest, GetManifestResponse, ListHostsRequest,
-            ListHostsResponse, ManifestFile, NamedVault, SiteRoute, WalrusSiteProblem,
-            hosting_service_server::HostingService, session_response::Kind as Down,
+            ListHostsResponse, ManifestFile, NamedVault, SiteRoute, SyncManifestsRequest,
+            SyncManifestsResponse, WalrusSiteProblem, hosting_service_server::HostingService,
+            session_response::Kind as Down,
         },
         event::v1::NamedFile,
     },
@@ -43,6 +44,7 @@ pub struct Sites {
 
 #[tonic::async_trait]
 impl HostingService for ControlPlane {
+    type SyncManifestsStream = BoxStream<'static, Result<SyncManifestsResponse, Status>>;
     type GetManifestStream = BoxStream<'static, Result<GetManifestResponse, Status>>;
 
     async fn list_hosts(
@@ -67,6 +69,14 @@ impl HostingService for ControlPlane {
         let FindChallengeRequest { host, token } = request.into_inner();
         let key_authorization = if token == "pending" { host } else { String::new() };
         Ok(Response::new(FindChallengeResponse { key_authorization }))
+    }
+
+    /// Responds like an older control plane.
+    async fn sync_manifests(
+        &self,
+        _: Request<SyncManifestsRequest>,
+    ) -> Result<Response<Self::SyncManifestsStream>, Status> {
+        Err(Status::unimplemented(""))
     }
 
     async fn get_manifest(

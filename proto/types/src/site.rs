@@ -1,5 +1,7 @@
 //! The names under which edges look up sites. Each starts with `/`, which a vault name cannot contain.
 
+pub mod manifest_delta;
+
 /// The name whose change announces a new list of custom domains or certificates.
 pub const HOSTS_LOOKUP_NAME: &str = "/";
 

@@ -2,25 +2,15 @@
 
 use std::sync::Arc;
 
-use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     pb::edge::v1 as edge,
     site::{self, MAX_ROUTE_NAMES},
     walrus_site::subdomain_of_lookup_name,
 };
-use wcdn_store::{
-    Store, StoreError, sites::manifests::Manifest, walrus_sites::model::MANIFEST_ID_PREFIX,
-};
+use wcdn_store::{Store, StoreError};
 
-use super::{ManifestPages, SiteHosting};
-use crate::{
-    records::Records,
-    refusal::Refusal,
-    walrus_sites::{WalrusSites, manifest_pages},
-};
-
-/// Files in one message. With the longest paths, a message stays below 1 MiB.
-const PAGE_FILES: usize = 500;
+use super::SiteHosting;
+use crate::{records::Records, refusal::Refusal, walrus_sites::WalrusSites};
 
 /// Resolves a lookup name, which is `/` followed by `host`, to a deploy or a Walrus Site.
 pub(crate) async fn lookup_host(
@@ -94,32 +84,6 @@ pub async fn get_manifest(
     records: &Records,
     sites: &SiteHosting,
     request: edge::GetManifestRequest,
-) -> Result<ManifestPages, Refusal> {
-    let id = request.manifest;
-    let unknown = || Refusal::NoDeploy { deploy: id.chars().take(80).collect() };
-    if id.len() > 64 || id.contains('\0') {
-        return Err(unknown());
-    }
-    let store = &records.store;
-    let load = || async {
-        if id.starts_with(MANIFEST_ID_PREFIX) {
-            let read = store.in_time(store.walrus_site_manifest(&id));
-            let found = store.in_turn(OwnerKey::NONE, read).await?;
-            return Ok(manifest_pages(found.ok_or_else(unknown)?).into());
-        }
-        // The inverted key is a second queue, so that edges do not wait behind the owner's own requests.
-        let owner = OwnerKey(!store.in_time(store.for_edges().manifest_owner(&id)).await?.0);
-        let found = store.in_turn(owner, store.in_time(store.manifest(&id))).await?;
-        let Manifest { redirects, headers, files, .. } = found.ok_or_else(unknown)?;
-        let rules = edge::GetManifestResponse {
-            redirects: redirects.into(),
-            headers: headers.into(),
-            ..Default::default()
-        };
-        let page =
-            |files: &[_]| edge::GetManifestResponse { files: files.to_vec(), ..Default::default() };
-        Ok::<_, Refusal>([rules].into_iter().chain(files.chunks(PAGE_FILES).map(page)).collect())
-    };
-    let cell = sites.manifests.get_with_by_ref(&id, Arc::default);
-    cell.get_or_try_init(load).await.cloned()
+) -> Result<Arc<[edge::GetManifestResponse]>, Refusal> {
+    Ok(sites.manifests.pages(&records.store, &request.manifest).await?.into())
 }

@@ -18,6 +18,7 @@ use crate::server::{
 
 #[tonic::async_trait]
 impl HostingService for GrpcHandlers {
+    type SyncManifestsStream = BoxStream<'static, Result<edge::SyncManifestsResponse, Status>>;
     type GetManifestStream = BoxStream<'static, Result<edge::GetManifestResponse, Status>>;
 
     async fn list_hosts(
@@ -67,6 +68,16 @@ impl HostingService for GrpcHandlers {
             stream::iter(0..pages.len()).map(move |index| Ok(pages[index].clone())).boxed()
         });
         to_grpc_response(&self.0.metrics, pages)
+    }
+
+    async fn sync_manifests(
+        &self,
+        request: Request<edge::SyncManifestsRequest>,
+    ) -> GrpcResult<Self::SyncManifestsStream> {
+        admit_edge(&self.0, &request)?;
+        let store = &self.0.records.store;
+        let messages = self.0.sites.manifests.sync(store, &self.0.lifecycle, request.into_inner());
+        to_grpc_response(&self.0.metrics, messages.map(|messages| messages.map(Ok).boxed()))
     }
 
     async fn check_walrus_site(
