@@ -38,7 +38,7 @@ use wcdn_daemon::{fair::OwnerKey, tls::Certificates};
 use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
 pub(crate) use self::{
-    api::{CallError, CallFuture, HostingApi},
+    api::{CallError, CallFuture, HostingApi, ManifestStream},
     hosts::SiteHost,
     manifest::Manifest,
     manifests::ManifestError,

@@ -14,6 +14,7 @@ pub mod client;
 mod connection;
 pub mod error;
 pub(crate) mod executor;
+mod manifests;
 pub(crate) mod metadata;
 pub mod metrics;
 pub mod notes;

@@ -1,31 +1,37 @@
 //! The calls of site hosting, over the connections of open sessions.
 
+mod manifests;
+
 use std::{sync::Arc, time::Duration};
 
-use prost::Message as _;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tonic::{Code, Response, Status};
+use tonic::{Code, Response, Status, codec::CompressionEncoding::Gzip};
 use wcdn_types::pb::edge::v1::{
     CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
-    GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest, GetManifestResponse,
-    ListHostsRequest, ListHostsResponse, ListRoutesRequest, ListRoutesResponse,
+    GetCertificatesRequest, GetCertificatesResponse, ListHostsRequest, ListHostsResponse,
+    ListRoutesRequest, ListRoutesResponse, SyncManifestsRequest,
     hosting_service_client::HostingServiceClient, route_service_client::RouteServiceClient,
 };
 
-use super::{OpenSessions, Transport};
+use super::{
+    OpenSessions, Transport,
+    bulk::{BulkTransport, Connections},
+};
 use crate::{
     edge::Edge,
-    hosting::{CallError, CallFuture, HostingApi},
+    hosting::{CallError, CallFuture, HostingApi, ManifestStream},
     peer::Peers,
 };
 
-type HostingClient = HostingServiceClient<Transport>;
+type BulkHostingClient = HostingServiceClient<BulkTransport>;
 
 /// Time to wait for a session if none is open. A node that has just started has one by then.
 pub(super) const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Timeout for a response, and for each page of a manifest.
+/// Timeout for a response on a session's connection. Bulk connections time out only without progress.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum size of a host list or a whole manifest in bytes.
@@ -58,6 +64,16 @@ struct SiteSources {
 
 impl HostingApi for SiteSources {
     fn list_routes(&self, request: ListRoutesRequest) -> CallFuture<'_, ListRoutesResponse> {
+        if request.names.is_empty() {
+            return Box::pin(call_any(
+                &self.sessions,
+                bulk_route_client,
+                request,
+                |mut client, request| async move {
+                    client.list_routes(request).await.map(Response::into_inner)
+                },
+            ));
+        }
         Box::pin(call_any(
             &self.sessions,
             route_client,
@@ -71,10 +87,10 @@ impl HostingApi for SiteSources {
     fn list_hosts(&self, request: ListHostsRequest) -> CallFuture<'_, ListHostsResponse> {
         Box::pin(call_any(
             &self.sessions,
-            hosting_client,
+            bulk_hosting_client,
             request,
             |mut client, request| async move {
-                with_timeout(client.list_hosts(request)).await.map(Response::into_inner)
+                client.list_hosts(request).await.map(Response::into_inner)
             },
         ))
     }
@@ -85,10 +101,10 @@ impl HostingApi for SiteSources {
     ) -> CallFuture<'_, GetCertificatesResponse> {
         Box::pin(call_any(
             &self.sessions,
-            hosting_client,
+            bulk_hosting_client,
             request,
             |mut client, request| async move {
-                with_timeout(client.get_certificates(request)).await.map(Response::into_inner)
+                client.get_certificates(request).await.map(Response::into_inner)
             },
         ))
     }
@@ -107,13 +123,38 @@ impl HostingApi for SiteSources {
         ))
     }
 
-    fn get_manifest(&self, request: GetManifestRequest) -> CallFuture<'_, GetManifestResponse> {
+    fn wait_for_session(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move { drop(connected(&self.sessions).await) })
+    }
+
+    fn sync_manifests(
+        &self,
+        control_plane: usize,
+        request: SyncManifestsRequest,
+    ) -> BoxFuture<'_, Option<ManifestStream>> {
         Box::pin(async move {
-            let result =
-                call_any(&self.sessions, hosting_client, request.clone(), read_manifest).await;
-            match (result, &self.peers) {
-                (Err(error), Some(peers)) => peers.find_manifest(&request).await.ok_or(error),
-                (result, _) => result,
+            if self.sessions.is_empty() {
+                return None;
+            }
+            let (_, connections) =
+                connected(&self.sessions).await.into_iter().nth(control_plane)?;
+            let client = bulk_hosting_client(&connections);
+            Some(manifests::sync(client, request).await)
+        })
+    }
+
+    fn has_peers(&self) -> bool {
+        self.peers.as_ref().is_some_and(Peers::can_share_manifests)
+    }
+
+    fn find_manifest_on_peers<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Option<Bytes>> {
+        Box::pin(async move { self.peers.as_ref()?.find_manifest(id).await })
+    }
+
+    fn load_on_owners<'a>(&'a self, ids: &'a [String], related: &'a [String]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if let Some(peers) = &self.peers {
+                peers.load_on_owners(ids, related).await;
             }
         })
     }
@@ -133,30 +174,39 @@ impl HostingApi for SiteSources {
     }
 }
 
-fn hosting_client(transport: Transport) -> HostingClient {
-    HostingClient::new(transport).max_decoding_message_size(MAX_RESPONSE_BYTES)
+fn hosting_client(connections: &Connections) -> HostingServiceClient<Transport> {
+    HostingServiceClient::new(connections.session())
 }
 
-pub(super) fn route_client(transport: Transport) -> RouteServiceClient<Transport> {
-    RouteServiceClient::new(transport).max_decoding_message_size(MAX_RESPONSE_BYTES)
+fn bulk_hosting_client(connections: &Connections) -> BulkHostingClient {
+    BulkHostingClient::new(connections.bulk()).max_decoding_message_size(MAX_RESPONSE_BYTES)
+}
+
+fn route_client(connections: &Connections) -> RouteServiceClient<Transport> {
+    RouteServiceClient::new(connections.session())
+}
+
+fn bulk_route_client(connections: &Connections) -> RouteServiceClient<BulkTransport> {
+    let client = RouteServiceClient::new(connections.bulk()).accept_compressed(Gzip);
+    client.max_decoding_message_size(MAX_RESPONSE_BYTES)
+}
+
+async fn connected(sessions: &OpenSessions) -> Vec<(u64, Connections)> {
+    timeout(SESSION_TIMEOUT, sessions.connections()).await.unwrap_or_default()
 }
 
 /// Tries each connected control plane in order of preference, and returns the first success.
 async fn call_any<C, R: Clone, T, F: Future<Output = Result<T, Status>>>(
     sessions: &OpenSessions,
-    client: fn(Transport) -> C,
+    client: fn(&Connections) -> C,
     request: R,
     call: impl Fn(C, R) -> F,
 ) -> Result<T, CallError> {
     let mut error = CallError::NotConnected;
-    let transports = timeout(SESSION_TIMEOUT, sessions.transports()).await.unwrap_or_default();
-    for (_, transport) in transports {
-        match call(client(transport), request.clone()).await {
+    for (_, connections) in connected(sessions).await {
+        match call(client(&connections), request.clone()).await {
             Ok(response) => return Ok(response),
-            Err(status) if status.code() != Code::Unimplemented => {
-                let (code, message) = (status.code(), status.message());
-                error = CallError::Failed(format!("the call failed with {code:?}: {message}"));
-            }
+            Err(status) if status.code() != Code::Unimplemented => error = to_call_error(&status),
             Err(_) if error == CallError::NotConnected => error = CallError::Unimplemented,
             Err(_) => {}
         }
@@ -164,24 +214,8 @@ async fn call_any<C, R: Clone, T, F: Future<Output = Result<T, Status>>>(
     Err(error)
 }
 
-async fn read_manifest(
-    mut client: HostingClient,
-    request: GetManifestRequest,
-) -> Result<GetManifestResponse, Status> {
-    let mut pages = with_timeout(client.get_manifest(request)).await?.into_inner();
-    let mut manifest = with_timeout(pages.message()).await?.unwrap_or_default();
-    let mut bytes = manifest.encoded_len();
-    while let Some(page) = with_timeout(pages.message()).await? {
-        bytes += page.encoded_len();
-        if bytes > MAX_RESPONSE_BYTES {
-            return Err(Status::resource_exhausted("the manifest is too large"));
-        }
-        manifest.files.extend(page.files);
-        if let (Some(site), Some(page)) = (&mut manifest.walrus_site, page.walrus_site) {
-            site.resources.extend(page.resources);
-        }
-    }
-    Ok(manifest)
+fn to_call_error(status: &Status) -> CallError {
+    CallError::Failed(format!("the call failed with {:?}: {}", status.code(), status.message()))
 }
 
 async fn with_timeout<T>(call: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {

@@ -2,11 +2,12 @@
 
 use std::fmt::Debug;
 
-use futures_util::future::BoxFuture;
+use bytes::Bytes;
+use futures_util::{future::BoxFuture, stream::BoxStream};
 use wcdn_types::pb::edge::v1::{
     CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
-    GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest, GetManifestResponse,
-    ListHostsRequest, ListHostsResponse, ListRoutesRequest, ListRoutesResponse,
+    GetCertificatesRequest, GetCertificatesResponse, ListHostsRequest, ListHostsResponse,
+    ListRoutesRequest, ListRoutesResponse, SyncManifestsRequest, SyncManifestsResponse,
 };
 
 /// The reason that no control plane completed a call.
@@ -26,7 +27,10 @@ pub(crate) enum CallError {
 /// The pending result of a call.
 pub(crate) type CallFuture<'a, T> = BoxFuture<'a, Result<T, CallError>>;
 
-/// A client for `HostingService` and `RouteService`. Every call has a timeout.
+/// The response to `SyncManifests`.
+pub(crate) type ManifestStream = BoxStream<'static, Result<SyncManifestsResponse, CallError>>;
+
+/// A client for `HostingService`, `RouteService` and peers' manifests. Every call to a control plane has a timeout.
 pub(crate) trait HostingApi: Debug + Send + Sync {
     /// Lists the host names of sites.
     fn list_hosts(&self, request: ListHostsRequest) -> CallFuture<'_, ListHostsResponse>;
@@ -46,8 +50,24 @@ pub(crate) trait HostingApi: Debug + Send + Sync {
         request: FindChallengeRequest,
     ) -> CallFuture<'_, FindChallengeResponse>;
 
-    /// Fetches a manifest, with all pages merged into one. Falls back to peers.
-    fn get_manifest(&self, request: GetManifestRequest) -> CallFuture<'_, GetManifestResponse>;
+    /// Waits briefly for a session, if none is open.
+    fn wait_for_session(&self) -> BoxFuture<'_, ()>;
+
+    /// Requests manifests from the connected control plane with this index. Returns `None` at once if there is none.
+    fn sync_manifests(
+        &self,
+        control_plane: usize,
+        request: SyncManifestsRequest,
+    ) -> BoxFuture<'_, Option<ManifestStream>>;
+
+    /// Returns whether the region has other edges.
+    fn has_peers(&self) -> bool;
+
+    /// Returns an encoded manifest from a peer's disk.
+    fn find_manifest_on_peers<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Option<Bytes>>;
+
+    /// Makes the peers that own these manifests download them, and waits without a timeout.
+    fn load_on_owners<'a>(&'a self, ids: &'a [String], related: &'a [String]) -> BoxFuture<'a, ()>;
 
     /// Checks whether a version of a Walrus Site is the latest.
     fn check_walrus_site(

@@ -1,5 +1,10 @@
 //! Size-bounded cache of manifests, in memory and on disk.
 
+mod batch;
+mod download;
+#[cfg(test)]
+mod tests;
+
 use std::{
     collections::HashMap,
     sync::{
@@ -9,12 +14,16 @@ use std::{
     time::Duration,
 };
 
+use bytes::Bytes;
 use moka::sync::Cache;
-use parking_lot::RwLock;
-use tokio::{task::spawn_blocking, time::timeout};
+use parking_lot::{Mutex, RwLock};
+use prost::Message as _;
+use tokio::{sync::Semaphore, task::spawn_blocking, time::timeout};
 use wcdn_daemon::fair::{Capacity, FairPermit, FairSemaphore, OwnerKey};
-use wcdn_types::pb::edge::v1::{GetManifestRequest, GetManifestResponse};
+use wcdn_types::pb::edge::v1::GetManifestResponse;
 
+pub(super) use self::batch::Batch;
+use self::download::{DeltaBases, Download, Received};
 use super::{
     CallError, HostingApi, Manifest,
     store::{Kind, Store},
@@ -32,6 +41,14 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// Time for which a failure is cached, so that waiting requests do not repeat the load one after another.
 const FAILURE_TTL: Duration = Duration::from_secs(1);
+
+/// Batches that are downloaded for peers at the same time.
+const PEER_BATCHES: usize = 4;
+
+const WRITE_LOCKS: usize = 32;
+
+/// The result of loading a manifest in advance: its size on disk, or `None` if it does not fit.
+pub(super) type Outcome = Result<Option<u64>, CallError>;
 
 /// A manifest is not on disk, and no control plane or peer returned it in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +73,12 @@ pub(super) struct ManifestCache {
     loads: SingleFlight<Box<str>>,
     /// Separate from `loads`, so that Walrus Sites that wait for a permit cannot delay deployed sites.
     walrus_loads: SingleFlight<Box<str>>,
+    /// Separate from `loads`, whose leaders may be waiting for a peer.
+    downloads: SingleFlight<Box<str>>,
+    pub(super) peer_slots: Semaphore,
+    bases: DeltaBases,
+    /// Serialize the writes of one manifest, so that an unsynced copy never replaces a synced one.
+    write_locks: [Mutex<()>; WRITE_LOCKS],
     restore_slots: FairSemaphore,
     /// Separate from `restore_slots`, so that a stalled control plane does not delay manifests that are on disk.
     fetch_slots: FairSemaphore,
@@ -91,6 +114,10 @@ impl ManifestCache {
             max_bytes,
             loads: SingleFlight::new(MAX_PENDING_LOADS),
             walrus_loads: SingleFlight::new(MAX_PENDING_LOADS),
+            downloads: SingleFlight::new(MAX_PENDING_LOADS),
+            peer_slots: Semaphore::new(PEER_BATCHES),
+            bases: DeltaBases::new(store.clone()),
+            write_locks: Default::default(),
             restore_slots: FairSemaphore::new(LOAD_SLOTS),
             fetch_slots: FairSemaphore::new(LOAD_SLOTS),
             failures: failures.time_to_live(FAILURE_TTL).build(),
@@ -145,48 +172,13 @@ impl ManifestCache {
         let Ok(permit) = timeout(MAX_WAIT, self.fetch_slots.acquire(owner)).await else {
             return Ok(Err(ManifestError));
         };
-        Ok(self.fetch(id, Some(permit.into()), api).await.map_err(|error| {
+        Ok(Box::pin(self.fetch(id, Some(permit.into()), api)).await.map_err(|error| {
             if error != CallError::NotConnected {
                 tracing::warn!(manifest = id, %error, "cannot load the manifest of a site");
             }
             self.failures.insert(id.to_owned(), ManifestError);
             ManifestError
         }))
-    }
-
-    /// Stores a manifest on disk, or in memory if there is no disk. Returns its size on disk, or `None` if it does not fit.
-    pub(super) async fn prefetch(
-        self: &Arc<Self>,
-        id: &str,
-        api: &dyn HostingApi,
-        mode: Prefetch,
-    ) -> Result<Option<u64>, CallError> {
-        let _loading = self.loads.acquire(id.into(), MAX_WAIT).await;
-        if !self.store.is_enabled() {
-            let is_full = self.entries.read().bytes > self.low_watermark() / 8 * 7;
-            return match self.find(id) {
-                Some(_) => Ok(Some(0)),
-                None if is_full && mode == Prefetch::Bulk => Ok(None),
-                None => self.fetch(id, None, Ok(api)).await.map(|_| Some(0)),
-            };
-        }
-        let stored = self.encoded(id).await.map(|bytes| bytes.len() as u64);
-        let wire = match stored {
-            Some(_) => None,
-            None if self.is_disk_full().await => return Ok(None),
-            None => Some(api.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?),
-        };
-        let saving = self.run_blocking(id, None, move |cache, id| {
-            // A stored manifest may be unsynced, for example if a viewer requested it as a preview.
-            if stored.is_some() && (mode == Prefetch::Bulk || cache.store.sync(Kind::Manifests, id))
-            {
-                return Some(stored);
-            }
-            // Repeating a failed sync could succeed without writing anything, so the file is replaced.
-            let wire = wire.or_else(|| cache.store.read(Kind::Manifests, id))?;
-            cache.save(id, &wire, mode).map(Some)
-        });
-        saving.await.ok_or_else(|| CallError::Failed("cannot write to node.state_dir".to_owned()))
     }
 
     /// Reads an encoded manifest from disk.
@@ -217,16 +209,67 @@ impl ManifestCache {
         permit: LoadPermit,
         api: Result<&dyn HostingApi, CallError>,
     ) -> Result<Arc<Manifest>, CallError> {
-        let wire = api?.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
+        let api = api?;
+        api.wait_for_session().await;
+        let mut download = Download::new(&self.bases, api, vec![id.to_owned()]);
+        let received = download.receive().await;
+        let bytes = match received {
+            Some((_, Received::Complete(bytes))) => bytes,
+            _ => api.find_manifest_on_peers(id).await.ok_or(download.error)?,
+        };
+        self.parse_and_save(id, permit, bytes).await
+    }
+
+    async fn parse_and_save(
+        self: &Arc<Self>,
+        id: &str,
+        permit: LoadPermit,
+        bytes: Bytes,
+    ) -> Result<Arc<Manifest>, CallError> {
         let adding = self.run_blocking(id, permit, move |cache, id| {
+            let wire = GetManifestResponse::decode(&bytes[..]).ok()?;
             let manifest = cache.insert(id, Manifest::parse(&wire)?);
-            // A concurrent prefetch of a Walrus Site may have synced a copy.
-            if cache.store.read_encoded(Kind::Manifests, id).is_none() {
-                cache.save(id, &wire, Prefetch::Bulk);
-            }
+            // The manifest is served from memory even if it cannot be saved.
+            drop(cache.save(id, bytes.into(), Prefetch::Bulk));
             Some(manifest)
         });
         adding.await.ok_or_else(|| CallError::Failed("the manifest is malformed".to_owned()))
+    }
+
+    /// Returns the outcome of a prefetch that needs no transfer, because the manifest is stored or would not fit.
+    async fn check_stored(self: &Arc<Self>, id: &str, mode: Prefetch) -> Option<Outcome> {
+        if !self.store.is_enabled() {
+            let is_full = self.entries.read().bytes > self.low_watermark() / 8 * 7;
+            return match self.find(id) {
+                Some(_) => Some(Ok(Some(0))),
+                None => (is_full && mode == Prefetch::Bulk).then_some(Ok(None)),
+            };
+        }
+        let checking = self.run_blocking(id, None, move |cache, id| {
+            let Some(bytes) = cache.store.read_encoded(Kind::Manifests, id) else {
+                return (!cache.store.has_free_space()).then_some(Ok(None));
+            };
+            cache.bases.add(id, bytes.len());
+            // A stored manifest may be unsynced, for example if a viewer requested it as a preview.
+            if mode == Prefetch::Bulk || cache.store.sync(Kind::Manifests, id) {
+                return Some(Ok(Some(bytes.len() as u64)));
+            }
+            // Repeating a failed sync could succeed without writing anything, so the file is replaced.
+            Some(cache.save(id, bytes, mode))
+        });
+        checking.await
+    }
+
+    async fn store_prefetched(self: &Arc<Self>, id: &str, bytes: Bytes, mode: Prefetch) -> Outcome {
+        if self.store.is_enabled() {
+            let saving = self
+                .run_blocking(id, None, move |cache, id| Some(cache.save(id, bytes.into(), mode)));
+            return saving.await.unwrap_or_else(|| Err(write_error()));
+        }
+        match self.check_stored(id, mode).await {
+            Some(outcome) => outcome,
+            None => self.parse_and_save(id, None, bytes).await.map(|_| Some(0)),
+        }
     }
 
     /// Runs `work` off the request threads, because a large manifest takes many milliseconds to parse.
@@ -248,15 +291,24 @@ impl ManifestCache {
         Some(self.insert(id, Manifest::parse(&self.store.read(Kind::Manifests, id)?)?))
     }
 
-    /// Writes a manifest to disk, and returns its size if that succeeded.
-    fn save(&self, id: &str, wire: &GetManifestResponse, mode: Prefetch) -> Option<u64> {
-        let written = match mode {
-            _ if !self.store.has_free_space() => 0,
-            Prefetch::Few => self.store.write(Kind::Manifests, id, wire),
-            Prefetch::Bulk => self.store.write_unsynced(Kind::Manifests, id, wire),
-        };
-        self.written_bytes.fetch_add(written, Relaxed);
-        (written > 0).then_some(written)
+    /// Writes an encoded manifest to disk.
+    fn save(&self, id: &str, bytes: Vec<u8>, mode: Prefetch) -> Outcome {
+        let size = bytes.len();
+        let lock = id.bytes().map(usize::from).sum::<usize>() % WRITE_LOCKS;
+        let _writing = self.write_locks[lock].lock();
+        let is_synced = mode == Prefetch::Few;
+        if is_synced || self.store.read_encoded(Kind::Manifests, id).is_none() {
+            if !self.store.has_free_space() {
+                return Ok(None);
+            }
+            let written = self.store.write_encoded(Kind::Manifests, id, bytes, is_synced);
+            if written == 0 {
+                return Err(write_error());
+            }
+            self.written_bytes.fetch_add(written, Relaxed);
+        }
+        self.bases.add(id, size);
+        Ok(Some(size as u64))
     }
 
     fn insert(&self, id: &str, manifest: Manifest) -> Arc<Manifest> {
@@ -311,37 +363,11 @@ impl Entries {
     }
 }
 
+fn write_error() -> CallError {
+    CallError::Failed("cannot write to node.state_dir".to_owned())
+}
+
 /// Returns the size of a Walrus Site's manifest, or 0 for a deployed site.
 fn walrus_size(manifest: &Manifest) -> u64 {
     manifest.walrus_site().map_or(0, |_| manifest.size())
-}
-
-#[cfg(test)]
-mod tests {
-    use wcdn_types::pb::edge::v1::{WalrusResource, WalrusSiteManifest};
-
-    use super::*;
-
-    fn walrus_manifest() -> Manifest {
-        let (content, sha256) = (vec![1; 32].into(), vec![2; 32].into());
-        let resources =
-            vec![WalrusResource { path: "/a".into(), content, sha256, ..Default::default() }];
-        let walrus_site = Some(WalrusSiteManifest { resources, ..Default::default() });
-        Manifest::parse(&GetManifestResponse { walrus_site, ..Default::default() }).unwrap()
-    }
-
-    #[test]
-    fn walrus_sites_beyond_half_of_the_cache_are_evicted_before_an_older_deployed_site() {
-        let deployed = Manifest::for_test(&["index.html"], "");
-        let max_bytes = 8 * deployed.size().max(walrus_manifest().size());
-        let cache = ManifestCache::new(max_bytes, Store::new(None));
-        cache.insert("deployed", deployed);
-        for number in 0..200 {
-            cache.insert(&number.to_string(), walrus_manifest());
-        }
-        assert_eq!(
-            ["deployed", "0", "199"].map(|id| cache.find(id).is_some()),
-            [true, false, true]
-        );
-    }
 }

@@ -2,17 +2,23 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    sync::Arc,
+    sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, sleep, timeout};
 use wcdn_types::{
-    Backoff, Jitter, Position, pb::edge::v1::ListRoutesRequest, site::MAX_ROUTE_NAMES,
+    Backoff, Jitter, Position,
+    pb::edge::v1::{ListRoutesRequest, PeerManifestLoad},
+    site::{MAX_ROUTE_NAMES, manifest_delta::MAX_BATCH},
 };
 
-use super::{CallError, Hosting, manifests::Prefetch};
+use super::{
+    CallError, Hosting,
+    manifests::{Batch, Outcome, Prefetch},
+};
 use crate::names::{NameCache, RouteWork, VaultSettings};
 
 /// Interval between passes while no work is queued, and between retries of skipped manifests.
@@ -26,12 +32,15 @@ const BACKOFF: Backoff = Backoff::new(MIN_RETRY_DELAY, IDLE_INTERVAL).with_jitte
 /// Time for which a control plane waits for the manifests of the next deploy.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(10);
 
-const CONCURRENT_LOADS: usize = 4;
+const CONCURRENT_BATCHES: usize = 4;
+
+/// Disk space that one request from a peer may fill.
+const MAX_PEER_BATCH_BYTES: u64 = 256 << 20;
 
 /// Number of queued host names above which a pass is a bulk load.
 const BULK_NAMES: usize = 64;
 
-/// Number of failed loads that end a pass. A few broken sites must not block the others.
+/// Number of batches with a failure that end a pass. A few broken sites must not block the others.
 const MAX_FAILURES: usize = 16;
 
 /// Disk space for the manifests of Walrus Sites, which anyone can publish.
@@ -70,10 +79,29 @@ impl Hosting {
 
     /// Loads the manifests of a deploy that is about to go live.
     pub(crate) async fn prepare_deploy(&self, manifests: &[String]) {
-        let loading = self.prefetch(manifests.iter().map(String::as_str).collect(), Prefetch::Few);
-        if let Ok(Err(error)) = timeout(PREPARE_TIMEOUT, loading).await {
+        let Ok(api) = self.api() else { return };
+        let mut batch = Batch::new(&self.manifests, api, Prefetch::Few);
+        // The list includes a manifest of the live deploy.
+        batch.related = manifests;
+        let outcomes = timeout(PREPARE_TIMEOUT, Box::pin(batch.run(manifests))).await;
+        if let Some(error) = outcomes.unwrap_or_default().into_values().find_map(Result::err) {
             tracing::warn!(?manifests, %error, "cannot load the manifests of the next deploy");
         }
+    }
+
+    /// Downloads manifests to disk, from where a peer then copies them. It never contacts another peer.
+    pub(crate) async fn load_for_peer(&self, request: PeerManifestLoad) {
+        if !self.store.is_enabled() || request.manifests.len() > MAX_BATCH {
+            return;
+        }
+        let Ok(api) = self.api() else { return };
+        // The peer's timeout cancels this wait.
+        let Ok(_permit) = self.manifests.peer_slots.acquire().await else { return };
+        let space = AtomicU64::new(MAX_PEER_BATCH_BYTES);
+        let mut batch = Batch::new(&self.manifests, api, Prefetch::Bulk);
+        batch.related = &request.related;
+        batch.space = Some(&space);
+        batch.download_once(&request.manifests).await;
     }
 
     /// Returns the reason that this edge could not serve every site without a control plane, if there is one.
@@ -89,16 +117,41 @@ impl Hosting {
         }
     }
 
-    /// Returns the bytes that the manifests use on disk, or `None` if one does not fit.
-    async fn prefetch(&self, ids: Vec<&str>, mode: Prefetch) -> Result<Option<u64>, CallError> {
-        let mut total = 0;
-        for id in ids {
-            let Some(bytes) = self.manifests.prefetch(id, self.api()?, mode).await? else {
-                return Ok(None);
-            };
-            total += bytes;
+    /// Loads manifests in concurrent batches, until they have used up `space` bytes. After many failures, the remaining
+    /// IDs get no outcome.
+    pub(super) async fn prefetch(
+        &self,
+        mut ids: Vec<String>,
+        mode: Prefetch,
+        space: Option<&AtomicU64>,
+    ) -> HashMap<String, Outcome> {
+        let mut outcomes: HashMap<String, Outcome> = HashMap::new();
+        let Ok(api) = self.api() else { return outcomes };
+        ids.sort_unstable();
+        ids.dedup();
+        // A manifest that stalls its batch must not block the same sites in every pass.
+        ids.shuffle(&mut rand::rng());
+        let mut queue = ids.chunks(ids.len().div_ceil(CONCURRENT_BATCHES).clamp(1, MAX_BATCH));
+        let mut running = FuturesUnordered::new();
+        let mut failures = 0;
+        loop {
+            while failures < MAX_FAILURES
+                && running.len() < CONCURRENT_BATCHES
+                && let Some(ids) = queue.next()
+            {
+                let mut batch = Batch::new(&self.manifests, api, mode);
+                batch.space = space;
+                running.push(batch.run(ids));
+            }
+            let Some(finished) = running.next().await else { break };
+            failures += usize::from(finished.values().any(Result::is_err));
+            outcomes.extend(finished);
         }
-        Ok(Some(total))
+        if mode == Prefetch::Bulk && outcomes.values().any(Result::is_ok) {
+            let store = self.store.clone();
+            drop(tokio::task::spawn_blocking(move || store.sync_all()).await);
+        }
+        outcomes
     }
 }
 
@@ -206,38 +259,29 @@ impl Replicator<'_> {
         let queued = self.work.names.len();
         let mode = if queued > BULK_NAMES { Prefetch::Bulk } else { Prefetch::Few };
         let with_route = |name: &Arc<str>| Some((Arc::clone(name), self.names.route(name)?));
-        let mut queue: Vec<_> = self.work.names.iter().filter_map(with_route).collect();
-        // Deployed sites are popped first.
-        queue.sort_by_key(|(_, route)| route.walrus_manifest().is_none());
-        let (hosting, mut loads, mut errors) = (self.hosting, FuturesUnordered::new(), Vec::new());
-        while errors.len() < MAX_FAILURES {
-            while loads.len() < CONCURRENT_LOADS
-                && let Some((name, route)) = queue.pop()
-            {
-                let fits = self.is_retained(&route) || self.has_space_for_walrus_sites();
-                loads.push(async move {
-                    let ids = route.manifests().collect();
-                    let result = if fits { hosting.prefetch(ids, mode).await } else { Ok(None) };
-                    (name, route, result)
-                });
-            }
-            let Some((name, route, result)) = loads.next().await else { break };
-            match result {
-                Ok(size) => {
-                    self.work.names.remove(&name);
-                    self.skipped.remove(&name);
-                    self.skipped.extend(size.is_none().then_some(name));
-                    self.walrus_sizes.extend(route.walrus_manifest().map(str::to_owned).zip(size));
-                }
-                Err(error) => errors.push(error),
-            }
+        let routes: Vec<_> = self.work.names.iter().filter_map(with_route).collect();
+        let mut retained = Vec::new();
+        let mut new_walrus_sites = Vec::new();
+        for (_, route) in &routes {
+            let ids = if self.is_retained(route) { &mut retained } else { &mut new_walrus_sites };
+            ids.extend(route.manifests().map(str::to_owned));
         }
-        drop(loads);
-        if mode == Prefetch::Bulk && self.work.names.len() < queued {
-            let store = hosting.store.clone();
-            drop(tokio::task::spawn_blocking(move || store.sync_all()).await);
+        let mut outcomes = self.hosting.prefetch(retained, mode, None).await;
+        let space =
+            AtomicU64::new(MAX_WALRUS_BYTES.saturating_sub(self.walrus_sizes.values().sum()));
+        outcomes.extend(self.hosting.prefetch(new_walrus_sites, mode, Some(&space)).await);
+
+        for (name, route) in routes {
+            let sizes: Option<Vec<Option<u64>>> =
+                route.manifests().map(|id| outcomes.get(id)?.clone().ok()).collect();
+            let Some(sizes) = sizes else { continue };
+            let size: Option<u64> = sizes.into_iter().sum();
+            self.work.names.remove(&name);
+            self.skipped.remove(&name);
+            self.skipped.extend(size.is_none().then_some(name));
+            self.walrus_sizes.extend(route.walrus_manifest().map(str::to_owned).zip(size));
         }
-        errors.pop().map_or(Ok(()), Err)
+        outcomes.into_values().find_map(Result::err).map_or(Ok(()), Err)
     }
 
     fn is_retained(&self, route: &VaultSettings) -> bool {

@@ -76,12 +76,7 @@ impl Store {
 
     /// Replaces an item atomically and durably, and returns the number of bytes written.
     pub(super) fn write(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
-        let replace = |folder: &Path, name: &str, bytes: &[u8]| {
-            // The folder and its parent may be new.
-            folder.ancestors().skip(1).take(2).try_for_each(state_file::sync_dir)?;
-            state_file::replace(folder, name, bytes)
-        };
-        self.write_with(replace, kind, key, message)
+        self.write_encoded(kind, key, message.encode_to_vec(), true)
     }
 
     /// Makes an item and its folders durable, and returns whether that succeeded.
@@ -101,21 +96,27 @@ impl Store {
 
     /// Like [`Self::write`], but leaves syncing to the operating system.
     pub(super) fn write_unsynced(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
-        self.write_with(state_file::replace_unsynced, kind, key, message)
+        self.write_encoded(kind, key, message.encode_to_vec(), false)
     }
 
-    fn write_with(
+    /// Replaces an item with an encoded message, and returns the number of bytes written, or 0 after a failure.
+    pub(super) fn write_encoded(
         &self,
-        replace: fn(&Path, &str, &[u8]) -> io::Result<()>,
         kind: Kind,
         key: &str,
-        message: &impl Message,
+        encoded: Vec<u8>,
+        is_synced: bool,
     ) -> u64 {
         let Some(folder) = self.folder(kind) else { return 0 };
-        let bytes = state_file::with_checksum(message.encode_to_vec());
+        let bytes = state_file::with_checksum(encoded);
         let write = || -> io::Result<()> {
             DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-            replace(&folder, &file_name(key), &bytes)
+            if !is_synced {
+                return state_file::replace_unsynced(&folder, &file_name(key), &bytes);
+            }
+            // The folder and its parent may be new.
+            folder.ancestors().skip(1).take(2).try_for_each(state_file::sync_dir)?;
+            state_file::replace(&folder, &file_name(key), &bytes)
         };
         match write() {
             Ok(()) => bytes.len() as u64,

@@ -1,8 +1,12 @@
 mod crash_model;
+mod transfers;
 
 use std::{convert::Infallible, fs, path::Path, time::Duration};
 
+use bytes::Bytes;
+use futures_util::{StreamExt as _, future::BoxFuture, stream};
 use parking_lot::Mutex;
+use prost::Message;
 use tokio::{sync::Notify, time::sleep};
 use wcdn_daemon::tls::covers_name;
 use wcdn_types::{
@@ -10,12 +14,13 @@ use wcdn_types::{
     pb::{
         edge::v1::{
             CheckWalrusSiteRequest, CheckWalrusSiteResponse, CustomHost, FindChallengeResponse,
-            GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest,
-            GetManifestResponse, HostCertificate, ListHostsRequest, ListHostsResponse,
-            ListRoutesRequest, ListRoutesResponse, ManifestFile,
+            GetCertificatesRequest, GetCertificatesResponse, GetManifestResponse, HostCertificate,
+            ListHostsRequest, ListHostsResponse, ListRoutesRequest, ListRoutesResponse,
+            ManifestFile, SyncManifestsRequest,
         },
         event::v1::NamedFile,
     },
+    site::manifest_delta::{ChunkedManifest, DeltaEncoder},
 };
 
 use super::{store::Kind, *};
@@ -53,6 +58,13 @@ struct FakeState {
     /// The method that fails, and its error.
     failing: Option<(&'static str, CallError)>,
     calls: Vec<&'static str>,
+    /// The content of every manifest. The default has one file.
+    manifest: Option<Bytes>,
+    /// The number of messages after which a stream of manifests ends.
+    max_messages: Option<usize>,
+    sent_bytes: usize,
+    /// The manifest that peers return for any ID. Without it, there are no peers.
+    peer_copy: Option<Bytes>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -108,8 +120,43 @@ impl HostingApi for FakeControlPlane {
         self.respond("challenge", FindChallengeResponse::default())
     }
 
-    fn get_manifest(&self, _: GetManifestRequest) -> CallFuture<'_, GetManifestResponse> {
-        self.respond("manifest", wire_manifest(&["index.html"], ""))
+    fn wait_for_session(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    fn sync_manifests(
+        &self,
+        control_plane: usize,
+        request: SyncManifestsRequest,
+    ) -> BoxFuture<'_, Option<ManifestStream>> {
+        Box::pin(async move {
+            if control_plane > 0 {
+                return None;
+            }
+            self.respond("manifest", ()).await.ok()?;
+            let mut state = self.0.lock();
+            let default = || Bytes::from(wire_manifest(&["index.html"], "").encode_to_vec());
+            let manifest = ChunkedManifest::new(state.manifest.clone().unwrap_or_else(default));
+            let mut encoder = DeltaEncoder::new(&request);
+            let messages = request.manifests.iter().flat_map(|id| encoder.encode(id, &manifest));
+            let messages: Vec<_> =
+                messages.take(state.max_messages.unwrap_or(usize::MAX)).collect();
+            let chunks = messages.iter().flat_map(|message| &message.chunks);
+            state.sent_bytes += chunks.map(|chunk| chunk.data.len()).sum::<usize>();
+            Some(stream::iter(messages).map(Ok).boxed())
+        })
+    }
+
+    fn has_peers(&self) -> bool {
+        self.0.lock().peer_copy.is_some()
+    }
+
+    fn find_manifest_on_peers<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Option<Bytes>> {
+        Box::pin(async move { self.0.lock().peer_copy.clone() })
+    }
+
+    fn load_on_owners<'a>(&'a self, _: &'a [String], _: &'a [String]) -> BoxFuture<'a, ()> {
+        Box::pin(async {})
     }
 
     fn check_walrus_site(

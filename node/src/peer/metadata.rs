@@ -1,4 +1,4 @@
-//! Requests to peers for pending files, and for names, routes and manifests while no control plane responds.
+//! Requests to peers for pending files and manifests, and for names and routes while no control plane responds.
 //!
 //! A request is a GET whose path ends with the control plane's request message in base64url. The response is 200 with the
 //! response message or the chunk, or 404. Older edges return 400.
@@ -15,26 +15,25 @@ use prost::Message;
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout};
 use wcdn_types::pb::edge::v1::{
-    FindNamesRequest, FindNamesResponse, GetManifestRequest, GetManifestResponse,
-    ReadPendingRequest,
+    FindNamesRequest, FindNamesResponse, GetManifestRequest, PeerManifestLoad, ReadPendingRequest,
 };
 
 use super::{Peers, client::Peer};
 use crate::entry::Key;
 
 const NAMES_PREFIX: &str = "/v1/names/";
-const MANIFESTS_PREFIX: &str = "/v1/manifests/";
+pub(super) const LOAD_MANIFESTS_PREFIX: &str = "/v1/load-manifests/";
+pub(super) const MANIFESTS_PREFIX: &str = "/v1/manifests/";
 const PENDING_PREFIX: &str = "/v1/pending/";
 
 /// Maximum number of peers for one query.
-const MAX_PEERS: usize = 8;
+pub(super) const MAX_PEERS: usize = 8;
 
 const MAX_CHUNK_BYTES: usize = 1 << 20;
 const MAX_NAMES_BYTES: usize = 64 << 10;
-const MAX_MANIFEST_BYTES: usize = 256 << 20;
 
 /// Timeout for one peer's whole response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Upper bound on the wait for a pending chunk. The peer fails the request as soon as its own
 /// transfer stalls, and pings detect a dead peer, so a slow link must not reach this timeout.
@@ -45,6 +44,7 @@ const RELAY_TIMEOUT: Duration = Duration::from_secs(600);
 pub(crate) enum MetadataQuery {
     Names(FindNamesRequest),
     Manifest(GetManifestRequest),
+    LoadManifests(PeerManifestLoad),
     Pending(ReadPendingRequest),
 }
 
@@ -57,11 +57,12 @@ impl MetadataQuery {
         let names = decode(path, NAMES_PREFIX).map(Self::Names);
         names
             .or_else(|| decode(path, MANIFESTS_PREFIX).map(Self::Manifest))
+            .or_else(|| decode(path, LOAD_MANIFESTS_PREFIX).map(Self::LoadManifests))
             .or_else(|| decode(path, PENDING_PREFIX).map(Self::Pending))
     }
 }
 
-fn encode_path(prefix: &str, request: &impl Message) -> String {
+pub(super) fn encode_path(prefix: &str, request: &impl Message) -> String {
     format!("{prefix}{}", URL_SAFE_NO_PAD.encode(request.encode_to_vec()))
 }
 
@@ -72,14 +73,6 @@ impl Peers {
         request: &FindNamesRequest,
     ) -> BoxStream<'static, FindNamesResponse> {
         self.query(NAMES_PREFIX, request, MAX_NAMES_BYTES, MAX_PEERS)
-    }
-
-    /// Requests a manifest from one peer after another.
-    pub(crate) async fn find_manifest(
-        &self,
-        request: &GetManifestRequest,
-    ) -> Option<GetManifestResponse> {
-        self.query(MANIFESTS_PREFIX, request, MAX_MANIFEST_BYTES, 1).next().await
     }
 
     /// Requests a chunk of a pending file from the peer that owns `key`.
@@ -94,6 +87,14 @@ impl Peers {
         timeout(RELAY_TIMEOUT, response).await.inspect_err(|_| owner.suspected()).ok()?
     }
 
+    /// Returns all peers in random order, with the healthy ones first.
+    pub(super) fn healthy_first(&self) -> Vec<Arc<Peer>> {
+        let mut peers: Vec<Arc<Peer>> = self.shared.known.load().values().cloned().collect();
+        peers.shuffle(&mut rand::rng());
+        peers.sort_by_cached_key(|peer| !peer.is_well(Instant::now()));
+        peers
+    }
+
     fn query<M: Message + Default + 'static>(
         &self,
         prefix: &str,
@@ -102,9 +103,7 @@ impl Peers {
         concurrency: usize,
     ) -> BoxStream<'static, M> {
         let path = encode_path(prefix, request);
-        let mut peers: Vec<Arc<Peer>> = self.shared.known.load().values().cloned().collect();
-        peers.shuffle(&mut rand::rng());
-        peers.sort_by_cached_key(|peer| !peer.is_well(Instant::now()));
+        let peers = self.healthy_first();
         let request = move |peer: Arc<Peer>| {
             let response = timeout(RESPONSE_TIMEOUT, peer.get(path.clone(), max_bytes));
             async move { M::decode(response.await.ok()??).ok() }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::{Response, StatusCode};
 use prost::Message as _;
 
@@ -26,6 +27,10 @@ impl SharedMetadata {
             }
             MetadataQuery::Manifest(request) => {
                 self.hosting.stored_manifest(&request.manifest).await.map(Into::into)
+            }
+            MetadataQuery::LoadManifests(request) => {
+                Box::pin(self.hosting.load_for_peer(request)).await;
+                Some(Bytes::new())
             }
             MetadataQuery::Pending(request) => self.pending.read_for_peer(request).await,
         };

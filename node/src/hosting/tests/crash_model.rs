@@ -6,7 +6,7 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::*;
 use crate::{
-    hosting::manifests::Prefetch,
+    hosting::manifests::{Batch, Outcome, Prefetch},
     state_file::crashes::{self, CrashingDir, Image},
 };
 
@@ -18,6 +18,15 @@ fn check(image: &Image, live: &BTreeSet<String>) {
     }
 }
 
+async fn prefetch(
+    cache: &Arc<ManifestCache>,
+    id: &str,
+    api: &FakeControlPlane,
+    mode: Prefetch,
+) -> Outcome {
+    Batch::new(cache, api, mode).run(&[id.to_owned()]).await.remove(id).unwrap()
+}
+
 /// Runs one edge process from `image`, and returns the image of the crash that ends it.
 async fn run_process(mut image: Image, live: &mut BTreeSet<String>, rng: &mut StdRng) -> Image {
     let (dir, api) = (CrashingDir::new(&image, rng.random()), FakeControlPlane::default());
@@ -27,9 +36,9 @@ async fn run_process(mut image: Image, live: &mut BTreeSet<String>, rng: &mut St
         let (id, before) = (rng.random_range(0..5).to_string(), live.clone());
         match rng.random_range(0..5) {
             0 => load(&cache, &id, &api).await.unwrap(),
-            1 => assert!(cache.prefetch(&id, &api, Prefetch::Bulk).await.unwrap().is_some()),
+            1 => assert!(prefetch(&cache, &id, &api, Prefetch::Bulk).await.unwrap().is_some()),
             2 => {
-                let size = cache.prefetch(&id, &api, Prefetch::Few).await;
+                let size = prefetch(&cache, &id, &api, Prefetch::Few).await;
                 live.extend(matches!(size, Ok(Some(_))).then_some(id));
             }
             3 => live.retain(|other| *other != id),
