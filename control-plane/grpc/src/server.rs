@@ -99,9 +99,9 @@ pub async fn serve(
         .max_concurrent_streams(limits.max_streams);
     let router = reflection::all_services()
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
-        .add_service(hosting.max_decoding_message_size(MAX_EDGE))
+        .add_service(hosting.max_decoding_message_size(MAX_EDGE).send_compressed(Gzip))
         .add_service(pending.max_decoding_message_size(MAX_EDGE))
-        .add_service(routes.max_decoding_message_size(MAX_EDGE))
+        .add_service(routes.max_decoding_message_size(MAX_EDGE).send_compressed(Gzip))
         .add_service(vaults.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip));
     services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
