@@ -15,6 +15,7 @@
 //! - [`inspect`]: what this node holds of an id
 //! - [`origin_report`]: what is told of origins
 //! - `traffic`: what is told of viewers
+//! - `vault_replica`: loading all vaults and API keys in advance
 //!
 //! Every control plane so knows all nodes, and answers for them without asking another. Viewers never
 //! wait for any of this.
@@ -38,6 +39,7 @@ pub mod report;
 pub mod session;
 pub mod sessions;
 pub(crate) mod traffic;
+pub(crate) mod vault_replica;
 
 use tonic::{service::interceptor::InterceptedService, transport::Channel};
 use wcdn_types::pb::edge::v1::edge_service_client::EdgeServiceClient;

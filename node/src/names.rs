@@ -11,6 +11,8 @@
 //! - `problems`: the reasons that host names serve no Walrus Site
 //! - `repacked`: the current patch IDs of repacked files
 //! - `routes`: the routes of all sites, which are never evicted
+//! - `replica`: all vaults and API key permissions, for use during an outage
+//! - `connectivity`: waiting for a control plane that restarts
 //! - `peers`: lookups between edges while no control plane responds
 //! - `view`: the state that one request sees
 //! - `clock`: the control plane's time
@@ -28,6 +30,7 @@
 
 mod certifications;
 mod clock;
+mod connectivity;
 mod content_keys;
 mod disk;
 mod files;
@@ -38,6 +41,7 @@ mod problems;
 mod recent;
 mod recheck;
 mod repacked;
+mod replica;
 mod response;
 mod routes;
 #[cfg(test)]
@@ -52,6 +56,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
+    time::Duration,
 };
 
 use arc_swap::ArcSwap;
@@ -59,6 +64,7 @@ use tokio::sync::Notify;
 use wcdn_crypto::content::KeyTransport;
 use wcdn_types::{
     KeyId, Liveness, Name, NameKey, NameTarget, Position,
+    pb::edge::v1::KeyReads,
     site::{HOSTS_LOOKUP_NAME, is_replicated},
 };
 
@@ -72,9 +78,11 @@ use self::{
     recent::RecentlyUsedCache,
     recheck::RecheckBudget,
     repacked::{CachedPatch, MAX_CACHED_PATCHES},
+    replica::VaultReplica,
     routes::RouteTable,
 };
 pub(crate) use self::{
+    connectivity::Connectivity,
     content_keys::{ContentKeyError, DecryptedData, DecryptionKey},
     files::NameEntry,
     lookups::{LookupUnavailable, attempt_timeout},
@@ -95,7 +103,7 @@ pub struct NameCache {
     is_control_plane_configured: bool,
     files: FileNameCache,
     certifications: CertificationWatchers,
-    /// Stored headers by their digest, which is all that events carry.
+    /// Stored headers by their digest, which is all that some events carry.
     headers: RecentlyUsedCache<Vec<u8>, Arc<StoredHeaders>>,
     /// Vaults by ID or name.
     vaults: RecentlyUsedCache<Box<str>, CachedVault>,
@@ -116,6 +124,8 @@ pub struct NameCache {
     /// Scales the timeout of a lookup.
     pub(crate) liveness: Liveness,
     routes: RouteTable,
+    replica: VaultReplica,
+    pub(crate) connectivity: Connectivity,
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
@@ -151,6 +161,13 @@ struct ReadPermission {
     at: Position,
     /// Expiry in Unix milliseconds; `None` if access is denied.
     until_ms: Option<u64>,
+}
+
+impl ReadPermission {
+    fn new(access: &KeyReads, at: Position) -> Self {
+        let expires_at_ms = if access.until_ms == 0 { u64::MAX } else { access.until_ms };
+        Self { at, until_ms: access.reads.then_some(expires_at_ms) }
+    }
 }
 
 /// Vaults and read permissions get one part in this many of `names.memory`.
@@ -198,6 +215,8 @@ impl NameCache {
             rechecks: RecheckBudget::new(),
             liveness: Liveness::default(),
             routes: RouteTable::default(),
+            replica: VaultReplica::new(config.vault_memory.bytes()),
+            connectivity: Connectivity::new(Duration::ZERO),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
             has_had_session: AtomicBool::new(false),
@@ -231,7 +250,8 @@ impl NameCache {
                     }
                     if let Some(file) = file.as_mut().filter(|_| !details.headers_digest.is_empty())
                     {
-                        file.headers = self.headers.find(&details.headers_digest[..]);
+                        let shared = self.headers.find(&details.headers_digest[..]);
+                        file.headers = shared.or(file.headers.take());
                         if file.headers.is_none() {
                             self.files.invalidate(key, at);
                             continue;
@@ -239,7 +259,7 @@ impl NameCache {
                     }
                     file.map(Arc::new)
                 }
-                Some(NameTarget::ChangedVault | NameTarget::Route(_)) => {
+                Some(NameTarget::ChangedVault | NameTarget::Vault(_) | NameTarget::Route(_)) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
                     continue;
@@ -248,6 +268,7 @@ impl NameCache {
             self.files.apply_event(*key, NameEntry { at, leads_to });
             self.discard_content_key(key);
         }
+        self.replica.apply_event(names, at);
         if !changed.is_empty() {
             if changed.contains(&NameKey::of_vault(HOSTS_LOOKUP_NAME)) {
                 self.site_hosts_changed.notify_one();
@@ -272,6 +293,7 @@ impl NameCache {
     pub fn mark_stale_before(&self, at: Position) {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         self.routes.remove_before(at);
+        self.replica.remove_before(at);
         self.discard_all_content_keys();
         self.site_hosts_changed.notify_one();
     }
@@ -290,6 +312,9 @@ impl NameCache {
             self.files.evict_if(FileVersion::may_lack_validators);
         }
         self.routes.request_listing();
+        // The events of an older control plane do not identify new vaults.
+        self.replica.request_listing();
+        self.lookups.mark_reachable();
         self.site_hosts_changed.notify_one();
     }
 

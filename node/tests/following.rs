@@ -86,6 +86,7 @@ impl Scene {
         config.gossip.listen = Some(any());
         config.gossip.issuer_keys = vec!["00".repeat(32)];
         config.control.start_grace = Span::secs(3600);
+        config.control.restart_wait = Span::secs(0);
         config.node.state_dir = Some(self.home.path().join("state"));
         config.limits.drain_delay = Span::secs(0);
         config.liveness = wcdn_types::Liveness::Relaxed;

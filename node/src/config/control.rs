@@ -29,6 +29,8 @@ pub struct Control {
     /// How long a node that knows nothing yet waits for the control plane before it serves all the
     /// same.
     pub start_grace: Span,
+    /// How long after losing its last control plane the edge holds requests that need a lookup. Zero disables the wait.
+    pub restart_wait: Span,
 }
 
 /// Gossip: events as they happen.
@@ -58,6 +60,7 @@ impl Default for Control {
             certificate: None,
             key: None,
             start_grace: Span::secs(10),
+            restart_wait: Span::secs(30),
         }
     }
 }

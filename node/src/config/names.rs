@@ -13,6 +13,9 @@ pub struct Names {
     /// Memory for resolved names and website rules, in addition to the content cache. Evicted entries are fetched
     /// again.
     pub memory: ByteSize,
+    /// Maximum memory for the settings of all vaults and the permissions of all API keys, which the edge uses while no
+    /// control plane responds.
+    pub vault_memory: ByteSize,
 }
 
 /// Minimum memory: enough for a few thousand names.
@@ -20,7 +23,7 @@ const MIN_MEMORY: ByteSize = ByteSize::mib(4);
 
 impl Default for Names {
     fn default() -> Self {
-        Self { memory: ByteSize::mib(64) }
+        Self { memory: ByteSize::mib(64), vault_memory: ByteSize::mib(32) }
     }
 }
 

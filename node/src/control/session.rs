@@ -273,6 +273,7 @@ impl Session {
         }
         let count = sources.log.metrics.sessions(self.endpoint.url());
         let _place = open_sessions.open(opened.connections.clone(), welcome.instance, count);
+        let _connected = names.connectivity.track_session();
         self.instance = welcome.instance;
         // The session is kept even so: receipts then name this node as one that is behind.
         let key = &welcome.issuer_key;

@@ -1,13 +1,13 @@
 //! API keys, as far as a node knows them: what their texts hash to, and what they may ask for.
 //!
 //! A session tells of all of them, events of what changes: the latest word on each counts, in whatever
-//! order they come. Without a session since its start a node knows none, and whoever shows one is a viewer
+//! order they come. Without a session or a checkpoint, a node knows none, and whoever shows one is a viewer
 //! like others.
 
 use std::collections::HashMap;
 
 use parking_lot::RwLock;
-use wcdn_types::{KeyId, KeyState, Position};
+use wcdn_types::{KeyId, KeyState, Position, pb::edge::v1 as edge};
 
 /// What is known of API keys.
 #[derive(Debug, Default)]
@@ -17,8 +17,8 @@ pub struct ApiKeys(RwLock<Known>);
 struct Known {
     /// What texts are hashed with; none before a session has told, unless it was kept.
     pepper: Option<[u8; 32]>,
-    /// Whether a session has told of all keys.
-    are_told: bool,
+    /// The position of the last complete list of keys.
+    listed_at: Option<Position>,
     /// The latest word on each key, and where it stands in the log. One that has ended has no secrets.
     keys: HashMap<KeyId, (Position, KeyState), foldhash::fast::RandomState>,
     by_hash: HashMap<[u8; 32], KeyId, foldhash::fast::RandomState>,
@@ -41,20 +41,28 @@ impl ApiKeys {
 
     /// Takes what a session tells of: every key that had not ended at `at`.
     pub fn replace(&self, pepper: [u8; 32], keys: Vec<KeyState>, at: Position) {
+        self.0.write().replace(pepper, keys, at);
+    }
+
+    /// Loads a checkpoint's keys, unless they belong to another log or a session has sent later ones.
+    pub(crate) fn restore(&self, pepper: [u8; 32], keys: Vec<KeyState>, at: Position) {
         let mut known = self.0.write();
-        (known.pepper, known.are_told) = (Some(pepper), true);
-        let gone: Vec<KeyId> = known
-            .keys
-            .iter()
-            .filter(|(_, (word, _))| *word <= at)
-            .map(|(id, _)| id.clone())
-            .collect();
-        for id in gone {
-            known.forget(&id);
+        if known.pepper == Some(pepper) && known.listed_at.is_none_or(|listed_at| listed_at < at) {
+            known.replace(pepper, keys, at);
         }
-        for key in keys {
-            known.put(key, at);
-        }
+    }
+
+    /// Returns all keys for a checkpoint at `applied`, or `None` without a complete list from that log epoch.
+    pub(crate) fn export(&self, applied: Position) -> Option<edge::ApiKeys> {
+        let known = self.0.read();
+        let listed_at = known.listed_at.filter(|at| at.epoch >= applied.epoch)?;
+        let valid = known.keys.values().filter(|(_, key)| !key.secrets.is_empty());
+        Some(edge::ApiKeys {
+            position: Some(listed_at.max(applied).into()),
+            pepper: known.pepper?.to_vec().into(),
+            keys: valid.map(|(_, key)| key.to_wire()).collect(),
+            more: false,
+        })
     }
 
     /// Begins with what texts were hashed with before the node started; a session that has told goes before.
@@ -62,9 +70,9 @@ impl ApiKeys {
         self.0.write().pepper.get_or_insert(pepper);
     }
 
-    /// Whether a session has told of keys since the node was started: before, none is known.
+    /// Returns whether a session or a checkpoint has provided all keys.
     pub fn are_told(&self) -> bool {
-        self.0.read().are_told
+        self.0.read().listed_at.is_some()
     }
 
     /// What texts are hashed with, and what the secrets of links follow from.
@@ -96,6 +104,19 @@ impl ApiKeys {
 }
 
 impl Known {
+    fn replace(&mut self, pepper: [u8; 32], keys: Vec<KeyState>, at: Position) {
+        self.pepper = Some(pepper);
+        self.listed_at = Some(at);
+        let outdated = self.keys.iter().filter(|(_, (changed_at, _))| *changed_at <= at);
+        let outdated: Vec<KeyId> = outdated.map(|(id, _)| id.clone()).collect();
+        for id in outdated {
+            self.forget(&id);
+        }
+        for key in keys {
+            self.put(key, at);
+        }
+    }
+
     fn put(&mut self, key: KeyState, at: Position) {
         if self.keys.get(&key.id).is_some_and(|(known, _)| *known > at) {
             return;

@@ -252,6 +252,7 @@ impl Applier {
             let (ids, is_set) = match change {
                 Change::Key(key) => {
                     self.log.keys.hear(key, at);
+                    self.names.iter().for_each(|names| names.apply_key_event(&key.id, at));
                     continue;
                 }
                 Change::Certified(blobs) => {

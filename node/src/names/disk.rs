@@ -4,6 +4,7 @@
 //! names    = "wcdn names 1\n" | control plane's clock offset in milliseconds | signed URL secret (32)
 //!          | records | BLAKE3 of all preceding bytes (32)
 //! routes   = "wcdn routes 1\n" | position at which all sites were loaded | records | BLAKE3 (32)
+//! vaults   = "wcdn vaults 1\n" | message wcdn.edge.v1.ReplicaCheckpoint | BLAKE3 (32)
 //! record   = position | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
 //!          | position | 0 u16                        | length u32, message wcdn.event.v1.Name
 //! position = epoch | seq
@@ -23,7 +24,10 @@ use std::{
 use prost::Message;
 use wcdn_types::{
     Change, Name, Position,
-    pb::{edge::v1::NamedVault, event::v1 as event},
+    pb::{
+        edge::v1::{NamedVault, ReplicaCheckpoint},
+        event::v1 as event,
+    },
 };
 
 use super::{FileVersion, NameCache, NameEntry, VaultSettings, VaultSource};
@@ -36,6 +40,8 @@ const NAMES_FILE: &str = "names";
 const NAMES_MAGIC: &[u8] = b"wcdn names 1\n";
 const ROUTES_FILE: &str = "routes";
 const ROUTES_MAGIC: &[u8] = b"wcdn routes 1\n";
+const VAULTS_FILE: &str = "vaults";
+const VAULTS_MAGIC: &[u8] = b"wcdn vaults 1\n";
 
 impl NameCache {
     /// Loads the checkpoints in `dir`, and applies the journaled events.
@@ -55,19 +61,28 @@ impl NameCache {
             }
             self.restore_records(rest, VaultSource::Replication)
         });
+        load(dir, VAULTS_FILE, VAULTS_MAGIC, |rest| {
+            let checkpoint = ReplicaCheckpoint::decode(rest).ok()?;
+            self.load_checkpoint(checkpoint, |at| self.is_restorable(at).then_some(at));
+            Some(())
+        });
         for (at, change) in &history.changes {
             self.log.positions.hear(*at);
             match change {
                 Change::Names(names) => self.apply_event(names, *at),
-                Change::Key(key) => self.log.keys.hear(key, *at),
+                Change::Key(key) => {
+                    self.log.keys.hear(key, *at);
+                    self.apply_key_event(&key.id, *at);
+                }
                 Change::Unknown { is_ignorable: false } => self.mark_stale_before(*at),
                 _ => {}
             }
         }
     }
 
-    /// Schedules a save after a session has sent the signed URL secret, which also identifies the log's lineage.
+    /// Schedules a save after a session has sent the API keys and the signed URL secret, which also identifies the log's lineage.
     pub(crate) fn request_save(&self) {
+        self.replica.is_dirty.store(true, Relaxed);
         self.is_dirty.store(true, Relaxed);
     }
 
@@ -81,12 +96,17 @@ impl NameCache {
         if self.is_dirty.swap(false, Relaxed) {
             bytes += self.save_names(dir).inspect_err(|_| self.is_dirty.store(true, Relaxed))?;
         }
+        if self.replica.is_dirty.swap(false, Relaxed) {
+            bytes += self
+                .save_vaults(dir)
+                .inspect_err(|_| self.replica.is_dirty.store(true, Relaxed))?;
+        }
         Ok(bytes)
     }
 
-    /// Saves both files. Returns the number of bytes written.
+    /// Saves all files. Returns the number of bytes written.
     pub(crate) fn save_all(&self, dir: &Path) -> io::Result<u64> {
-        Ok(self.save_routes(dir)? + self.save_names(dir)?)
+        Ok(self.save_routes(dir)? + self.save_names(dir)? + self.save_vaults(dir)?)
     }
 
     /// Like [`Self::save_all`], and then drops the journal's events that the files include.
@@ -117,6 +137,16 @@ impl NameCache {
             file.put_record(cached.at, &name, cached.vault.as_wire());
         }
         file.save(dir, ROUTES_FILE)
+    }
+
+    fn save_vaults(&self, dir: &Path) -> io::Result<u64> {
+        let checkpoint = self.export_vaults();
+        if checkpoint.is_empty() {
+            return Ok(0);
+        }
+        let mut file = Encoder::new(self, VAULTS_MAGIC);
+        file.bytes.extend(checkpoint);
+        file.save(dir, VAULTS_FILE)
     }
 
     /// Returns whether the journal has every confirmed event after `at`.

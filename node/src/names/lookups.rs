@@ -122,6 +122,11 @@ impl PendingLookups {
         self.is_unreachable.load(Relaxed)
     }
 
+    /// Forgets a failed lookup, because a new session has started.
+    pub(super) fn mark_reachable(&self) {
+        self.is_unreachable.store(false, Relaxed);
+    }
+
     /// Queues a lookup that no request waits for, unless the queue is full.
     pub(super) fn enqueue_uncharged(&self, request: FindNamesRequest) {
         drop(self.join_or_enqueue::<LookupUnavailable>(request, || Ok(None)));

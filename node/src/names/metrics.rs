@@ -101,6 +101,11 @@ impl Collector for NameGauges {
                 "Keys of encrypted files in memory",
                 self.0.content_keys.count() as u64,
             ),
+            (
+                "vaults_ready",
+                "Whether this edge has loaded every vault and API key since it last connected",
+                u64::from(self.0.replica.is_complete()),
+            ),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

@@ -1,18 +1,20 @@
 //! Name lookups between the edges of a region, while no control plane responds.
 
+use std::sync::Arc;
+
 use wcdn_types::{
     Name, NameKey, Position, normalize_nfc,
     pb::edge::v1::{FindNamesRequest, FindNamesResponse},
 };
 
-use super::{LookupResponse, NameCache};
+use super::{LookupResponse, NameCache, VaultSettings};
 
 impl NameCache {
     /// Responds to a peer's lookup with the cached part of the result. Content keys and permissions of API keys are not shared.
     pub(crate) fn respond_to_peer(&self, request: &FindNamesRequest) -> Option<FindNamesResponse> {
         // Read the position first: entries read afterwards are valid at least up to it.
         let applied = self.log.positions.applied();
-        let vault = self.cached_vault(&request.vault).filter(|_| self.is_fresh(applied))?;
+        let vault = self.known_vault(&request.vault).filter(|_| self.is_fresh(applied))?;
         let paths =
             request.paths.iter().map(|path| NameKey::of_file(vault.id(), &normalize_nfc(path)));
         let cached = |key: NameKey| {
@@ -51,8 +53,12 @@ impl NameCache {
         let response = LookupResponse::new(request.clone(), response)?;
         let is_missing =
             |key: NameKey| self.files.find(&key).is_none_or(|it| !self.is_fresh(it.at));
-        let is_useful = self.cached_vault(&request.vault).is_none()
+        let is_useful = self.known_vault(&request.vault).is_none()
             || response.entries().any(|(key, _)| is_missing(key));
         (is_useful && self.is_response_current(&response)).then_some(response)
+    }
+
+    fn known_vault(&self, name: &str) -> Option<Arc<VaultSettings>> {
+        self.cached_vault(name).or_else(|| self.replicated_vault(name))
     }
 }

@@ -84,9 +84,7 @@ impl LookupResponse {
 
     /// Returns the requested API key's read permission, if included.
     pub(super) fn read_permission(&self) -> Option<ReadPermission> {
-        let permission = self.permission.as_ref()?;
-        let expires_at_ms = if permission.until_ms == 0 { u64::MAX } else { permission.until_ms };
-        Some(ReadPermission { at: self.at, until_ms: permission.reads.then_some(expires_at_ms) })
+        Some(ReadPermission::new(self.permission.as_ref()?, self.at))
     }
 }
 

@@ -29,6 +29,7 @@ use crate::{
 mod encryption;
 mod rechecks;
 mod validators;
+mod vault_replica;
 mod walrus_sites;
 
 const VAULT: &str = "vlt_1";
@@ -49,7 +50,7 @@ fn started(position: Position) -> Arc<NameCache> {
     let lease = Lease { window: Duration::from_secs(5), is_strict: false };
     let kept = Kept { position, ..Kept::default() };
     let log = Log::new(LogFollowMode::Log(lease), Some(&kept), Arc::default());
-    let config = config::Names { memory: wcdn_types::ByteSize::mib(4) };
+    let config = config::Names { memory: wcdn_types::ByteSize::mib(4), ..Default::default() };
     Arc::new(NameCache::new(&config, true, Arc::new(log), Arc::default()))
 }
 

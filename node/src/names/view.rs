@@ -68,7 +68,10 @@ impl<'n> NameCacheView<'n> {
         }
         match self.resolve(&NameKey::of_vault(name)) {
             NameResolution::NotFound => NameResolution::NotFound,
-            NameResolution::Found(_) | NameResolution::Unknown => NameResolution::Unknown,
+            NameResolution::Found(_) | NameResolution::Unknown => {
+                let replicated = self.names.replicated_vault(name);
+                replicated.map_or(NameResolution::Unknown, NameResolution::Found)
+            }
         }
     }
 
@@ -78,7 +81,12 @@ impl<'n> NameCacheView<'n> {
         vault: &VaultSettings,
         path: &str,
     ) -> NameResolution<Arc<FileVersion>> {
-        self.resolve(&NameKey::of_file(vault.id(), path))
+        match self.resolve(&NameKey::of_file(vault.id(), path)) {
+            NameResolution::Unknown if self.names.is_absent_rule_file(vault.id(), path) => {
+                NameResolution::NotFound
+            }
+            resolution => resolution,
+        }
     }
 
     /// Looks up a version of a file.
@@ -131,7 +139,7 @@ impl<'n> NameCacheView<'n> {
             };
             self.current_responses().find(is_matching)?.read_permission()
         });
-        match permission {
+        match permission.or_else(|| self.names.replicated_permission(vault.id(), key)) {
             None => NameResolution::Unknown,
             Some(permission) => {
                 permission.until_ms.map_or(NameResolution::NotFound, NameResolution::Found)

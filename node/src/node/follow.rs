@@ -30,6 +30,7 @@ use crate::{
         report::Sources,
         session::Context,
         traffic::{self, TrafficMeters, TrafficRecorder},
+        vault_replica::replicate_vaults,
     },
     edge::Edge,
     event_log::{
@@ -40,7 +41,7 @@ use crate::{
     ipfs::IpfsClient,
     machine::ResourceSampler,
     metrics::Metrics,
-    names::NameCache,
+    names::{Connectivity, NameCache},
     peer::{Peers, view::View},
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
@@ -102,6 +103,7 @@ pub(super) fn names(
     let (is_told, log) = (config.control.is_given(), Arc::clone(log));
     let mut names = NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names));
     names.liveness = config.liveness;
+    names.connectivity = Connectivity::new(config.control.restart_wait.duration());
     names.key_transport = secrets.cluster_key.as_ref().map(|key| {
         KeyTransport::new([key].into_iter().chain(&secrets.previous_key).map(Key::expose))
     });
@@ -221,7 +223,7 @@ pub(super) fn session_check(
     }
 }
 
-/// Begins to have the names told that requests ask for.
+/// Starts loading the vault replica and serving name lookups.
 fn tell_names(
     names: Arc<NameCache>,
     open_sessions: OpenSessions,
@@ -229,6 +231,8 @@ fn tell_names(
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
 ) {
+    let replicating = replicate_vaults(Arc::clone(&names), open_sessions.clone());
+    tasks.spawn(shutdown.clone().run_until_cancelled_owned(replicating));
     let telling = async move {
         let find = |question| find_names(open_sessions.clone(), question, names.liveness);
         let query_peers = |request: &FindNamesRequest| {

@@ -33,6 +33,8 @@ pub enum NameTarget {
     File(NamedFile),
     /// A vault that was changed or replaced, and must be looked up again.
     ChangedVault,
+    /// The ID of a vault that was created, changed or deleted. Older edges read it as [`Self::ChangedVault`].
+    Vault(String),
     /// A changed host name of a site. Older edges read it as [`Self::ChangedVault`].
     Route(ChangedRoute),
     /// The last certified version of a file, if any, with more information. Older edges read only that version.
@@ -227,9 +229,16 @@ impl Name {
             Some(NameTarget::ChangedVault) => {
                 (Some(Wire::Vault(event::ChangedVault::default())), None)
             }
+            Some(NameTarget::Vault(id)) => {
+                let vault = event::ChangedVault { vault_id: id.clone(), ..Default::default() };
+                (Some(Wire::Vault(vault)), None)
+            }
             Some(NameTarget::Route(ChangedRoute { name, encoded })) => {
-                let vault =
-                    event::ChangedVault { route_name: name.clone(), route: encoded.clone().into() };
+                let vault = event::ChangedVault {
+                    route_name: name.clone(),
+                    route: encoded.clone().into(),
+                    ..Default::default()
+                };
                 (Some(Wire::Vault(vault)), None)
             }
         };
@@ -252,6 +261,9 @@ impl Name {
         let wire = inner.as_ref().unwrap_or(wire);
         let leads_to = match &wire.leads_to {
             None => None,
+            Some(Wire::Vault(vault)) if !vault.vault_id.is_empty() => {
+                Some(NameTarget::Vault(vault.vault_id.clone()))
+            }
             Some(Wire::Vault(vault)) if vault.route_name.is_empty() => {
                 Some(NameTarget::ChangedVault)
             }

@@ -40,6 +40,9 @@ pub const NAME_BATCH_SIZE: u32 = 50;
 /// receipt would not cover the request. The queue is drained every second, and callers change fewer names in that time.
 const MAX_FILE_NAMES_PER_CHANGE: u32 = 20_000;
 
+/// Maximum size of the stored headers in an event. Together with the largest target, they must fit into one frame.
+const MAX_EVENT_HEADER_BYTES: usize = 160;
+
 /// A file's vault ID and name, as stored.
 type VaultAndName = (String, Vec<u8>);
 
@@ -202,13 +205,20 @@ pub(crate) async fn resolve_name_targets(
     let mut names = invalidate::for_changed_files(tx, &files, is_modified).await?;
     for key in files {
         let mut target = found.remove(&key);
-        if let Some(NameTarget::Detailed(_, details)) = &mut target {
-            // Headers may not fit into an event.
+        if let Some(NameTarget::Detailed(_, details)) = &mut target
+            && !belongs_in_event(&details.headers)
+        {
             details.headers.clear();
         }
         names.push(Name { leads_to: target, ..name_event_without_target(&key.0, &key.1) });
     }
     Ok(names)
+}
+
+/// Returns whether an event carries these stored headers, so that edges can serve the file without a lookup. File names
+/// stay out of the log.
+fn belongs_in_event(headers: &str) -> bool {
+    headers.len() <= MAX_EVENT_HEADER_BYTES && !headers.to_ascii_lowercase().contains("filename")
 }
 
 /// Looks up the targets of file names. Names without a target are omitted.

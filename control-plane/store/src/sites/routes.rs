@@ -1,6 +1,6 @@
 //! The routes from host names to live deploys, for lookups and for events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use sqlx::AnyConnection;
 use wcdn_daemon::fair::OwnerKey;
@@ -16,6 +16,7 @@ use crate::{
     db::{row::from_row, statement::Statement},
     number,
     tenants::restriction::{decode_restriction, restriction_of_vault},
+    vaults::model::VaultId,
 };
 
 /// The end of a fallback manifest's ID.
@@ -99,15 +100,24 @@ pub(crate) async fn events_for_vaults(
     hosts.dedup();
     // Edges may have looked the name up in either Unicode form.
     let forms = vaults.iter().flat_map(|text| [normalize_nfc(text), text.into()]);
-    let keys: BTreeSet<NameKey> = forms.map(|text| NameKey::of_vault(&text)).collect();
-    let invalidation = |key| Name { key, leads_to: Some(NameTarget::ChangedVault) };
-    let mut events: Vec<Name> = keys.into_iter().map(invalidation).collect();
+    let targets: BTreeMap<NameKey, NameTarget> =
+        forms.map(|text| (NameKey::of_vault(&text), changed_vault(&text))).collect();
+    let invalidation = |(key, target)| Name { key, leads_to: Some(target) };
+    let mut events: Vec<Name> = targets.into_iter().map(invalidation).collect();
     for names in hosts.chunks(ROWS) {
         let routes = select_routes(connection, Some(names)).await?;
         let event = |name: &String| Name::from(ChangedRoute::new(name.clone(), routes.get(name)));
         events.extend(names.iter().map(event));
     }
     Ok(events)
+}
+
+/// Returns the target for a vault's ID or name. Edges need the ID to load a new vault; names stay out of the log.
+fn changed_vault(id_or_name: &str) -> NameTarget {
+    match id_or_name.parse::<VaultId>() {
+        Ok(id) => NameTarget::Vault(id.to_string()),
+        Err(()) => NameTarget::ChangedVault,
+    }
 }
 
 async fn select_routes(

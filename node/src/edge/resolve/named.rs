@@ -162,7 +162,16 @@ impl<'a> NamedUrl<'a> {
         };
         let response = match edge.names.lookup_until_loaded(query.clone(), charge).await {
             Ok(response) => response,
-            Err(error) => return self.fail_if_still_needed(&query, error),
+            Err(error) => {
+                if self.still_needs(&query)?
+                    && error.code() == Code::NameUnresolved
+                    && edge.names.connectivity.wait_for_restart(request.began).await
+                {
+                    // The caller repeats the lookup.
+                    return Ok(());
+                }
+                return self.fail_if_still_needed(&query, error);
+            }
         };
         if let Some(problem) = response.problem {
             return Err(ServeError::walrus_site_problem(problem));
@@ -171,13 +180,17 @@ impl<'a> NamedUrl<'a> {
         Ok(())
     }
 
-    /// Returns the error of a lookup, unless an event or another lookup has supplied the data in the meantime.
+    fn still_needs(&self, query: &FindNamesRequest) -> Result<bool, ServeError> {
+        Ok(matches!(next_step(&self.named)?, ResolutionStep::Lookup(next) if next == *query))
+    }
+
+    /// Returns the error of a lookup, unless an event, the vault replica or another lookup has supplied the data in the meantime.
     fn fail_if_still_needed(
         &self,
         query: &FindNamesRequest,
         error: ServeError,
     ) -> Result<(), ServeError> {
-        if !matches!(next_step(&self.named)?, ResolutionStep::Lookup(next) if next == *query) {
+        if !self.still_needs(query)? {
             return Ok(());
         }
         let lacks_key = error.code() == Code::NameUnresolved && !query.content_keys.is_empty();

@@ -43,6 +43,7 @@ fn name() -> impl Strategy<Value = Name> {
     let leads_to = prop_oneof![
         Just(None),
         Just(Some(NameTarget::ChangedVault)),
+        Just(Some(NameTarget::Vault("vlt_1".to_owned()))),
         file.prop_map(|file| Some(NameTarget::File(file))),
     ];
     (any::<String>(), leads_to)

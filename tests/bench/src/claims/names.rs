@@ -154,7 +154,7 @@ fn memory(count: u32) -> anyhow::Result<Figures> {
 /// The child: hears where so many names lead, as events tell an edge that may take `memory` MiB for them, and writes by how many it
 /// has grown.
 pub(crate) fn remember(count: u32, memory: u64) -> anyhow::Result<()> {
-    let config = config::Names { memory: ByteSize::mib(memory) };
+    let config = config::Names { memory: ByteSize::mib(memory), ..Default::default() };
     let names = NameCache::new(&config, true, Log::none(), Arc::default());
     let resident = || process::resident(std::process::id(), "VmRSS:");
     let before = resident()?;

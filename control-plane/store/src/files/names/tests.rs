@@ -415,7 +415,8 @@ async fn a_pending_version_is_announced_beside_the_certified_one(on: Backend) {
     let changes = scene.events(Action::MoveNames).await;
     let [Change::Names(announced)] = &changes[..] else { panic!("{changes:?}") };
     let found = scene.store.resolve_file_paths(&second.vault, &["a.txt".to_owned()]).await.unwrap();
-    for (name, headers) in [(&announced[0], ""), (&found[0], "content-language: de\n")] {
+    let headers = "content-language: de\n";
+    for name in [&announced[0], &found[0]] {
         let Some(NameTarget::Detailed(Some(file), details)) = &name.leads_to else {
             panic!("{name:?}")
         };
@@ -424,4 +425,11 @@ async fn a_pending_version_is_announced_beside_the_certified_one(on: Backend) {
         assert_eq!(details.upload.as_ref().unwrap().digest[..], [2; 32]);
         assert_eq!((details.headers.as_str(), details.headers_digest.len()), (headers, 16));
     }
+}
+
+#[test]
+fn events_omit_long_headers_and_file_names() {
+    assert!(belongs_in_event("cache-control: max-age=60\ncontent-disposition: inline\n"));
+    assert!(!belongs_in_event("content-disposition: attachment; FileName=a.pdf\n"));
+    assert!(!belongs_in_event(&"x".repeat(MAX_EVENT_HEADER_BYTES + 1)));
 }

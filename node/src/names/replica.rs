@@ -1,0 +1,192 @@
+//! The replica of all vaults' settings and all API keys' permissions, which replaces lookups during an outage.
+//!
+//! An event removes the records that it supersedes before it is confirmed, and queues their IDs for
+//! `control::vault_replica`. Every record is therefore valid at least up to the applied position.
+//!
+//! While a control plane responds, requests use lookups instead. A lookup also sees a write whose event has not arrived
+//! yet, so the first request after creating a member or a bucket policy succeeds.
+
+mod checkpoint;
+mod record;
+mod table;
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
+
+use parking_lot::{RwLock, RwLockReadGuard};
+use tokio::sync::Notify;
+use wcdn_types::{
+    KeyId, Name, NameKey, NameTarget, Position,
+    pb::edge::v1::{ListReplicaRecordsRequest, ListReplicaRecordsResponse, ReplicaRecord},
+    vault_replica::MAX_RECORD_IDS,
+};
+
+use self::{
+    record::{Record, event_key},
+    table::{Listing, Table},
+};
+use super::{NameCache, ReadPermission, VaultSettings};
+
+#[derive(Debug)]
+pub(super) struct VaultReplica {
+    table: RwLock<Table>,
+    has_work: Notify,
+    /// Whether there are records or API keys that are not saved to disk yet.
+    pub(super) is_dirty: AtomicBool,
+}
+
+impl VaultReplica {
+    pub(super) fn new(memory: u64) -> Self {
+        Self {
+            table: RwLock::new(Table::new(memory)),
+            has_work: Notify::new(),
+            is_dirty: AtomicBool::new(false),
+        }
+    }
+
+    /// Applies the names of an event, after their watermarks are set.
+    pub(super) fn apply_event(&self, names: &[Name], at: Position) {
+        let mut table = self.table.write();
+        for name in names {
+            table.invalidate(name.key, at);
+            if let Some(NameTarget::Vault(id)) = &name.leads_to {
+                table.enqueue_if_missing(id);
+            }
+        }
+        if !table.queued.is_empty() {
+            self.has_work.notify_one();
+        }
+    }
+
+    /// Removes all records from before `at`, and requests them again.
+    pub(super) fn remove_before(&self, at: Position) {
+        self.table.write().remove_before(at);
+        self.request_listing();
+    }
+
+    pub(super) fn request_listing(&self) {
+        self.table.write().listing = Listing::START;
+        self.has_work.notify_one();
+    }
+
+    /// Returns whether every record has been listed, and no change is waiting to be loaded.
+    pub(super) fn is_complete(&self) -> bool {
+        let table = self.table.read();
+        table.listing == Listing::Complete && table.queued.is_empty()
+    }
+}
+
+impl NameCache {
+    /// Applies a change to an API key. Must be called before the event is marked as applied.
+    pub(crate) fn apply_key_event(&self, id: &KeyId, at: Position) {
+        let key = event_key(id.as_str());
+        self.files.invalidate(&key, at);
+        let mut table = self.replica.table.write();
+        table.invalidate(key, at);
+        table.enqueue_if_missing(id.as_str());
+        self.replica.has_work.notify_one();
+    }
+
+    /// Returns a signal that is notified when there may be new [requests](Self::replica_requests). It has one listener.
+    pub(crate) fn replica_work_queued(&self) -> &Notify {
+        &self.replica.has_work
+    }
+
+    /// Returns the requests for the next changed records and the next page, if there are any.
+    pub(crate) fn replica_requests(&self) -> Vec<ListReplicaRecordsRequest> {
+        let mut requests = Vec::new();
+        // The first log snapshot would discard the records.
+        if self.fresh_from().epoch == 0 {
+            return requests;
+        }
+        let table = self.replica.table.read();
+        if !table.queued.is_empty() {
+            let ids = table.queued.iter().take(MAX_RECORD_IDS).map(ToString::to_string).collect();
+            requests.push(ListReplicaRecordsRequest { ids, page_token: String::new() });
+        }
+        if let Listing::Running { page_token } = &table.listing {
+            requests.push(ListReplicaRecordsRequest {
+                ids: Vec::new(),
+                page_token: page_token.clone(),
+            });
+        }
+        requests
+    }
+
+    /// Stores the response to such a request. Returns false if it predates this edge's log snapshot.
+    pub(crate) fn insert_replica_response(
+        &self,
+        request: &ListReplicaRecordsRequest,
+        response: ListReplicaRecordsResponse,
+    ) -> bool {
+        let at = Position::from(response.position);
+        let mut table = self.replica.table.write();
+        if at < self.fresh_from() {
+            return false;
+        }
+        for id in &request.ids {
+            // Otherwise the record may have been created after the response.
+            if self.files.is_unchanged_since(&event_key(id), at) {
+                table.queued.remove(id.as_str());
+            }
+        }
+        // The listing may have restarted while the request was in flight.
+        let expected = Listing::Running { page_token: request.page_token.clone() };
+        if request.ids.is_empty() && table.listing == expected {
+            table.listing = match response.next_page_token.is_empty() {
+                true => Listing::Complete,
+                false => Listing::Running { page_token: response.next_page_token },
+            };
+        }
+        for record in response.records {
+            self.insert_record(&mut table, record, at);
+        }
+        true
+    }
+
+    /// Returns a vault's settings by ID or name, during an outage.
+    pub(super) fn replicated_vault(&self, name: &str) -> Option<Arc<VaultSettings>> {
+        self.table_in_outage()?.find_vault(name)?.settings()
+    }
+
+    /// Returns an API key's permission to read a vault, during an outage.
+    pub(super) fn replicated_permission(
+        &self,
+        vault_id: &str,
+        key_id: &KeyId,
+    ) -> Option<ReadPermission> {
+        let at = self.log.positions.applied();
+        let table = self.table_in_outage()?;
+        let vault = table.get(vault_id)?.vault()?;
+        let key = table.get(key_id.as_str())?.key()?;
+        let member = vault.readers.iter().find(|reader| reader.key_id == key.id);
+        let access = key.read_access(vault_id, &vault.owner, member.map(|it| it.until_ms));
+        Some(ReadPermission::new(&access, at))
+    }
+
+    /// Returns whether `path` is a rule file that the vault is known not to have, during an outage.
+    pub(super) fn is_absent_rule_file(&self, vault_id: &str, path: &str) -> bool {
+        let Some(table) = self.table_in_outage() else { return false };
+        let vault = table.get(vault_id).and_then(Record::vault);
+        vault.is_some_and(|vault| vault.absent_rule_files.iter().any(|name| name == path))
+    }
+
+    fn table_in_outage(&self) -> Option<RwLockReadGuard<'_, Table>> {
+        let is_outage = !self.connectivity.has_session() || self.lookups.is_unreachable();
+        (is_outage && self.log.positions.trusts_caches()).then(|| self.replica.table.read())
+    }
+
+    /// Inserts a record, or queues it if an event supersedes it. An event sets its watermark before it locks the table, so
+    /// it either rejects the record here or removes it later.
+    fn insert_record(&self, table: &mut Table, record: ReplicaRecord, at: Position) {
+        let Some(record) = Record::new(record) else { return };
+        let is_unchanged = |key: &NameKey| self.files.is_unchanged_since(key, at);
+        if at < self.fresh_from() || !record.event_keys.iter().all(is_unchanged) {
+            table.enqueue_if_missing(&record.id);
+        } else if table.insert(record, at) {
+            self.replica.is_dirty.store(true, Relaxed);
+        }
+    }
+}
