@@ -45,5 +45,7 @@ mod pending;
 mod rankings;
 #[path = "tenants/shares.rs"]
 mod shares;
+#[path = "tenants/stalled_transfers.rs"]
+mod stalled_transfers;
 #[path = "tenants/takedowns.rs"]
 mod takedowns;
