@@ -135,6 +135,7 @@ impl EdgeProcess {
         config.fetch.connect_timeout = topology.edge.fetch.connect_timeout;
         config.peer.connect_timeout = topology.edge.peer.connect_timeout;
         config.verify.wait = topology.edge.verify.wait;
+        config.control.restart_wait = topology.edge.control.restart_wait;
         config.origins = fleet.origins();
         config.cluster.key_file = Some(data.join("cluster.key"));
         fleet.cluster.control_plane().expect("a control plane").connect_edge(&mut config);

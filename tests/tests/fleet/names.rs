@@ -1,5 +1,7 @@
 //! A name in a vault leads every region to the newest version that Walrus has, and nowhere once a receipt says so.
 
+#[path = "names/outage.rs"]
+mod outage;
 #[path = "names/tenants.rs"]
 mod tenants;
 

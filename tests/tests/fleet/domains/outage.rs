@@ -166,7 +166,8 @@ async fn peers_supply_sites_and_names_only_to_an_edge_that_knows_what_it_confirm
     fleet.stop_control_plane().await;
 
     fs::remove_dir_all(dir.join("sites/manifests")).unwrap();
-    fleet.restart_edge(1, |_| {}).await;
+    // Without its replica, the edge needs a peer for the vault too.
+    fleet.restart_edge(1, |config| config.names.vault_memory = wcdn_proto::ByteSize::mib(0)).await;
     region::know_each_other(&fleet).await;
     assert_eq!(page(&fleet, 1).await.body, "first page");
     assert_eq!(note(&fleet, 1).await.body, "a note");
