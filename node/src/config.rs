@@ -96,6 +96,9 @@ pub struct Config {
     pub limits: Limits,
     /// The log of requests.
     pub access_log: AccessLog,
+    /// Whether `/readyz` fails while peers can serve more than this edge. Set by `--ready-requires-state`.
+    #[serde(skip)]
+    pub ready_requires_state: bool,
     /// Set only by tests.
     #[doc(hidden)]
     #[serde(skip)]

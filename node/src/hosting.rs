@@ -5,6 +5,7 @@
 //! - `hosts`: the table of host names that belong to sites
 //! - `refresh`: updates of that table
 //! - `replicate`, `metrics`: loading every site in advance, and whether that is complete
+//! - `transfer`: copying the host list to a new edge
 //! - `tls`: certificate selection by SNI
 //! - `manifest`, `manifests`: the files and rules of a deploy, and their cache
 //! - `walrus_manifest`, `walrus_file`, `walrus_headers`: the files and rules of a Walrus Site
@@ -23,6 +24,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod transfer;
 mod walrus_file;
 mod walrus_headers;
 mod walrus_manifest;
@@ -47,7 +49,7 @@ pub(crate) use self::{
     walrus_headers::{WalrusHeaders, is_cors_header},
     walrus_manifest::WalrusManifest,
 };
-use self::{hosts::HostTable, manifests::ManifestCache, store::Store};
+use self::{hosts::HostTable, manifests::ManifestCache, store::Store, transfer::LoadProgress};
 use crate::{clients::Charge, config::Config, secrets::Secrets};
 
 /// The host names, certificates and manifests of sites.
@@ -59,6 +61,7 @@ pub(crate) struct Hosting {
     manifests: Arc<ManifestCache>,
     /// The reason that the last replication pass did not load every site.
     replication_problem: Mutex<Option<&'static str>>,
+    progress: Mutex<LoadProgress>,
     store: Store,
     /// The wildcard certificate for the sites domain.
     wildcard_certificate: Option<Certificates>,
@@ -77,6 +80,7 @@ impl Hosting {
             is_synced: AtomicBool::new(!has_control_plane),
             manifests: Arc::new(ManifestCache::new(config.sites.manifest_bytes(), store.clone())),
             replication_problem: Mutex::default(),
+            progress: Mutex::default(),
             store,
             wildcard_certificate: secrets.sites_certificates.clone(),
             default_certificate: secrets.certificates.clone(),

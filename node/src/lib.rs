@@ -40,6 +40,7 @@
 //! - `peer_server`: what other nodes of the region are answered
 //! - [`edge`]: connections, what a request must pass, the response it gets
 //! - [`control`]: the sessions with control planes
+//! - `bootstrap`: a new edge's state from its peers, and its readiness
 //! - [`metrics`]: every number, put together from those of the parts
 //! - `node`: all of it, started and stopped
 //!
@@ -48,6 +49,7 @@
 
 pub mod access_log;
 pub mod acme;
+mod bootstrap;
 pub mod cache;
 mod clients;
 mod compression;

@@ -48,6 +48,10 @@ struct Args {
     /// configuration before its secrets exist.
     #[arg(long, env = "WCDN_SKIP_SECRETS")]
     skip_secrets: bool,
+    /// Fail /readyz until this edge has the sites and names that its region's other edges serve.
+    /// By default, the edge is ready after control.start_grace at the latest.
+    #[arg(long, env = "WCDN_READY_REQUIRES_STATE")]
+    ready_requires_state: bool,
 }
 
 impl HasCommon for Args {
@@ -83,7 +87,9 @@ fn main() -> ExitCode {
 }
 
 fn read(args: &Args) -> Result<Config, ConfigError> {
-    config::load(args.common.config.as_deref(), config::variables())
+    let mut config: Config = config::load(args.common.config.as_deref(), config::variables())?;
+    config.ready_requires_state = args.ready_requires_state;
+    Ok(config)
 }
 
 /// Reads the configuration again at each request; one that cannot be used changes nothing.

@@ -84,6 +84,7 @@ use self::{
 pub(crate) use self::{
     connectivity::Connectivity,
     content_keys::{ContentKeyError, DecryptedData, DecryptionKey},
+    disk::transfer::CopiedNames,
     files::NameEntry,
     lookups::{LookupUnavailable, attempt_timeout},
     repacked::FormerFile,
@@ -321,6 +322,10 @@ impl NameCache {
     /// Makes [`FileVersion::certified_as`] report a later certification. Call it before reading a pending version.
     pub(crate) fn watch_certification(&self, version: &Arc<FileVersion>) {
         self.certifications.watch(version);
+    }
+
+    pub(crate) fn has_had_session(&self) -> bool {
+        self.has_had_session.load(Relaxed)
     }
 
     /// Returns whether a control plane is configured to resolve names.

@@ -155,6 +155,7 @@ pub fn start(
             peering.follow(gossip, &edge.view, &log, &services, &close);
         }
     }
+    let gate = following.as_ref().map(|it| peering.bootstrap(&config, it, &services, &close));
     cache::metrics::register_cache(&mut registry, &edge.cache);
     cache::disk::metrics::register(&mut registry, &edge.cache);
     edge.compressor.register_metrics(&mut registry);
@@ -174,6 +175,7 @@ pub fn start(
     let (health, pool) = (Health::new(), edge.fills.pool().clone());
     let cordon = edge.viewers.cordon.clone();
     let admin = admin::Admin::new(registry, health.clone())
+        .hold(move || gate.as_ref()?.reason())
         .cordon(move || cordon.reason())
         .remark(move || {
             let sites = hosting.readiness_problem(&names).map(str::to_owned);

@@ -19,6 +19,7 @@ pub(crate) mod metadata;
 pub mod metrics;
 pub mod notes;
 pub mod ring;
+pub(crate) mod state;
 pub(crate) mod tls;
 pub mod view;
 pub mod wire;

@@ -8,6 +8,7 @@ mod accounts;
 mod body;
 mod connection;
 mod metadata;
+mod state;
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -19,8 +20,9 @@ use wcdn_types::{BlobId, ContentId, NodeId};
 use self::{
     accounts::{Accounts, Place},
     body::Body,
+    state::StateServer,
 };
-pub(crate) use self::{connection::serve, metadata::SharedMetadata};
+pub(crate) use self::{connection::serve, metadata::SharedMetadata, state::LocalState};
 use crate::{
     cache::{
         Cache, Lookup,
@@ -50,6 +52,7 @@ pub(crate) struct Server {
     voucher: Arc<Voucher>,
     accounts: Accounts,
     metadata: Option<SharedMetadata>,
+    state: Option<StateServer>,
     tls: Arc<ServerConfig>,
     /// Requests of one peer at once.
     max_requests: usize,
@@ -93,6 +96,7 @@ impl Server {
             voucher,
             accounts: Accounts::new(config, &metrics.serving),
             metadata: None,
+            state: None,
             tls,
             max_requests: config.peer.max_requests,
             patience: config.fetch.first_byte_timeout.duration(),
@@ -104,6 +108,11 @@ impl Server {
         Self { metadata: Some(metadata), ..self }
     }
 
+    /// Lets new edges copy `local`, if this edge follows a log.
+    pub(crate) fn with_state(self, local: Option<Arc<LocalState>>) -> Self {
+        Self { state: local.map(StateServer::new), ..self }
+    }
+
     /// Answers a request.
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         let (head, _) = request.into_parts();
@@ -111,6 +120,11 @@ impl Server {
             self.metadata.as_ref().zip(MetadataQuery::parse(head.uri.path()))
         {
             return metadata.respond(query).await;
+        }
+        if let Some(state) = &self.state
+            && let Some(response) = state.respond(head.uri.path()).await
+        {
+            return response;
         }
         let (ask, node) = match Ask::of_request(&head) {
             Ok(asked) => asked,

@@ -27,6 +27,7 @@ pub struct Admin {
     registry: Registry,
     health: Health,
     pages: Vec<Page>,
+    hold: Option<Say>,
     cordon: Option<Say>,
     remark: Option<Say>,
 }
@@ -65,7 +66,14 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 impl Admin {
     /// Tells these metrics and this health.
     pub fn new(registry: Registry, health: Health) -> Self {
-        Self { registry, health, pages: Vec::new(), cordon: None, remark: None }
+        Self { registry, health, pages: Vec::new(), hold: None, cordon: None, remark: None }
+    }
+
+    /// Makes `/readyz` report that the process is starting while `reason` returns one. `reason` must not block.
+    #[must_use]
+    pub fn hold(mut self, reason: impl Fn() -> Option<String> + Send + Sync + 'static) -> Self {
+        self.hold = Some(Box::new(reason));
+        self
     }
 
     /// Has `/readyz` say that the process is cordoned while `why` gives a reason: it works, and is to get nothing new. `why` must not
@@ -145,11 +153,15 @@ impl Admin {
 
     fn ready(&self) -> Response<Full<Bytes>> {
         let readiness = self.health.readiness();
+        let hold = || Some((Readiness::Starting.as_str(), self.hold.as_ref()?()?));
         let cordon = || Some(("cordoned", self.cordon.as_ref()?()?));
         let refusal = match readiness {
-            Readiness::Ready => {
-                self.health.hang().map(|hang| (HANGS, hang.to_string())).or_else(cordon)
-            }
+            Readiness::Ready => self
+                .health
+                .hang()
+                .map(|hang| (HANGS, hang.to_string()))
+                .or_else(hold)
+                .or_else(cordon),
             Readiness::Starting | Readiness::Draining => None,
         };
         let status = match (readiness, &refusal) {

@@ -77,6 +77,11 @@ impl ControlCatchup {
             return Ok(CaughtUp::Snapshot(applied));
         }
         let sessions = self.open_sessions.connections().await;
+        let reached = self.log.positions.applied();
+        if after.epoch == 0 && reached.epoch > 0 {
+            // A peer supplied the first snapshot during the wait for a session.
+            return Ok(CaughtUp::Snapshot(reached));
+        }
         let mut trouble = Trouble::NotConnected;
         let mut for_snapshot = Vec::new();
         for (number, connections) in sessions {

@@ -17,12 +17,12 @@ use wcdn_walrus::Member;
 use crate::{event_log::disk::Disk, storage_nodes::Membership};
 
 /// Receiver of committee updates from control planes.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct CommitteeUpdater {
     members: Arc<Membership>,
     /// Storage for the current committee.
     disk: Option<Arc<Disk>>,
-    current: Mutex<Committee>,
+    current: Arc<Mutex<Committee>>,
 }
 
 #[doc(hidden)]
@@ -33,7 +33,7 @@ impl CommitteeUpdater {
     /// Starts from the committee saved on disk, if any.
     pub fn new(members: Arc<Membership>, disk: Option<Arc<Disk>>) -> Self {
         let saved = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
-        let this = Self { members, disk, current: Mutex::default() };
+        let this = Self { members, disk, current: Arc::default() };
         if let Some(saved) = saved {
             this.apply_membership(&saved);
             *this.current.lock() = saved;
@@ -42,7 +42,7 @@ impl CommitteeUpdater {
     }
 
     /// Applies a committee from a control plane, unless the current one is newer.
-    pub(super) fn update(&self, mut received: Committee) {
+    pub(crate) fn update(&self, mut received: Committee) {
         // Clamp the timestamp, so that a control plane with a fast clock cannot block later updates.
         received.read_at_ms = received.read_at_ms.min(now_ms());
         let mut current = self.current.lock();

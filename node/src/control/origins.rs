@@ -20,13 +20,13 @@ use crate::{
 };
 
 /// Takes the pools that control planes give.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct PoolSelection {
     pool: Pool,
     /// Where the one in force is kept.
     disk: Option<Arc<Disk>>,
     /// Its epoch and revision.
-    present: Mutex<(u64, u64)>,
+    present: Arc<Mutex<(u64, u64)>>,
 }
 
 impl PoolSelection {
@@ -36,7 +36,7 @@ impl PoolSelection {
         if let Some(kept) = kept {
             pool.manage(kept.specs);
         }
-        Self { pool, disk, present: Mutex::new(present) }
+        Self { pool, disk, present: Arc::new(Mutex::new(present)) }
     }
 
     /// A control plane whose log is of this epoch gives this pool.
@@ -60,9 +60,21 @@ impl PoolSelection {
             "received the origin list from the control plane"
         );
         *present = (epoch, revision);
-        self.pool.manage(specs.clone());
+        self.apply(Origins { epoch, revision, specs });
+    }
+
+    /// Uses a peer's pool if there is none. Its revision is unsigned, so any pool from a control plane replaces it.
+    pub(crate) fn import(&self, origins: Origins) {
+        let present = self.present.lock();
+        if *present == (0, 0) && !origins.specs.is_empty() {
+            self.apply(Origins { epoch: 0, revision: 0, ..origins });
+        }
+    }
+
+    fn apply(&self, origins: Origins) {
+        self.pool.manage(origins.specs.clone());
         if let Some(disk) = &self.disk {
-            disk.keep_origins(Origins { epoch, revision, specs });
+            disk.keep_origins(origins);
         }
     }
 }

@@ -34,7 +34,7 @@ fn failure_cause(edge: &Edge) -> Option<&'static str> {
         Some("shutting_down")
     } else if edge.log.confirmation() == LogFreshness::Fenced {
         Some("fenced")
-    } else if edge.hosting.lacks_host_list() {
+    } else if !edge.hosting.has_sites(&edge.names) {
         Some("sites_not_loaded")
     } else if edge.viewers.cordon.is_set() {
         Some("cordoned")

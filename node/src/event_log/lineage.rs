@@ -67,6 +67,26 @@ impl Lineage {
         })
     }
 
+    /// Returns the lineage, or that of `pepper` before the first session. Empty if unknown.
+    pub(crate) fn id(&self, pepper: Option<[u8; 32]>) -> String {
+        let id = self.state.borrow().id.clone();
+        pepper.filter(|_| id.is_empty()).map_or(id, |pepper| log_lineage(&pepper))
+    }
+
+    /// Follows the log of a peer's state. Returns false if the edge already follows another lineage.
+    pub(crate) fn follow_peer(&self, id: &str, epoch: u64) -> bool {
+        self.state.send_if_modified(|state| {
+            if state.id.is_empty() {
+                id.clone_into(&mut state.id);
+                state.first_epoch = epoch;
+            } else if state.id != id {
+                return false;
+            }
+            state.last_epoch = state.last_epoch.max(epoch);
+            true
+        })
+    }
+
     /// Waits until the edge follows another lineage than that of `welcome`.
     ///
     /// # Cancel safety

@@ -1,6 +1,5 @@
 //! A control plane's signature on a log position, which an edge sends with its state to a new peer.
 
-use bytes::Bytes;
 use wcdn_gossip::frame::{Frame, IssuerKeys};
 use wcdn_types::{Position, pb::event::v1 as event};
 
@@ -10,20 +9,19 @@ pub(crate) struct PositionProof {
     #[prost(message, optional, tag = "1")]
     position: Option<event::Position>,
     /// The signed events that end at the position.
-    #[prost(bytes = "bytes", tag = "2")]
-    frame: Bytes,
+    #[prost(bytes = "vec", tag = "2")]
+    frame: Vec<u8>,
     /// The signature from a snapshot or from the start of a session.
-    #[prost(bytes = "bytes", tag = "3")]
-    signature: Bytes,
+    #[prost(bytes = "vec", tag = "3")]
+    signature: Vec<u8>,
 }
 
 impl PositionProof {
     pub(crate) fn from_frame(frame: &Frame) -> Self {
         Self {
             position: Some(frame.last().into()),
-            // The frame may be a slice of a much larger buffer.
-            frame: Bytes::copy_from_slice(frame.encoded()),
-            signature: Bytes::new(),
+            frame: frame.encoded().to_vec(),
+            signature: Vec::new(),
         }
     }
 
@@ -31,8 +29,8 @@ impl PositionProof {
     pub(crate) fn from_signature(position: Position, signature: &[u8]) -> Option<Self> {
         (!signature.is_empty()).then(|| Self {
             position: Some(position.into()),
-            frame: Bytes::new(),
-            signature: Bytes::copy_from_slice(signature),
+            frame: Vec::new(),
+            signature: signature.to_vec(),
         })
     }
 
@@ -47,6 +45,6 @@ impl PositionProof {
             let position = self.claimed();
             return keys.verify_position(position, &self.signature).then_some(position);
         }
-        Frame::open(self.frame.clone(), keys).ok().map(|frame| frame.last())
+        Frame::open(self.frame.clone().into(), keys).ok().map(|frame| frame.last())
     }
 }

@@ -31,7 +31,7 @@ const BACKOFF: Backoff =
 const MAX_CERTIFICATES_PER_CALL: usize = 50;
 
 /// The key of the host list in the store.
-const HOST_LIST_KEY: &str = "hosts";
+pub(super) const HOST_LIST_KEY: &str = "hosts";
 
 impl Hosting {
     /// Refreshes the host table periodically and whenever `changed` is notified. Never returns.
@@ -115,13 +115,13 @@ pub(super) fn restore(store: &Store) -> HostTable {
 }
 
 /// Saves the host list, and deletes the private keys that it no longer needs.
-fn save(store: &Store, list: &ListHostsResponse) {
+pub(super) fn save(store: &Store, list: &ListHostsResponse) {
     store.write(Kind::Hosts, HOST_LIST_KEY, list);
     store.trim(Kind::Certificates, 0, hosts_with_certificates(list).map(|custom| &custom.host));
 }
 
 /// Builds a table without a version. `known_certificate` returns the certificate that this node has for a host.
-fn build_table(
+pub(super) fn build_table(
     list: &ListHostsResponse,
     known_certificate: impl Fn(&str) -> Option<DomainCertificate>,
 ) -> HostTable {
@@ -159,7 +159,7 @@ fn outdated_hosts<'a>(
     hosts_with_certificates(list).filter(is_outdated).map(|custom| &custom.host)
 }
 
-fn parse_certificate(certificate: &HostCertificate) -> Option<DomainCertificate> {
+pub(super) fn parse_certificate(certificate: &HostCertificate) -> Option<DomainCertificate> {
     let HostCertificate { host, certificate_id, certificate_pem, key_pem } = certificate;
     match parse_certified_key(certificate_pem, key_pem) {
         Ok(key) => Some(DomainCertificate { id: certificate_id.as_str().into(), key }),

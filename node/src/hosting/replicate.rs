@@ -18,6 +18,7 @@ use wcdn_types::{
 use super::{
     CallError, Hosting,
     manifests::{Batch, Outcome, Prefetch},
+    transfer::CopiedRoutes,
 };
 use crate::names::{NameCache, RouteWork, VaultSettings};
 
@@ -43,6 +44,10 @@ const BULK_NAMES: usize = 64;
 /// Number of batches with a failure that end a pass. A few broken sites must not block the others.
 const MAX_FAILURES: usize = 16;
 
+/// Number of host names whose manifests may fail, and the number of passes after which the other sites count as loaded.
+const MAX_BROKEN_ROUTES: usize = 16;
+const MAX_FAILED_PASSES: u32 = 3;
+
 /// Disk space for the manifests of Walrus Sites, which anyone can publish.
 const MAX_WALRUS_BYTES: u64 = 256 << 20;
 
@@ -54,6 +59,8 @@ impl Hosting {
             names,
             work: RouteWork::default(),
             listed_at: None,
+            copied: None,
+            failed_passes: 0,
             next_listing: Instant::now(),
             listing_backoff: BACKOFF,
             skipped: HashSet::new(),
@@ -161,6 +168,10 @@ struct Replicator<'a> {
     work: RouteWork,
     /// The position of a complete listing whose manifests are still loading.
     listed_at: Option<Position>,
+    /// The same for routes from a peer.
+    copied: Option<CopiedRoutes>,
+    /// Consecutive passes in which a connected control plane did not supply a manifest, or it could not be saved.
+    failed_passes: u32,
     /// A listing is expensive, so new events do not shorten its backoff.
     next_listing: Instant,
     listing_backoff: Backoff,
@@ -183,6 +194,8 @@ impl Replicator<'_> {
                 routes.iter().filter_map(|it| it.walrus_manifest()).collect();
             self.walrus_sizes.retain(|id, _| routed.contains(id.as_str()));
         }
+        // Read before the queue, which then has all of these routes.
+        self.copied = hosting.progress.lock().copied.take().or(self.copied);
         names.take_route_work(&mut self.work);
         let routes = self.list_routes().await.and(self.load_missing_routes().await);
         names.take_route_work(&mut self.work);
@@ -190,6 +203,7 @@ impl Replicator<'_> {
         // An outage alone is no failure: the queue also has the names of deleted sites.
         let has_failed = manifests.is_err() || matches!(routes, Err(CallError::Failed(_)));
         *hosting.replication_problem.lock() = self.problem(has_failed);
+        self.record_progress(matches!(manifests, Err(CallError::Failed(_))));
         // Before a listing, the manifests of missing routes would seem unused.
         if names.has_loaded_sites()
             || self.listed_at.is_some()
@@ -203,6 +217,22 @@ impl Replicator<'_> {
             names.mark_sites_loaded(at);
         }
         Ok(is_done)
+    }
+
+    /// Marks the sites as loaded if their source cannot supply the missing manifests, so that one broken site does not
+    /// keep the edge from receiving traffic.
+    fn record_progress(&mut self, has_failed: bool) {
+        let missing =
+            self.work.names.iter().filter(|name| self.names.route(name).is_some()).count();
+        self.hosting.progress.lock().incomplete_routes = (missing + self.skipped.len()) as u64;
+        if let Some(copied) = self.copied.take_if(|it| missing as u64 <= it.incomplete) {
+            self.names.mark_sites_loaded(copied.at);
+        }
+        self.failed_passes = if has_failed { self.failed_passes.saturating_add(1) } else { 0 };
+        let is_tolerated = self.failed_passes >= MAX_FAILED_PASSES && missing <= MAX_BROKEN_ROUTES;
+        if let Some(at) = self.listed_at.take_if(|_| is_tolerated) {
+            self.names.mark_sites_loaded(at);
+        }
     }
 
     fn problem(&self, has_failed: bool) -> Option<&'static str> {

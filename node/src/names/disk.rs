@@ -15,6 +15,8 @@
 //! Each record has the position up to which it is valid. At startup, the journal's events are replayed over the records.
 //! A record from before the journal's start is dropped, so an outdated or lost checkpoint can only cause lookups.
 
+pub(super) mod transfer;
+
 use std::{
     io,
     path::Path,
@@ -52,14 +54,14 @@ impl NameCache {
         load(dir, NAMES_FILE, NAMES_MAGIC, |mut rest| {
             self.clock.restore_offset(i64::from_le_bytes(take_array(&mut rest)?));
             self.log.keys.begin(take_array(&mut rest)?);
-            self.restore_records(rest, VaultSource::Request)
+            self.restore_records(rest, VaultSource::Request, None)
         });
         load(dir, ROUTES_FILE, ROUTES_MAGIC, |mut rest| {
             let loaded_at = take_position(&mut rest)?;
             if self.is_restorable(loaded_at) {
                 self.mark_sites_loaded(loaded_at);
             }
-            self.restore_records(rest, VaultSource::Replication)
+            self.restore_records(rest, VaultSource::Replication, None)
         });
         load(dir, VAULTS_FILE, VAULTS_MAGIC, |rest| {
             let checkpoint = ReplicaCheckpoint::decode(rest).ok()?;
@@ -117,7 +119,11 @@ impl NameCache {
     }
 
     fn save_names(&self, dir: &Path) -> io::Result<u64> {
-        let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
+        self.encode_names(usize::MAX).map_or(Ok(0), |file| file.save(dir, NAMES_FILE))
+    }
+
+    fn encode_names(&self, max_bytes: usize) -> Option<Encoder> {
+        let pepper = self.log.keys.pepper()?;
         let mut file = Encoder::new(self, NAMES_MAGIC);
         file.bytes.extend(self.clock.offset_ms().to_le_bytes());
         file.bytes.extend(pepper);
@@ -125,18 +131,25 @@ impl NameCache {
             file.put_record(cached.at, &name, cached.vault.as_wire());
         }
         for (key, at, version) in self.files.resolved_entries() {
+            if file.bytes.len() >= max_bytes {
+                break;
+            }
             file.put_record(at, "", &version.to_wire(key));
         }
-        file.save(dir, NAMES_FILE)
+        Some(file)
     }
 
     fn save_routes(&self, dir: &Path) -> io::Result<u64> {
+        self.encode_routes().save(dir, ROUTES_FILE)
+    }
+
+    fn encode_routes(&self) -> Encoder {
         let mut file = Encoder::new(self, ROUTES_MAGIC);
         file.put_position(*self.routes.loaded_at.lock());
         for (name, cached) in self.routes.snapshot_entries() {
             file.put_record(cached.at, &name, cached.vault.as_wire());
         }
-        file.save(dir, ROUTES_FILE)
+        file
     }
 
     fn save_vaults(&self, dir: &Path) -> io::Result<u64> {
@@ -154,9 +167,15 @@ impl NameCache {
         at >= self.fresh_from() && at.epoch == self.fresh_from().epoch
     }
 
-    fn restore_records(&self, mut rest: &[u8], source: VaultSource) -> Option<()> {
+    fn restore_records(
+        &self,
+        mut rest: &[u8],
+        source: VaultSource,
+        cap: Option<Position>,
+    ) -> Option<()> {
         while !rest.is_empty() {
             let at = take_position(&mut rest)?;
+            let at = cap.map_or(at, |cap| at.min(cap));
             let length = u16::from_le_bytes(take_array(&mut rest)?);
             let name = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
             let length = u32::from_le_bytes(take_array(&mut rest)?);

@@ -16,6 +16,7 @@ use wcdn_walrus::Resolver;
 
 use super::{checkpoint::Checkpointer, startup};
 use crate::{
+    bootstrap::Importer,
     cache::fill::prefetch::Prefetcher,
     config::{Config, Only},
     control::{
@@ -43,6 +44,7 @@ use crate::{
     metrics::Metrics,
     names::{Connectivity, NameCache},
     peer::{Peers, view::View},
+    peer_server::LocalState,
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
     self_test::SelfTest,
@@ -67,6 +69,7 @@ pub struct Following {
     /// The plane, once it runs.
     pub(super) gossip: Arc<OnceLock<EdgePlane>>,
     pub(super) join_status: JoinStatus,
+    pub(super) importer: Arc<Importer>,
 }
 
 /// What was kept of the log by the last run, and where it is kept.
@@ -176,6 +179,13 @@ pub(super) fn start(
     let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
     let self_test = SelfTest::new(config, secrets, pool, membership, Arc::clone(&metrics.redis))
         .map_err(io::Error::other)?;
+    let importer = Arc::new(Importer {
+        local: local_state(edge, disk.clone()),
+        applier: Arc::clone(&sink),
+        origins: origins.clone(),
+        committees: committees.clone(),
+        issuer_keys: config.gossip.keys(),
+    });
     let context = Context {
         register,
         open_sessions,
@@ -207,7 +217,27 @@ pub(super) fn start(
     let resolver = Resolver::new(config.dns.options());
     Sessions { endpoints, resolver, context }.start(tasks, shutdown);
     let view = edge.view.clone();
-    Ok(Some(Following { sink, catchup, log, pins, view, incarnation, gossip, join_status }))
+    Ok(Some(Following {
+        sink,
+        catchup,
+        log,
+        pins,
+        view,
+        incarnation,
+        gossip,
+        join_status,
+        importer,
+    }))
+}
+
+fn local_state(edge: &Edge, disk: Option<Arc<Disk>>) -> Arc<LocalState> {
+    Arc::new(LocalState {
+        log: Arc::clone(&edge.log),
+        names: Arc::clone(&edge.names),
+        hosting: Arc::clone(&edge.hosting),
+        drain: edge.viewers.region_drain.clone(),
+        disk,
+    })
 }
 
 /// Returns the check behind `/readyz/control-plane`.

@@ -18,7 +18,9 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_daemon::secret::Key;
 use wcdn_gossip::driver::EdgePlane;
 
+use super::follow::Following;
 use crate::{
+    bootstrap::{Bootstrap, ReadinessGate},
     config::Config,
     edge::Edge,
     event_log::Log,
@@ -33,7 +35,7 @@ use crate::{
         tls,
         view::View,
     },
-    peer_server::{Server, SharedMetadata, serve},
+    peer_server::{LocalState, Server, SharedMetadata, serve},
     secrets::Secrets,
 };
 
@@ -43,6 +45,8 @@ pub(super) struct Peering {
     pub(super) peers: Option<Peers>,
     pub(super) notes: Option<Notes>,
     to_tell: Option<ToTell>,
+    /// The state that new peers may copy.
+    state: Option<Arc<LocalState>>,
     answering: Option<(Arc<ServerConfig>, Arc<Voucher>, Arc<PeerMetrics>)>,
 }
 
@@ -118,6 +122,29 @@ impl Peering {
         tasks.spawn(shutdown.clone().run_until_cancelled_owned(watching));
     }
 
+    /// Starts to obtain state from peers if this edge lacks it, and offers its state to them.
+    pub(super) fn bootstrap(
+        &mut self,
+        config: &Config,
+        following: &Following,
+        tasks: &TaskTracker,
+        shutdown: &CancellationToken,
+    ) -> ReadinessGate {
+        let Some(gossip) = following.gossip.get() else { return ReadinessGate::default() };
+        self.state = Some(Arc::clone(&following.importer.local));
+        let bootstrap = Bootstrap::new(
+            config,
+            Arc::clone(&following.importer),
+            gossip.clone(),
+            following.view.clone(),
+            self.peers.clone(),
+            following.join_status.clone(),
+        );
+        let gate = bootstrap.gate();
+        tasks.spawn(shutdown.clone().run_until_cancelled_owned(bootstrap.run()));
+        gate
+    }
+
     /// Answers peers until `refuse`, if they may ask.
     pub(super) fn serve(
         self,
@@ -131,7 +158,8 @@ impl Peering {
         let (Some(listener), Some((tls, voucher, metrics))) = (listener, self.answering) else {
             return;
         };
-        let server = Server::new(config, &edge.cache, &edge.fills, &metrics, tls, voucher);
+        let server = Server::new(config, &edge.cache, &edge.fills, &metrics, tls, voucher)
+            .with_state(self.state);
         let (names, hosting) = (Arc::clone(&edge.names), Arc::clone(&edge.hosting));
         let server = Arc::new(server.with_metadata(SharedMetadata {
             names,

@@ -162,12 +162,16 @@ impl Peer {
 
     /// Returns the body of a successful GET. It has no timeout, and does not affect the peer's health.
     pub(super) async fn get(self: Arc<Self>, path: String, max_bytes: usize) -> Option<Bytes> {
+        let response = self.send_get(&path).await.filter(|it| it.status().is_success())?;
+        Some(Limited::new(response.into_body(), max_bytes).collect().await.ok()?.to_bytes())
+    }
+
+    /// Like [`Self::get`], but returns any response as soon as its headers arrive.
+    pub(super) async fn send_get(&self, path: &str) -> Option<http::Response<Incoming>> {
         let url = format!("https://{}{path}", super::tls::NAME);
         let request = http::Request::get(url).body(Empty::new()).ok()?;
         let mut sender = self.connection.sender(&self.context.dialer).await.ok()?;
-        let response =
-            sender.send_request(request).await.ok().filter(|it| it.status().is_success())?;
-        Some(Limited::new(response.into_body(), max_bytes).collect().await.ok()?.to_bytes())
+        sender.send_request(request).await.ok()
     }
 
     async fn head(self: Arc<Self>, ask: &Ask) -> Result<Download, PeerError> {

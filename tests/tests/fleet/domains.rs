@@ -1,6 +1,8 @@
 //! Custom domains: proof of ownership, automatic and uploaded certificates, and failures of DNS, the certificate
 //! authority and the control plane.
 
+#[path = "domains/bootstrap.rs"]
+mod bootstrap;
 #[path = "domains/checks.rs"]
 mod checks;
 #[path = "domains/outage.rs"]

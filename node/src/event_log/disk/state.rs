@@ -26,6 +26,13 @@ impl Disk {
     }
 }
 
+impl Kept {
+    /// Decodes the result of [`Disk::encode_checkpoint`].
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        decode(bytes)
+    }
+}
+
 pub(super) fn encode(kept: &Kept) -> Vec<u8> {
     let Kept { position, removals, words, pins, origins } = kept;
     let origins = origins.as_ref().map(serde_json::to_vec);

@@ -68,6 +68,26 @@ async fn saved_state_survives_a_restart() {
     assert_eq!(sorted(again), sorted(kept()));
 }
 
+#[tokio::test]
+async fn the_proof_of_a_confirmed_position_survives_a_crash_and_a_compaction() {
+    let dir = tempfile::tempdir().unwrap();
+    let proof = |seq, signature| PositionProof::from_signature(at(2, seq), &[signature]).unwrap();
+    let disk = Arc::new(open(dir.path()).unwrap().0);
+    assert!(disk.set_proof(proof(31, 1)));
+    assert!(!disk.set_proof(proof(30, 1)));
+    disk.journal_events(vec![event(31, Change::Barrier)]).await;
+    drop(disk);
+
+    let disk = open(dir.path()).unwrap().0;
+    assert_eq!(disk.proof(), Some(proof(31, 1)));
+    disk.keep_proof(proof(31, 2));
+    disk.save(&log(&kept())).unwrap();
+    drop(disk);
+
+    open(dir.path()).unwrap().0.compact(&log(&kept()), at(2, 30)).unwrap();
+    assert_eq!(open(dir.path()).unwrap().0.proof(), Some(proof(31, 2)));
+}
+
 #[test]
 fn origins_that_an_older_version_kept_are_of_no_known_log() {
     let kept: Origins = serde_json::from_str(r#"{"revision": 3, "specs": []}"#).unwrap();
