@@ -19,8 +19,8 @@ RUN --mount=type=cache,target=/root/.npm npm ci --ignore-scripts --no-audit --no
 COPY dashboard .
 RUN npm run build
 
-# The toolchain of rust-toolchain.toml, on the Debian whose libraries the images below have. It runs on the machine's own
-# architecture: emulated, it would take hours.
+# The toolchain of rust-toolchain.toml, on the oldest supported Debian; its binaries also run on the newer base image. It runs
+# on the machine's own architecture: emulated, it would take hours.
 FROM --platform=$BUILDPLATFORM rust:1.95.0-slim-bookworm AS build
 ARG TARGETARCH
 # Python gathers the licences.
@@ -49,7 +49,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
  && install -d -m 770 /out/state/wcdn
 
 # libc, libgcc, the authorities of the web, and a user: 65532.
-FROM gcr.io/distroless/cc-debian12:nonroot AS base
+FROM gcr.io/distroless/cc-debian13:nonroot AS base
 LABEL org.opencontainers.image.title="WCDN" \
       org.opencontainers.image.description="A content delivery network for Walrus" \
       org.opencontainers.image.licenses="Apache-2.0"

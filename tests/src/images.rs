@@ -17,7 +17,7 @@ const LIBRARIES: [&str; 3] = ["libc.so.6", "libm.so.6", "libgcc_s.so.1"];
 const LOADER: &str = "lib64/ld-linux-x86-64.so.2";
 
 /// The image that ours begin with, which lies in a registry.
-const BASE: &str = "gcr.io/distroless/cc-debian12:nonroot";
+const BASE: &str = "gcr.io/distroless/cc-debian13:nonroot";
 
 /// Where images are built, gone with this value.
 #[derive(Debug)]
