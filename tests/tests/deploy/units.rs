@@ -147,3 +147,8 @@ fn systemd_hears_that_they_are_ready_that_they_live_and_that_they_stop() {
         assert!(running.0.wait().unwrap().success(), "{name}");
     }
 }
+
+#[test]
+fn the_edge_can_read_the_hosts_memory_size() {
+    assert!(!unit("wcdn-node").contains("\nProcSubset=pid"), "this hides /proc/meminfo");
+}
