@@ -6,6 +6,9 @@
 region: ""
 # -- Walrus network to serve: `mainnet` or `testnet`.
 network: mainnet
+# -- URL that all regions share, such as `https://cdn.example.com`. The control plane uses it in file URLs, signed URLs and S3
+# redirects. Every region's certificate, Ingress or route must include its host. If empty, URLs name one region.
+publicUrl: ""
 
 global:
   # -- Registry for the WCDN images if `image.registry` is empty. Third-party images from `docker.io` are also pulled from this
@@ -162,8 +165,9 @@ edge:
 
   # -- Ingress for viewers. To use the Ingress, set `edge.config.proxy.trusted` to the network of the ingress controller's pods.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
-  # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`.
-  gateway: {enabled: false, parentRefs: [], hostnames: []}
+  # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`. `timeouts` are those of the HTTPRoute; `0s` disables
+  # the gateway's deadline, which would abort long downloads. Set `timeouts: null` if your gateway does not support them.
+  gateway: {enabled: false, parentRefs: [], hostnames: [], timeouts: {request: 0s}}
   # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send events such as purges to the
@@ -273,8 +277,8 @@ controlPlane:
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
   # -- Gateway API routes to the control plane, as an alternative to `controlPlane.ingress`. Requires
   # `controlPlane.config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. `grpcHostnames` must differ from `hostnames`. If
-  # `controlPlane.tls.enabled` is true, add a BackendTLSPolicy.
-  gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: []}
+  # `controlPlane.tls.enabled` is true, add a BackendTLSPolicy. `timeouts` works as in `edge.gateway`, for REST and S3 but not gRPC.
+  gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: [], timeouts: {request: 0s}}
   # -- IP family policy of the Service, such as `PreferDualStack`.
   ipFamilyPolicy: ""
   # -- IP families of the Service, such as `[IPv4, IPv6]`.
@@ -328,7 +332,8 @@ publisher:
   # -- Run a Walrus publisher, which stores uploads on Walrus and pays for the storage from its own wallet. The publisher starts
   # once its wallet is funded.
   enabled: false
-  # -- Publisher image. Defaults to `docker.io/mysten/walrus-service:NETWORK`. To pin the image, add a digest to its name.
+  # -- Publisher image. Defaults to `docker.io/mysten/walrus-service:NETWORK`, which is pulled at every start because its tag
+  # moves. An image that you set has the default pull policy of Kubernetes. To pin it, add a digest to its name.
   image: ""
   # -- Secret with a Sui wallet: `client.yaml` and `sui.keystore`. If empty, the publisher creates a wallet.
   wallet: {existingSecret: ""}
@@ -406,8 +411,9 @@ networkPolicy:
   # -- Additional sources that may connect to the control plane, as NetworkPolicy `from` entries. Edges and `kubectl port-forward`
   # can always connect to the control plane.
   controlPlaneFrom: []
-  # -- Additional NetworkPolicy egress rules. The chart automatically lets pods connect to the private IP addresses that it finds
-  # in your Helm values. Add an egress rule for any other private address that pods must reach.
+  # -- Additional NetworkPolicy egress rules. The chart automatically lets pods connect to the ports of the URLs in your Helm
+  # values, at private addresses and in any namespace. Add a rule for any other private destination, and for a Service whose
+  # target port differs from its port.
   extraEgress: []
 
 monitoring:

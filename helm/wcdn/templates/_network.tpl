@@ -40,13 +40,19 @@ private, nor the metadata of clouds.
           app.kubernetes.io/instance: {{ .root.Release.Name }}
 {{- $ports := include "wcdn.ports" .urls | fromJsonArray }}
 - to:
-    - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}
-    - ipBlock: {cidr: "::/0", except: ["fe80::/10"]}
+    {{- include "wcdn.egress.anywhere" . | nindent 4 }}
   ports:
     - {port: 1024, endPort: 65535, protocol: UDP}
     {{- range $ports }}
     - {port: {{ . }}}
     {{- end }}
+{{- end }}
+
+{{/* Every destination except link-local addresses. Cilium never matches a pod by ipBlock, so pods need their own entry. */}}
+{{- define "wcdn.egress.anywhere" -}}
+- ipBlock: {cidr: 0.0.0.0/0, except: [169.254.0.0/16]}
+- ipBlock: {cidr: "::/0", except: ["fe80::/10"]}
+- namespaceSelector: {}
 {{- end }}
 
 {{- define "wcdn.from" -}}

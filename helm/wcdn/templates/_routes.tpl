@@ -45,4 +45,8 @@ spec:
   {{- end }}
   rules:
     - backendRefs: [{name: {{ include "wcdn.part" . }}, port: {{ .port }}}]
+      {{- /* A GRPCRoute has no timeouts field. */}}
+      {{- with and (eq .kind "HTTPRoute") .values.gateway.timeouts }}
+      timeouts: {{ toJson . }}
+      {{- end }}
 {{- end }}

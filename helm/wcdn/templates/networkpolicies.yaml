@@ -102,6 +102,11 @@ spec:
     {{- end }}
   egress:
     {{- include "wcdn.egress.public" $at | nindent 4 }}
+    {{- range include "wcdn.ports" (list $values.fullNode | compact) | fromJsonArray }}
+    - to:
+        {{- include "wcdn.egress.anywhere" $at | nindent 8 }}
+      ports: [{port: {{ . }}}]
+    {{- end }}
 {{- end }}
 {{- end }}
 {{- if include "wcdn.valkey.isHere" . }}

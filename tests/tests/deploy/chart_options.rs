@@ -259,3 +259,35 @@ fn the_readme_states_the_default_footprint() {
     let total = format!("| {pods} | {cpu}m | {memory}Mi | {}Gi |", disk / 1024);
     assert!(fs::read_to_string(helm::file("wcdn/README.md")).unwrap().contains(&total), "{total}");
 }
+
+#[test]
+fn http_routes_disable_the_gateways_deadline_unless_timeouts_are_removed() {
+    let routes = |kind| helm::releases().iter().flat_map(move |release| release.all(kind));
+    for (kind, timeouts) in [("HTTPRoute", json!({"request": "0s"})), ("GRPCRoute", Value::Null)] {
+        assert!(routes(kind).next().is_some(), "no release has a {kind}");
+        for route in routes(kind) {
+            assert_eq!(route["spec"]["rules"][0]["timeouts"], timeouts, "{route}");
+        }
+    }
+    let values = helm::file("wcdn/ci/behind-a-proxy-values.yaml");
+    let values = ["--values", values.to_str().unwrap(), "--set=edge.gateway.timeouts=null"];
+    assert!(!helm::template(4, &values).unwrap().contains("timeouts:"));
+}
+
+/// Cilium never matches a pod by `ipBlock`.
+#[test]
+fn egress_to_dependencies_selects_pods_in_any_namespace() {
+    let release = with(
+        "redis.urls={redis://redis.data:6380},controlPlane.postgres.url=postgres://db.data/wcdn,\
+         publisher.enabled=true,publisher.fullNode=http://sui.data:9000",
+    );
+    for (name, port) in
+        [("wcdn-edge", 6380), ("wcdn-control-plane", 5432), ("wcdn-publisher", 9000)]
+    {
+        let policy = release.find("NetworkPolicy", name).unwrap();
+        let rule = policy["spec"]["egress"].as_array().unwrap().last().unwrap();
+        let has = |field: &str, entry: Value| rule[field].as_array().unwrap().contains(&entry);
+        assert!(has("to", json!({"namespaceSelector": {}})), "{name}: {rule}");
+        assert!(has("ports", json!({"port": port})), "{name}: {rule}");
+    }
+}

@@ -119,3 +119,13 @@ fn a_small_volume_takes_small_files() {
     let uploads = ["max_file", "max_spool"].map(|key| config["uploads"][key].as_str());
     assert_eq!(uploads, [Some("50 MiB"); 2]);
 }
+
+#[test]
+fn only_the_publishers_default_image_is_always_pulled() {
+    let is_always_pulled = |image: &str| {
+        let manifests = helm::template(4, &["--set", PUBLISHER, "--set", image]).unwrap();
+        manifests.contains("imagePullPolicy: Always")
+    };
+    assert!(is_always_pulled("publisher.image="));
+    assert!(!is_always_pulled("publisher.image=registry.example.com/walrus:1"));
+}

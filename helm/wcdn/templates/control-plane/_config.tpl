@@ -112,6 +112,7 @@
       "walrus" (dict "network" .Values.network)
       "uploads" $uploads
       "limits" (dict "replicas" (max 1 $values.replicas) "drain_delay" "5s" "drain_timeout" "10s") -}}
+{{- with .Values.publicUrl }}{{ $_ := set $own "cdn" (dict "public_url" (trimSuffix "/" .)) }}{{ end -}}
 {{- $s3 := include "wcdn.controlPlane.s3" . | fromJson -}}
 {{- if $s3.enabled -}}
 {{- $_ := set $own.listen "s3" (include "wcdn.everywhere" (dict "root" . "port" 4550 "values" $values)) -}}

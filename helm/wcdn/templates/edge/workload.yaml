@@ -59,6 +59,11 @@ spec:
               value: {{ printf "%s-%s" .Values.region $id | quote }}
             - name: WCDN_PEER__ADVERTISE
               value: {{ eq .Values.ipFamily "IPv6" | ternary "[$(POD_IP)]:4513" "$(POD_IP):4513" | quote }}
+            {{- /* A variable, because older images reject unknown configuration keys. extraEnv may override it. */}}
+            {{- if not (contains "\"WCDN_READY_REQUIRES_STATE\"" (toJson $values.extraEnv)) }}
+            - name: WCDN_READY_REQUIRES_STATE
+              value: "true"
+            {{- end }}
             - name: ISSUER_KEY
               valueFrom: {secretKeyRef: {name: {{ include "wcdn.keys" . }}, key: issuer.key}}
             - name: WCDN_GOSSIP__ISSUER_KEYS

@@ -43,6 +43,10 @@ spec:
         - name: publisher
           {{- $image := $values.image | default (printf "docker.io/mysten/walrus-service:%s" .Values.network) }}
           image: {{ include "wcdn.image.mirrored" (dict "root" . "image" $image) }}
+          {{- if not $values.image }}
+          # The tag moves with each Walrus release, and a node would keep the first version that it pulled.
+          imagePullPolicy: Always
+          {{- end }}
           {{- include "wcdn.container.manners" $at | nindent 10 }}
           command: [sh, /etc/walrus/publisher.sh]
           env:
