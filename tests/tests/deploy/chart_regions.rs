@@ -107,3 +107,63 @@ fn invalid_options_are_rejected_before_writing_anything() {
     }
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0, "nothing is made");
 }
+
+#[test]
+fn control_planes_get_the_public_url_and_edges_wait_for_state() {
+    let containers =
+        programs(&Release::of(&helm::file("wcdn/examples/three-regions/us-west.yaml")));
+    let container = |image: &str| containers.iter().find(|one| one.image == image).unwrap();
+    let config: Table = container("wcdn-control-plane").config().parse().unwrap();
+    assert_eq!(config["cdn"]["public_url"].as_str(), Some("https://cdn.example.com"));
+    assert_eq!(config["gossip"]["region"].as_str(), Some("us-west"));
+    assert_eq!(container("wcdn-node").variables["WCDN_READY_REQUIRES_STATE"], "true");
+}
+
+#[test]
+fn route_53_records_have_both_prefixes_and_an_owner_per_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = "--domain cdn.example.com --route53 a=us-west-2,id-a --route53 b=eu-west-1,id-b";
+    assert_eq!(regions(&Vec::from_iter(options.split(' ')), folder.path(), &["a", "b"]), "");
+    let output = folder.path().join("route53");
+    for (region, aws_region) in [("a", "us-west-2"), ("b", "eu-west-1")] {
+        let service = values(&output, region);
+        assert!(service.contains(&format!("externalName: {region}.cdn.example.com\n")));
+        for annotation in [
+            "hostname: cdn.example.com".to_owned(),
+            "ttl: \"30\"".to_owned(),
+            format!("set-identifier: \"{region}\""),
+            format!("aws-region: {aws_region}"),
+            format!("aws-health-check-id: \"id-{region}\""),
+        ] {
+            for prefix in ["external-dns.kubernetes.io", "external-dns.alpha.kubernetes.io"] {
+                assert!(service.contains(&format!("\n    {prefix}/{annotation}\n")), "{service}");
+            }
+        }
+        let settings = values(&output, &format!("{region}.external-dns"));
+        assert!(settings.contains(&format!("\ntxtOwnerId: {region}.cdn.example.com\n")));
+    }
+}
+
+#[test]
+fn invalid_dns_options_are_rejected_before_writing_anything() {
+    let folder = tempfile::tempdir().unwrap();
+    for (options, expected) in [
+        ("--address a=192.0.2.1", "host names of your name servers"),
+        ("--powerdns 192.0.2.53", "host names of your name servers"),
+        ("--powerdns ns.example", "needs --address"),
+        ("--powerdns ns.example --address c=192.0.2.1", "listed regions"),
+        ("--powerdns ns.example --address a=192.0.2.256", "no valid IP address"),
+        ("--powerdns ns.example --address a=2001:db8", "no valid IP address"),
+        ("--powerdns ns.example --address a=192.0.2.1", "b has no address for the A record"),
+        ("--powerdns ns.example --address a=2001:db8::1", "b has no address for the AAAA"),
+        ("--route53 a=us-west-2", "invalid --route53"),
+        ("--route53 c=us-west-2,id", "listed regions"),
+        ("--route53 a=us-west-2,id", "b has no latency record"),
+        ("--route53 a=us-west-2,id --route53 b=us-west-2,id", "us-west-2 twice"),
+    ] {
+        let options = format!("--domain cdn.example.com {options}");
+        let error = regions(&Vec::from_iter(options.split(' ')), folder.path(), &["a", "b"]);
+        assert!(error.contains(expected), "{options}: {error}");
+    }
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+}

@@ -1,10 +1,13 @@
 region: eu-west
+publicUrl: https://cdn.example.com
 keys: {existingSecret: wcdn-keys}
 edge:
   url: https://eu-west.cdn.example.com
   service:
     # external-dns creates this DNS record. Without external-dns, point the name at the Service's address.
-    annotations: {external-dns.alpha.kubernetes.io/hostname: eu-west.cdn.example.com}
+    annotations:
+      external-dns.kubernetes.io/hostname: eu-west.cdn.example.com
+      external-dns.alpha.kubernetes.io/hostname: eu-west.cdn.example.com
   tls:
     issuer: {name: letsencrypt, kind: ClusterIssuer}
     names: [cdn.example.com, eu-west.cdn.example.com]
