@@ -9,6 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Optional
 
+import powerdns
 from kubelet import Kubelet
 from machine import Machine
 from manifests import load_manifests
@@ -30,6 +31,10 @@ ENDPOINT_DELAY = 1.0
 
 # The first region's first forwarded port, as in plan.py. Each region has ten ports.
 FIRST_PORT = 4510
+
+
+def viewers_address(region: int) -> str:
+    return f"192.0.2.{1 + region}"
 
 
 class Viewers(Machine):
@@ -61,11 +66,12 @@ class Clusters:
         self._traffic = Traffic(self._is_allowed)
         self._dns_records: dict[str, dict[str, list[str]]] = {}
         self._pods: dict[bytes, Pod] = {}
+        self._powerdns = Machine("powerdns", "dns", powerdns.ADDRESS, [], netmask=NETMASK)
         self._tasks: list[asyncio.Task[None]] = []
 
     def infrastructure(self) -> list[Machine]:
         """Returns the machines that must exist before any pod starts."""
-        machines = [walrus(self._options, WALRUS)]
+        machines = [walrus(self._options, WALRUS), self._powerdns]
         machines[0].netmask = NETMASK
         for number, region in enumerate(self.regions.values()):
             machines.append(self._viewers(region, number))
@@ -97,6 +103,19 @@ class Clusters:
         for name in names or self.regions:
             self.regions[name].update(manifests[name], programs)
 
+    def start_powerdns(self, source: str) -> None:
+        """Starts or restarts PowerDNS with the configuration in the directory `source`."""
+        addresses = []
+        for number, region in enumerate(self.regions.values()):
+            load_balancers = filter(None, (service.external_ip for service in region.services()))
+            addresses.append([viewers_address(number), *load_balancers])
+        server = self._powerdns
+        server.command = powerdns.prepare(Path(source), self._options.home / "powerdns", addresses)
+        if server.process:
+            server.process.kill()
+            server.process.wait()
+        server.start(self._log(server))
+
     def problem(self) -> str:
         return "; ".join(region.problem for region in self.regions.values() if region.problem)
 
@@ -124,7 +143,7 @@ class Clusters:
             name: ((address, port), FIRST_PORT + 10 * number + n)
             for n, (port, name, address) in enumerate(sorted(ports))
         }
-        address = f"192.0.2.{1 + number}"
+        address = viewers_address(number)
         return Viewers(
             f"{region.name}/viewers", region.name, address, [], doors=doors, netmask=NETMASK
         )

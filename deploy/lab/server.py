@@ -247,6 +247,10 @@ class Lab:
             if not self.clusters:
                 raise Unusable("this lab was not started from manifests; see up --manifests")
             self.clusters.update(*arguments)
+        elif word == "powerdns":
+            if not self.clusters:
+                raise Unusable("this lab was not started from manifests; see up --manifests")
+            self.clusters.start_powerdns(*arguments)
         elif word == "destroy":
             (region,) = arguments
             if not self.clusters or region not in self.clusters.regions:

@@ -11,8 +11,8 @@ from traffic import TCP, UDP, Endpoint, Routes
 
 DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 
-# The annotation from which external-dns creates records.
-HOSTNAME_ANNOTATION = "external-dns.alpha.kubernetes.io/hostname"
+# The annotation from which external-dns 0.22 and later create records.
+HOSTNAME_ANNOTATION = "external-dns.kubernetes.io/hostname"
 
 
 @dataclass

@@ -79,7 +79,15 @@ impl Lab {
 
     /// The same, whether it refuses or not.
     pub fn try_to_run(&self, words: &[&str]) -> Output {
-        lab(self.home.path(), words)
+        self.command(words).output().expect("python3 runs it")
+    }
+
+    /// Returns a lab command without running it.
+    pub fn command(&self, words: &[&str]) -> Command {
+        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/lab/lab");
+        let mut command = Command::new(program);
+        command.arg("--home").arg(self.home.path()).args(words);
+        command
     }
 
     /// How everything is.
@@ -134,7 +142,7 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        let output = lab(self.home.path(), &["down"]);
+        let output = self.try_to_run(&["down"]);
         if !output.status.success() && !std::thread::panicking() {
             panic!("it does not stop: {}", String::from_utf8_lossy(&output.stderr));
         }
@@ -148,10 +156,4 @@ impl Drop for Lab {
 pub fn programs() -> String {
     let node = program("wcdn-node");
     node.parent().and_then(Path::to_str).expect("a folder whose name is text").to_owned()
-}
-
-fn lab(home: &Path, words: &[&str]) -> Output {
-    let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/lab/lab");
-    let mut command = Command::new(program);
-    command.arg("--home").arg(home).args(words).output().expect("python3 runs it")
 }

@@ -30,6 +30,8 @@ mod chart_valkey;
 mod chart_values;
 #[path = "deploy/cluster.rs"]
 mod cluster;
+#[path = "deploy/cluster_dns.rs"]
+mod cluster_dns;
 #[path = "deploy/cluster_recovery.rs"]
 mod cluster_recovery;
 #[path = "deploy/cluster_upgrade.rs"]

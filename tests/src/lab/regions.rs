@@ -30,12 +30,9 @@ impl Regions {
     /// When they are refused.
     pub fn new(names: &[&str], chart: &Path) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut command = Command::new(helm::file("regions"));
-        command.env("HELM", helm::helm(4).get_program());
-        command.args(["--domain", "cdn.example.com", "--issuer", "letsencrypt"]);
-        let output = command.arg(folder.path().join("values")).args(names).output();
-        assert_eq!(told(output.expect("it runs")), "");
         let regions = Self { folder, names: names.iter().map(ToString::to_string).collect() };
+        // An older chart would reject newer values, so it gets those of its own script.
+        regions.generate(&chart.with_file_name("regions"), &[]);
         for name in names {
             regions.render(name, chart, &[]);
         }
@@ -65,6 +62,27 @@ impl Regions {
             [folder.join(format!("{name}.yaml")), folder.join(format!("values/{name}.keys.yaml"))]
         };
         self.names.iter().flat_map(files).map(|file: PathBuf| text(&file)).collect()
+    }
+
+    /// Writes the PowerDNS configuration for one address per region, and returns its directory.
+    ///
+    /// # Panics
+    /// If an address is invalid.
+    pub fn powerdns(&self, addresses: &[String]) -> String {
+        let mut options = vec!["--powerdns".to_owned(), "ns1.example.com".to_owned()];
+        for (region, address) in self.names.iter().zip(addresses) {
+            options.extend(["--address".to_owned(), format!("{region}={address}")]);
+        }
+        self.generate(&helm::file("regions"), &options);
+        text(&self.folder.path().join("values/powerdns"))
+    }
+
+    fn generate(&self, script: &Path, options: &[String]) {
+        let mut command = Command::new(script);
+        command.env("HELM", helm::helm(4).get_program());
+        command.args(["--domain", "cdn.example.com", "--issuer", "letsencrypt"]).args(options);
+        let output = command.arg(self.folder.path().join("values")).args(&self.names).output();
+        assert_eq!(told(output.expect("it runs")), "");
     }
 }
 

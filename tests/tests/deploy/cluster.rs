@@ -14,6 +14,8 @@ use wcdn_tests::{
     signal::Signal,
 };
 
+use crate::cluster_dns::check_steering;
+
 const REGIONS: [&str; 3] = ["us-west", "eu-west", "asia-pacific"];
 
 /// The edges of the last region, as receipts name them.
@@ -21,8 +23,9 @@ const FAR: [&str; 2] = ["asia-pacific-0", "asia-pacific-1"];
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
-async fn regions_of_the_chart_serve_purge_and_come_back() {
-    let lab = Lab::of(&Regions::new(&REGIONS, &file("wcdn")), &programs());
+async fn timed_regions_of_the_chart_serve_purge_come_back_and_fail_over() {
+    let regions = Regions::new(&REGIONS, &file("wcdn"));
+    let lab = Lab::of(&regions, &programs());
     all_edges_are_live(&lab).await;
     let id = lab.store(bytes(1, 40_000)).await;
     for region in REGIONS {
@@ -32,6 +35,7 @@ async fn regions_of_the_chart_serve_purge_and_come_back() {
     only_edges_reach_valkey(&lab);
     a_killed_pod_is_back_in_receipts(&lab, &id).await;
     a_region_that_was_cut_off_serves_nothing_old(&lab, &id).await;
+    check_steering(&lab, &regions, REGIONS, &id);
 }
 
 fn only_edges_reach_valkey(lab: &Lab) {
