@@ -1,0 +1,85 @@
+"""Benchmarks WCDN across regions, over the lab's packet-level links."""
+
+import argparse
+import json
+import os
+import sys
+from dataclasses import asdict
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+sys.path.append(str(Path(__file__).resolve().parents[3] / "deploy" / "lab"))
+
+import site_cases
+import transfer_cases
+from deployment import Deployment
+from measurement import BenchError, Settings, Table
+from topology import Network
+
+CASES = {
+    "pending": transfer_cases.pending,
+    "upload": transfer_cases.upload,
+    "read-after-write": transfer_cases.read_after_write,
+    "new-edge": site_cases.new_edge,
+    "rollback": site_cases.rollback,
+}
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="wide_area", description=__doc__)
+    add = parser.add_argument
+    add("programs", type=Path, metavar="BIN_DIR", help="folder with the four WCDN programs")
+    add("cases", nargs="*", metavar="CASE", help=f"any of {', '.join(CASES)} (default: all)")
+    add("--rounds", type=int, default=3, help="rounds of each measurement (default: 3)")
+    add("--quick", action="store_true", help="use a tenth of each size, as a smoke test")
+    add(
+        "--loss",
+        type=float,
+        action="append",
+        metavar="PERCENT",
+        help="packet loss in each direction; can be repeated (default: 0 and 0.1)",
+    )
+    add("--congestion", default="cubic", help="TCP congestion control (default: cubic)")
+    add("--json", action="store_true", help="print each table as one line of JSON")
+    arguments = parser.parse_args()
+    for case in arguments.cases:
+        if case not in CASES:
+            parser.error(f"unknown case {case}; choose from {', '.join(CASES)}")
+    if arguments.rounds < 1:
+        parser.error("--rounds must be at least 1")
+    return arguments
+
+
+def run_case(case: str, arguments: argparse.Namespace) -> None:
+    """Runs one case on a new deployment, and prints each table as soon as it is complete."""
+    settings = Settings(arguments.rounds, arguments.quick, arguments.loss or [0, 0.1])
+    with (
+        TemporaryDirectory(prefix="wcdn-wide-area-") as folder,
+        Network(arguments.congestion) as network,
+        Deployment(network, arguments.programs.resolve(), Path(folder)) as deployment,
+    ):
+        for table in CASES[case](deployment, settings):
+            show(table, arguments.json)
+
+
+def show(table: Table, as_json: bool) -> None:
+    print(json.dumps(asdict(table), allow_nan=False) if as_json else table, flush=True)
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    if os.geteuid() != 0:
+        # `ip` keeps its capabilities in a user namespace only if it runs as root there.
+        os.execvp("unshare", ["unshare", "--map-root-user", sys.executable, *sys.orig_argv[1:]])
+    status = 0
+    for case in arguments.cases or CASES:
+        try:
+            run_case(case, arguments)
+        except (BenchError, OSError) as error:
+            show(Table(case, error=str(error)), arguments.json)
+            status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,99 @@
+"""Settings, timing and result tables. `src/claims/wide_area.rs` reads the tables as JSON."""
+
+import math
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Literal
+
+MIB = 1 << 20
+
+# Seconds after which any single step counts as failed.
+TIMEOUT = 900
+
+Unit = Literal["Seconds", "Times", "Count", "MiB"]
+
+FORMATS = {"Seconds": "{:.2f} s", "Times": "{:.2f}x", "Count": "{:.0f}", "MiB": "{:.1f} MiB"}
+
+
+class BenchError(Exception):
+    """A failure that prevents a measurement."""
+
+
+@dataclass(frozen=True)
+class Settings:
+    rounds: int
+    is_quick: bool
+    loss_percents: list[float]
+
+    def size(self, full: int) -> int:
+        return full // 10 if self.is_quick else full
+
+
+@dataclass(frozen=True)
+class Row:
+    """One result: the median of `rounds`. A round that did not complete is `None`."""
+
+    what: str
+    rounds: list[float | None]
+    unit: Unit
+    limit: float | None
+    detail: str
+
+    def __str__(self) -> str:
+        value = median([math.inf if it is None else it for it in self.rounds])
+        render = FORMATS[self.unit].format
+        target = ""
+        if self.limit is not None:
+            target = f"≤ {render(self.limit)}{'' if value <= self.limit else ', missed'}"
+        return f"  {self.what:<50} {render(value):>10}  {target:<17} {self.detail}".rstrip()
+
+
+@dataclass
+class Table:
+    title: str
+    rows: list[Row] = field(default_factory=list)
+    error: str | None = None
+
+    def add(
+        self,
+        what: str,
+        rounds: list[float],
+        unit: Unit,
+        limit: float | None = None,
+        detail: str = "",
+    ) -> None:
+        # JSON has no infinity.
+        finite = [it if math.isfinite(it) else None for it in rounds]
+        self.rows.append(Row(what, finite, unit, limit, detail))
+
+    def compare(self, what: str, wcdn: list[float], plain: list[float], limit: float) -> None:
+        """Adds the ratio of two durations, round by round."""
+        ratios = [ours / theirs for ours, theirs in zip(wcdn, plain, strict=True)]
+        detail = f"WCDN {median(wcdn):.2f} s, plain HTTP {median(plain):.2f} s"
+        self.add(f"{what}, relative to plain HTTP", ratios, "Times", limit, detail)
+
+    def count_failures(self, what: str, successes: list[bool]) -> None:
+        self.add(what, [successes.count(False)], "Count", 0, f"of {len(successes)}")
+
+    def __str__(self) -> str:
+        if self.error is not None:
+            return f"{self.title}: not measured: {self.error}"
+        return "\n".join([self.title, *map(str, self.rows)])
+
+
+def quantile(values: list[float], share: float) -> float:
+    """Returns the nearest-rank quantile, as `src/figures.rs` does."""
+    return sorted(values)[math.ceil(share * len(values)) - 1]
+
+
+def median(values: list[float]) -> float:
+    return quantile(values, 0.5)
+
+
+def wait_until(what: str, condition: Callable[[], bool], interval: float = 0.02) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
+            raise BenchError(f"timed out after {TIMEOUT} s waiting until {what}")
+        time.sleep(interval)
