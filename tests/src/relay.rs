@@ -7,7 +7,6 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
     },
-    time::Duration,
 };
 
 use parking_lot::Mutex;
@@ -36,8 +35,6 @@ struct Traffic {
     /// Whether what clients send is lost, and how many bytes were.
     is_lossy: AtomicBool,
     lost: AtomicUsize,
-    /// How long each read from the server is held back.
-    delay: Mutex<Duration>,
     /// Cancelled for the connections there are when it breaks.
     unbroken: Mutex<CancellationToken>,
 }
@@ -92,11 +89,6 @@ impl Relay {
     /// Opens it again.
     pub fn heal(&self) {
         self.is_open.send_replace(true);
-    }
-
-    /// Delays everything that the server sends by at least `delay`.
-    pub fn delay(&self, delay: Duration) {
-        *self.traffic.delay.lock() = delay;
     }
 
     /// From now on what clients send is lost, until it breaks.
@@ -156,8 +148,8 @@ async fn relay(mut client: TcpStream, way: Way) -> std::io::Result<()> {
     server.set_nodelay(true)?;
     let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
     let ended = tokio::try_join!(
-        pass(from_client, to_server, is_open.clone(), Some(&traffic), None),
-        pass(from_server, to_client, is_open.clone(), None, Some(&traffic.delay)),
+        pass(from_client, to_server, is_open.clone(), Some(&traffic)),
+        pass(from_server, to_client, is_open.clone(), None),
     );
     open(&mut is_open.clone()).await;
     ended.map(drop)
@@ -168,14 +160,10 @@ async fn pass(
     mut to: impl AsyncWrite + Unpin,
     mut is_open: watch::Receiver<bool>,
     lossy: Option<&Traffic>,
-    delay: Option<&Mutex<Duration>>,
 ) -> std::io::Result<()> {
     let mut piece = vec![0; PIECE];
     loop {
         let length = from.read(&mut piece).await?;
-        if let Some(delay) = delay.map(|delay| *delay.lock()).filter(|delay| !delay.is_zero()) {
-            tokio::time::sleep(delay).await;
-        }
         open(&mut is_open).await;
         if length == 0 {
             return to.shutdown().await;

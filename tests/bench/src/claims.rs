@@ -32,6 +32,7 @@ pub(crate) mod sites;
 pub(crate) mod storm;
 pub(crate) mod traffic;
 pub(crate) mod uploads;
+pub(crate) mod wide_area;
 pub(crate) mod zipf;
 
 use crate::figures::Figures;

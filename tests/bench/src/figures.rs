@@ -29,7 +29,7 @@ pub(crate) struct Row {
 }
 
 /// How a figure is written.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Deserialize)]
 pub(crate) enum Unit {
     Micros,
     Millis,

@@ -137,7 +137,7 @@ enum Scenario {
     ColdSite,
     /// Start time, seek times and stalls of a cold video in Chromium, with mainnet latency.
     ColdVideo,
-    /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
+    /// Hits by site host, and compressed hits compared with nginx and Caddy.
     Sites,
     /// Time and memory for a new edge to load 10,000 sites, and its restart without a control plane.
     SiteReplication,
@@ -145,7 +145,7 @@ enum Scenario {
     WalrusSites,
     /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
     Uploads,
-    /// Time until uploads and deploys are served with mainnet latency, their cost, and CPU time per small file.
+    /// Time until deploys are served with mainnet latency, their cost, and CPU time per small file.
     LiveUploads,
     /// Server-side encryption, compared with the same file unencrypted: TLS hits, a 1 GiB upload and a cold seek.
     Encryption,
@@ -161,6 +161,8 @@ enum Scenario {
     S3,
     /// One tenant's latency while another saturates each shared resource, and the cost of listing large deploys.
     Fairness,
+    /// Pending files, uploads, new edges and rollbacks over long links, compared with plain HTTP.
+    WideArea,
     /// Latency and memory during a snapshot of one million files on SQLite, and the time to recover them.
     Backups,
     /// The renewal forecast for five million files on PostgreSQL, and the time and memory that planning needs.
@@ -228,6 +230,7 @@ impl Scenario {
             Self::SiteReplication => claims::sites::replication::measure,
             Self::WalrusSites => claims::sites::walrus::measure,
             Self::Traffic => claims::traffic::measure,
+            Self::WideArea => claims::wide_area::measure,
         };
         measure(args.quick)
     }

@@ -1,7 +1,6 @@
-//! Time until uploads and deploys are served, their cost, and the control plane's CPU time per small file.
+//! Time until deploys are served, their cost, and the control plane's CPU time per small file.
 
 mod deploy;
-mod read_after_write;
 mod write_cpu;
 
 use std::fs;
@@ -20,9 +19,8 @@ const FILE_BYTES: usize = 3_000;
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let runtime = Builder::new_multi_thread().enable_all().build()?;
-    let (uploads, rounds) = if is_quick { (20, 1) } else { (200, 3) };
+    let rounds = if is_quick { 1 } else { 3 };
     Ok(vec![
-        runtime.block_on(Box::pin(read_after_write::measure(uploads)))?,
         runtime.block_on(Box::pin(deploy::measure(rounds)))?,
         runtime.block_on(Box::pin(write_cpu::measure(3 * rounds)))?,
     ])

@@ -1,7 +1,6 @@
-//! Website hosting: hits by site host, compressed hits, redeploys and rollbacks.
+//! Website hosting: hits by site host, and compressed hits.
 
 mod compression;
-mod deploys;
 mod hosts;
 pub(crate) mod replication;
 pub(crate) mod walrus;
@@ -29,7 +28,6 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let mut figures = vec![hosts::measure(&hosting, if is_quick { 1_000 } else { 10_000 })?];
     figures.extend(compression::measure(&hosting)?);
     runtime.block_on(hosting.cluster.stop());
-    figures.push(runtime.block_on(Box::pin(deploys::measure(is_quick)))?);
     Ok(figures)
 }
 
