@@ -62,6 +62,7 @@ test-deploy: cargo-is-here ## test the Helm chart, images, packages and the lab
 
 test-timed: cargo-is-here ## check documented time limits and run scale tests at full size; needs an idle host
 	@WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) fleet ::timed_
+	@WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) deploy ::timed_
 
 upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
 	@scripts/install deploy
