@@ -35,6 +35,7 @@ struct Traffic {
     /// Whether what clients send is lost, and how many bytes were.
     is_lossy: AtomicBool,
     lost: AtomicUsize,
+    server_bytes: AtomicUsize,
     /// Cancelled for the connections there are when it breaks.
     unbroken: Mutex<CancellationToken>,
 }
@@ -108,6 +109,11 @@ impl Relay {
         self.traffic.is_lossy.store(false, SeqCst);
     }
 
+    /// Returns the number of bytes that the server has sent to all clients.
+    pub fn server_bytes(&self) -> usize {
+        self.traffic.server_bytes.load(SeqCst)
+    }
+
     /// How often a client came.
     pub fn clients(&self) -> usize {
         self.traffic.clients.load(SeqCst)
@@ -148,8 +154,8 @@ async fn relay(mut client: TcpStream, way: Way) -> std::io::Result<()> {
     server.set_nodelay(true)?;
     let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
     let ended = tokio::try_join!(
-        pass(from_client, to_server, is_open.clone(), Some(&traffic)),
-        pass(from_server, to_client, is_open.clone(), None),
+        pass(from_client, to_server, is_open.clone(), Some(&traffic), None),
+        pass(from_server, to_client, is_open.clone(), None, Some(&traffic.server_bytes)),
     );
     open(&mut is_open.clone()).await;
     ended.map(drop)
@@ -160,6 +166,7 @@ async fn pass(
     mut to: impl AsyncWrite + Unpin,
     mut is_open: watch::Receiver<bool>,
     lossy: Option<&Traffic>,
+    counter: Option<&AtomicUsize>,
 ) -> std::io::Result<()> {
     let mut piece = vec![0; PIECE];
     loop {
@@ -167,6 +174,9 @@ async fn pass(
         open(&mut is_open).await;
         if length == 0 {
             return to.shutdown().await;
+        }
+        if let Some(counter) = counter {
+            counter.fetch_add(length, SeqCst);
         }
         match lossy.filter(|traffic| traffic.is_lossy.load(SeqCst)) {
             Some(traffic) => drop(traffic.lost.fetch_add(length, SeqCst)),

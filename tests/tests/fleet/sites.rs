@@ -1,5 +1,7 @@
 //! Sites on their own host names: serving, atomic deploys, takedowns and control plane failures.
 
+#[path = "sites/manifest_transfer.rs"]
+mod manifest_transfer;
 #[path = "sites/passwords.rs"]
 mod passwords;
 #[path = "sites/protection_model.rs"]
