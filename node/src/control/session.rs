@@ -1,5 +1,7 @@
 //! A session with one control plane, again and again.
 
+mod ended;
+
 use std::{
     sync::{Arc, OnceLock},
     time::Duration,
@@ -12,8 +14,7 @@ use tokio::{
 };
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::{Status, Streaming};
-use wcdn_daemon::with_causes;
+use tonic::Streaming;
 use wcdn_gossip::driver::EdgePlane;
 use wcdn_types::{
     Backoff, Jitter, Position,
@@ -25,6 +26,7 @@ use wcdn_types::{
 
 #[doc(hidden)]
 pub use self::Context as Means;
+use self::ended::Ended;
 use super::{
     Client, OpenSessions,
     bulk::Connections,
@@ -98,56 +100,10 @@ pub(super) struct Session {
     stopped: CancellationToken,
 }
 
-/// Why a session ended.
-#[derive(Debug, thiserror::Error)]
-enum Ended {
-    #[error("cannot connect")]
-    Unreachable(#[from] tonic::transport::Error),
-    #[error("the connection failed: {0}")]
-    Broken(String, JoinFailure),
-    #[error("the control plane returned {:?}: {}", .0.code(), .0.message())]
-    Refused(Status),
-    #[error("timed out waiting for the control plane to accept the session")]
-    Silent,
-    #[error("the control plane ended the session")]
-    Closed,
-    #[error("the control plane's event log is unrelated to the one that this edge follows")]
-    UnrelatedLog,
-    #[error("this node has stopped")]
-    Stopped,
-}
-
 /// A control plane whose events this node rejects.
 #[derive(Debug, thiserror::Error)]
 #[error("the control plane signs events with the key {0}, which this edge does not trust")]
 struct UntrustedKey(String);
-
-impl From<Status> for Ended {
-    fn from(status: Status) -> Self {
-        // Only a status that the client made from a transport error has a source.
-        match std::error::Error::source(&status) {
-            Some(cause) => {
-                Self::Broken(with_causes(cause), JoinFailure::from_transport_error(cause))
-            }
-            None => Self::Refused(status),
-        }
-    }
-}
-
-impl Ended {
-    fn kind(&self) -> JoinFailure {
-        match self {
-            Self::Unreachable(error) => JoinFailure::from_transport_error(error),
-            Self::Broken(_, kind) => *kind,
-            Self::Refused(status) if status.code() == tonic::Code::Unauthenticated => {
-                JoinFailure::ClusterKey
-            }
-            Self::UnrelatedLog => JoinFailure::UnrelatedLog,
-            Self::Silent => JoinFailure::Unreachable,
-            Self::Refused(_) | Self::Closed | Self::Stopped => JoinFailure::Other,
-        }
-    }
-}
 
 /// Both directions of a session.
 struct Opened {
