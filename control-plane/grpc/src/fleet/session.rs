@@ -1,5 +1,7 @@
 //! One edge's session: it registers, reports and answers; it hears of the origin pool and of questions.
 
+mod report;
+
 use std::{collections::HashMap, future::pending, sync::Arc, time::Duration};
 
 use bytes::Bytes;
@@ -48,19 +50,6 @@ const KEYS: usize = 4_096;
 
 /// Questions to one node that are not answered yet.
 const MAX_PENDING: usize = 64;
-
-/// How long a report waits for the log, if it tells of an event that cannot be read here yet: what an
-/// event did is told to a receipt that is there.
-const BEHIND: Duration = Duration::from_secs(3);
-
-/// Outcomes, pins and preloads of one report: several times what nodes send.
-const MAX_OUTCOMES: usize = 4_096;
-const MAX_PINS: usize = 4_096;
-const MAX_PRELOADS: usize = 1_024;
-
-/// Origins and lies of one report: several times what nodes have.
-const MAX_ORIGINS: usize = 4_096;
-const MAX_LIES: usize = 1_024;
 
 /// The task of a session.
 struct Session {
@@ -305,11 +294,13 @@ impl Session {
         let Ok(Some(message)) = message else { return Ok(false) };
         match message.kind {
             Some(Up::Report(report)) if report.stopped => {
-                self.report(report).await?;
+                report::record(&self.services, &self.who, self.entered.number, report).await?;
                 self.stopped();
                 return Ok(false);
             }
-            Some(Up::Report(report)) => self.report(report).await?,
+            Some(Up::Report(report)) => {
+                report::record(&self.services, &self.who, self.entered.number, report).await?
+            }
             Some(Up::Answer(answer)) => {
                 if let Some(waiting) = self.pending.remove(&answer.id) {
                     // Whoever asked may have left.
@@ -328,42 +319,6 @@ impl Session {
         Ok(true)
     }
 
-    async fn report(&mut self, report: edge::Report) -> Result<(), Refusal> {
-        let applied = Position::from(report.applied);
-        bounded("report.outcomes", report.outcomes.len(), MAX_OUTCOMES)?;
-        bounded("report.origins", report.origins.len(), MAX_ORIGINS)?;
-        bounded("report.lies", report.lies.len(), MAX_LIES)?;
-        if let Some(live) = &report.live {
-            self.services.live_traffic.record_report(
-                &self.who.node,
-                &self.who.region,
-                live,
-                Instant::now(),
-            );
-        }
-        self.services.health.heard(&self.who, &report.origins, &report.lies);
-        let places = report.outcomes.iter().map(|outcome| Position::from(outcome.position));
-        self.catch_up(places.fold(applied, Position::max)).await;
-        // Whoever is ahead shows its proof when it registers.
-        let Services { nodes, records, .. } = &*self.services;
-        nodes.rollback.verify_position(records, applied, Bytes::new()).await?;
-        nodes.record_applied(&self.who, applied);
-        let (node, session) = (&self.who.node, self.entered.number);
-        if let Some(pins) = &report.pins {
-            bounded("report.pins.states", pins.states.len(), MAX_PINS)?;
-            self.services.nodes.pins.lock().reported(node, session, pins)?;
-        }
-        if let Some(checks) = report.checks {
-            self.services.nodes.verification.record(node, session, checks);
-        }
-        bounded("report.preloads", report.preloads.len(), MAX_PRELOADS)?;
-        let settled = self.services.nodes.preloads.lock().reported(node, session, &report.preloads);
-        self.services.metrics.preloaded(settled.done, settled.failed);
-        let mut tracker = self.services.nodes.tracker.lock();
-        tracker.reported(node, session, &report, Instant::now());
-        Ok(())
-    }
-
     fn stopped(&self) {
         let (node, now) = (&self.who.node, Instant::now());
         if self.services.nodes.tracker.lock().record_stopped(node, self.entered.number, now) {
@@ -372,16 +327,6 @@ impl Session {
             self.services.records.audit.note_often(draft, now);
         }
     }
-
-    /// Knows what a report tells of, also if another control plane wrote it, if that is soon.
-    async fn catch_up(&self, last: Position) {
-        if self.services.records.log.catch_up(last).await {
-            return;
-        }
-        let mut heads = self.services.records.log.heads();
-        let known = timeout(BEHIND, heads.wait_for(|head| *head >= last));
-        drop(self.services.lifecycle.end_streams.run_until_cancelled(known).await);
-    }
 }
 
 /// What a node is to be told next of viewers; one that does not heed it is told nothing.
@@ -389,14 +334,5 @@ async fn next_cordon(cordon: &mut Option<CordonWatcher>) -> edge::Cordon {
     match cordon {
         Some(told) => told.next().await,
         None => pending().await,
-    }
-}
-
-fn bounded(field: &'static str, count: usize, most: usize) -> Result<(), Refusal> {
-    match count <= most {
-        true => Ok(()),
-        false => {
-            Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
-        }
     }
 }
