@@ -108,8 +108,7 @@ impl Bootstrap {
             peers,
             sessions,
             gate: config.ready_requires_state.then_some(closed),
-            // A peer's state is as unconfirmed as saved state.
-            may_copy: config.cluster.serve_saved_state && !config.cluster.strict,
+            may_copy: may_copy(config),
             grace: config.control.start_grace.duration().max(MEMBERSHIP_DELAY),
             started: Instant::now(),
         }
@@ -225,8 +224,38 @@ impl Bootstrap {
     }
 }
 
+fn may_copy(config: &Config) -> bool {
+    // A peer's state is as unconfirmed as saved state.
+    let serves_unconfirmed = config.cluster.serve_saved_state && !config.cluster.strict;
+    // Without a state directory, every restart forgets what the edge confirmed, and its peers may be behind that.
+    serves_unconfirmed && config.node.state_dir.is_some() && config.shares_state()
+}
+
 /// Returns `None` for a member without a peer port.
 async fn request_status(peers: Peers, member: Member) -> Option<Reply> {
     let status = peers.status(&member.node, member.peer?).await;
     Some(Reply { node: member.node, is_live: member.is_live, status })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edge_with_a_client_certificate_shares_state_only_if_configured_to() {
+        let mut config = Config::default();
+        assert!(!may_copy(&config), "a copy needs a state directory");
+        config.node.state_dir = Some("state".into());
+        for (certificate, setting, expected) in [
+            (None, None, true),
+            (None, Some(false), false),
+            (Some("edge.crt"), None, false),
+            (Some("edge.crt"), Some(true), true),
+        ] {
+            config.control.certificate = certificate.map(Into::into);
+            config.cluster.share_state = setting;
+            assert_eq!(config.shares_state(), expected);
+            assert_eq!(may_copy(&config), expected);
+        }
+    }
 }

@@ -106,6 +106,12 @@ pub struct Config {
 }
 
 impl Config {
+    /// Returns whether this edge sends its state to peers and accepts theirs.
+    pub(crate) fn shares_state(&self) -> bool {
+        // Peers present only the cluster key, which would bypass a proxy that requires client certificates.
+        self.cluster.share_state.unwrap_or(self.control.certificate.is_none())
+    }
+
     /// Everything wrong with the values, at once.
     ///
     /// # Errors

@@ -109,8 +109,8 @@ impl Server {
     }
 
     /// Lets new edges copy `local`, if this edge follows a log.
-    pub(crate) fn with_state(self, local: Option<Arc<LocalState>>) -> Self {
-        Self { state: local.map(StateServer::new), ..self }
+    pub(crate) fn with_state(self, config: &Config, local: Option<Arc<LocalState>>) -> Self {
+        Self { state: local.map(|local| StateServer::new(local, config.shares_state())), ..self }
     }
 
     /// Answers a request.

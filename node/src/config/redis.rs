@@ -57,6 +57,9 @@ pub struct Cluster {
     pub strict: bool,
     /// Whether a restarted edge serves its saved state while no control plane is reachable.
     pub serve_saved_state: bool,
+    /// Whether the edge sends its state to new peers and copies theirs. By default, only without `control.certificate`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub share_state: Option<bool>,
     /// How long the log's head is taken for confirmed, from when it was asked for.
     pub lease: Span,
 }
@@ -68,6 +71,7 @@ impl Default for Cluster {
             previous_key_file: None,
             strict: false,
             serve_saved_state: true,
+            share_state: None,
             lease: Span::secs(5),
         }
     }

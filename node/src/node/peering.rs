@@ -159,7 +159,7 @@ impl Peering {
             return;
         };
         let server = Server::new(config, &edge.cache, &edge.fills, &metrics, tls, voucher)
-            .with_state(self.state);
+            .with_state(config, self.state);
         let (names, hosting) = (Arc::clone(&edge.names), Arc::clone(&edge.hosting));
         let server = Arc::new(server.with_metadata(SharedMetadata {
             names,

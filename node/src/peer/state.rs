@@ -82,7 +82,7 @@ pub(crate) enum StateError {
     #[error("the peer runs an older version")]
     Unsupported,
     #[error(
-        "the peer is busy with another edge, has no node.state_dir, or has no signed log position"
+        "the peer is busy with another edge, or lacks cluster.share_state, node.state_dir or a signed log position"
     )]
     Unavailable,
     #[error("the response is malformed or too large")]

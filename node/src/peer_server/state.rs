@@ -33,6 +33,8 @@ pub(crate) struct LocalState {
 #[derive(Debug)]
 pub(super) struct StateServer {
     local: Arc<LocalState>,
+    /// If false, only the status is served, which has no secrets and which readiness needs.
+    may_export: bool,
     /// Allows one export in memory at a time.
     exports: Arc<Semaphore>,
 }
@@ -89,15 +91,16 @@ impl LocalState {
 }
 
 impl StateServer {
-    pub(super) fn new(local: Arc<LocalState>) -> Self {
-        Self { local, exports: Arc::new(Semaphore::new(1)) }
+    pub(super) fn new(local: Arc<LocalState>, may_export: bool) -> Self {
+        Self { local, may_export, exports: Arc::new(Semaphore::new(1)) }
     }
 
     /// Returns `None` for any other request.
     pub(super) async fn respond(&self, path: &str) -> Option<Response<Body>> {
         let body = match path {
             STATUS_PATH => Some(Bytes::from(self.local.status().encode_to_vec())),
-            STATE_PATH => self.export().await,
+            STATE_PATH if self.may_export => self.export().await,
+            STATE_PATH => None,
             _ => return None,
         };
         let status = if body.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
