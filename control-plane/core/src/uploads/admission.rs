@@ -214,7 +214,7 @@ impl UploadPipeline {
             || !settings.backend.is_empty()
     }
 
-    pub(super) async fn scan_for_viruses(
+    pub(crate) async fn scan_for_viruses(
         &self,
         bytes: BoxStream<'_, Result<Bytes, Refusal>>,
     ) -> Result<(), Refusal> {

@@ -11,7 +11,7 @@ mod keys;
 #[path = "encryption/routes.rs"]
 mod routes;
 #[path = "encryption/scanner.rs"]
-mod scanner;
+pub(super) mod scanner;
 #[path = "encryption/unsent.rs"]
 mod unsent;
 

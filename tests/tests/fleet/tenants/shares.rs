@@ -16,6 +16,7 @@ use wcdn_tests::{
 
 use super::{
     account::{Account, success, text, xml_text},
+    encryption::scanner::{INFECTED, Scanner},
     network::{Database, Network},
 };
 
@@ -33,7 +34,9 @@ async fn send_part(account: &Account, path: &str, size: usize) -> Reply {
 }
 
 async fn an_owner_holds_half_of_the_spool_with_any_number_of_keys(database: Database) {
+    let scanner = Scanner::start().await;
     let network = Network::start(database, |topology| {
+        topology.control.uploads.scanner = Some(scanner.url.parse().unwrap());
         topology.control.uploads.max_file = ByteSize::new(1 << 20);
         topology.control.uploads.max_spool = ByteSize::new(4 << 20);
     })
@@ -48,6 +51,7 @@ async fn an_owner_holds_half_of_the_spool_with_any_number_of_keys(database: Data
     assert_eq!(ann.rest.send_file("ann", "e", b"e").await.status, 507);
     // A folder marker needs no spool space.
     success(ann.s3(Method::PUT, "/ann/dir/", "small").await);
+    assert!(ann.s3(Method::PUT, "/ann/dir/", INFECTED).await.status.is_client_error());
     assert_eq!(ann.s3(Method::GET, "/ann/dir/", "").await.body, "small");
     success(bob.s3(Method::PUT, "/bob/a", bytes(2, 1 << 20)).await);
 }

@@ -193,6 +193,14 @@ impl Upload {
         if !is_temporary(&refusal) {
             return Err(self.refuse(refusal));
         }
+        // A tenant can fill its own share of the spool, so a lack of capacity must not skip the scan.
+        if !matches!(refusal, Refusal::ScannerFailed) {
+            let bytes = stream::iter([Ok(body.clone())]).boxed();
+            let verdict = Box::pin(self.s3.intake.scan_for_viruses(bytes)).await;
+            if let Err(infected @ Refusal::Infected { .. }) = verdict {
+                return Err(self.refuse(infected));
+            }
+        }
         self.record_digests(payload);
         let UploadSpec { vault, author, .. } = &self.spec;
         let store = &self.s3.records.store;

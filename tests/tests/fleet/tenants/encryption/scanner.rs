@@ -1,4 +1,4 @@
-//! A mock `clamd` that accepts every file and records its hash.
+//! A mock `clamd` that records the hash of every file.
 
 use std::{io, sync::Arc};
 
@@ -9,14 +9,17 @@ use tokio::{
     task::JoinSet,
 };
 
-pub(super) struct Scanner {
-    pub(super) url: String,
+/// The only content that the scanner rejects.
+pub(crate) const INFECTED: &str = "infected";
+
+pub(crate) struct Scanner {
+    pub(crate) url: String,
     scanned: Arc<Mutex<Vec<blake3::Hash>>>,
     _server: JoinSet<()>,
 }
 
 impl Scanner {
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("tcp://{}", listener.local_addr().unwrap());
         let (scanned, mut server) = (Arc::new(Mutex::new(Vec::new())), JoinSet::new());
@@ -25,7 +28,9 @@ impl Scanner {
             while let Ok((mut stream, _)) = listener.accept().await {
                 let Ok(hash) = receive(&mut stream).await else { continue };
                 hashes.lock().push(hash);
-                drop(stream.write_all(b"stream: OK\0").await);
+                let is_infected = hash == blake3::hash(INFECTED.as_bytes());
+                let reply = if is_infected { "stream: Test-Virus FOUND\0" } else { "stream: OK\0" };
+                drop(stream.write_all(reply.as_bytes()).await);
             }
         });
         Self { url, scanned, _server: server }
