@@ -17,6 +17,8 @@ pub struct ApiKeys(RwLock<Known>);
 struct Known {
     /// What texts are hashed with; none before a session has told, unless it was kept.
     pepper: Option<[u8; 32]>,
+    /// Whether a session has sent all keys since the edge started.
+    are_told: bool,
     /// The position of the last complete list of keys.
     listed_at: Option<Position>,
     /// The latest word on each key, and where it stands in the log. One that has ended has no secrets.
@@ -41,7 +43,9 @@ impl ApiKeys {
 
     /// Takes what a session tells of: every key that had not ended at `at`.
     pub fn replace(&self, pepper: [u8; 32], keys: Vec<KeyState>, at: Position) {
-        self.0.write().replace(pepper, keys, at);
+        let mut known = self.0.write();
+        known.are_told = true;
+        known.replace(pepper, keys, at);
     }
 
     /// Loads a checkpoint's keys, unless they belong to another log or a session has sent later ones.
@@ -70,9 +74,9 @@ impl ApiKeys {
         self.0.write().pepper.get_or_insert(pepper);
     }
 
-    /// Returns whether a session or a checkpoint has provided all keys.
+    /// Returns whether a session has sent all keys. A checkpoint lacks those that were created while the edge was down.
     pub fn are_told(&self) -> bool {
-        self.0.read().listed_at.is_some()
+        self.0.read().are_told
     }
 
     /// What texts are hashed with, and what the secrets of links follow from.

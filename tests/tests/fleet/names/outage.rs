@@ -68,7 +68,11 @@ async fn vaults_and_api_keys_work_from_the_first_request_of_an_outage() {
         assert_leads(&fleet, &signed, "notes").await;
         assert_refused(&fleet, "/cdn/n/notes/index.html", "ACCESS_DENIED").await;
         let url = fleet.edge(0, "/cdn/n/team/index.html");
-        for (key, status) in [(&owner.key, 200), (&member, 200), (&removed, 403), (&revoked, 401)] {
+        // A restarted edge cannot tell a revoked key from one that was created while it was down.
+        let unknown = if is_restarted { 503 } else { 401 };
+        for (key, status) in
+            [(&owner.key, 200), (&member, 200), (&removed, 403), (&revoked, unknown)]
+        {
             let reply =
                 fleet.client.request(Method::GET, &url).header("x-api-key", key).send().await;
             assert_eq!(reply.status.as_u16(), status, "restarted: {is_restarted}: {reply:?}");
