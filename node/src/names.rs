@@ -260,7 +260,7 @@ impl NameCache {
                     }
                     file.map(Arc::new)
                 }
-                Some(NameTarget::ChangedVault | NameTarget::Vault(_) | NameTarget::Route(_)) => {
+                Some(NameTarget::ChangedVault | NameTarget::Route(_)) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
                     continue;

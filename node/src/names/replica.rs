@@ -51,7 +51,9 @@ impl VaultReplica {
         let mut table = self.table.write();
         for name in names {
             table.invalidate(name.key, at);
-            if let Some(NameTarget::Vault(id)) = &name.leads_to {
+            if let Some(NameTarget::Route(change)) = &name.leads_to
+                && let Some(id) = change.vault_id()
+            {
                 table.enqueue_if_missing(id);
             }
         }

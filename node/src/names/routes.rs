@@ -249,6 +249,9 @@ impl NameCache {
     pub(super) fn apply_routes(&self, names: &[Name], at: Position) {
         for name in names {
             let Some(NameTarget::Route(change)) = &name.leads_to else { continue };
+            if change.vault_id().is_some() {
+                continue;
+            }
             if let Some(vault) = change.route().and_then(VaultSettings::new) {
                 self.insert_vault(&change.name, vault.into(), at, VaultSource::Replication);
             }

@@ -114,7 +114,7 @@ impl FileVersion {
         match target {
             NameTarget::File(file) => Some(file.into()),
             NameTarget::Detailed(file, details) => Self::with_details(file.as_ref(), details),
-            NameTarget::ChangedVault | NameTarget::Vault(_) | NameTarget::Route(_) => None,
+            NameTarget::ChangedVault | NameTarget::Route(_) => None,
         }
     }
 

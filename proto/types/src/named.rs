@@ -33,26 +33,36 @@ pub enum NameTarget {
     File(NamedFile),
     /// A vault that was changed or replaced, and must be looked up again.
     ChangedVault,
-    /// The ID of a vault that was created, changed or deleted. Older edges read it as [`Self::ChangedVault`].
-    Vault(String),
-    /// A changed host name of a site. Older edges read it as [`Self::ChangedVault`].
+    /// A changed host name of a site, or the ID of a changed vault. Older edges read it as [`Self::ChangedVault`].
     Route(ChangedRoute),
     /// The last certified version of a file, if any, with more information. Older edges read only that version.
     Detailed(Option<NamedFile>, Box<event::FileDetails>),
 }
 
-/// A change to the route of a site's host name.
+/// A change to a name that every edge loads in advance: a site's host name, or a vault's ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChangedRoute {
-    /// The host's lookup name.
+    /// The host's lookup name, or the vault's ID.
     pub name: String,
     encoded: Vec<u8>,
+    is_vault: bool,
 }
 
 impl ChangedRoute {
     /// Creates a change. Without `route`, edges request the route from a control plane.
     pub fn new(name: String, route: Option<&NamedVault>) -> Self {
-        Self { name, encoded: route.map(NamedVault::encode_to_vec).unwrap_or_default() }
+        let encoded = route.map(NamedVault::encode_to_vec).unwrap_or_default();
+        Self { name, encoded, is_vault: false }
+    }
+
+    /// Creates the change for a vault that was created, updated or deleted.
+    pub fn of_vault(id: String) -> Self {
+        Self { name: id, encoded: Vec::new(), is_vault: true }
+    }
+
+    /// Returns the vault's ID, or `None` for a host name.
+    pub fn vault_id(&self) -> Option<&str> {
+        self.is_vault.then_some(self.name.as_str())
     }
 
     /// Returns the new route, if the change includes it.
@@ -229,11 +239,11 @@ impl Name {
             Some(NameTarget::ChangedVault) => {
                 (Some(Wire::Vault(event::ChangedVault::default())), None)
             }
-            Some(NameTarget::Vault(id)) => {
-                let vault = event::ChangedVault { vault_id: id.clone(), ..Default::default() };
+            Some(NameTarget::Route(ChangedRoute { name, is_vault: true, .. })) => {
+                let vault = event::ChangedVault { vault_id: name.clone(), ..Default::default() };
                 (Some(Wire::Vault(vault)), None)
             }
-            Some(NameTarget::Route(ChangedRoute { name, encoded })) => {
+            Some(NameTarget::Route(ChangedRoute { name, encoded, is_vault: false })) => {
                 let vault = event::ChangedVault {
                     route_name: name.clone(),
                     route: encoded.clone().into(),
@@ -262,7 +272,7 @@ impl Name {
         let leads_to = match &wire.leads_to {
             None => None,
             Some(Wire::Vault(vault)) if !vault.vault_id.is_empty() => {
-                Some(NameTarget::Vault(vault.vault_id.clone()))
+                Some(NameTarget::Route(ChangedRoute::of_vault(vault.vault_id.clone())))
             }
             Some(Wire::Vault(vault)) if vault.route_name.is_empty() => {
                 Some(NameTarget::ChangedVault)
@@ -270,6 +280,7 @@ impl Name {
             Some(Wire::Vault(vault)) => Some(NameTarget::Route(ChangedRoute {
                 name: vault.route_name.clone(),
                 encoded: vault.route.to_vec(),
+                is_vault: false,
             })),
             Some(Wire::File(file)) => Some(NameTarget::File(NamedFile::from_wire(file)?)),
         };

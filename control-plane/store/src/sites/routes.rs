@@ -115,7 +115,7 @@ pub(crate) async fn events_for_vaults(
 /// Returns the target for a vault's ID or name. Edges need the ID to load a new vault; names stay out of the log.
 fn changed_vault(id_or_name: &str) -> NameTarget {
     match id_or_name.parse::<VaultId>() {
-        Ok(id) => NameTarget::Vault(id.to_string()),
+        Ok(id) => NameTarget::Route(ChangedRoute::of_vault(id.to_string())),
         Err(()) => NameTarget::ChangedVault,
     }
 }

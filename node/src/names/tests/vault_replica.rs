@@ -1,5 +1,5 @@
 use wcdn_types::{
-    Change, KeySecret,
+    Change, ChangedRoute, KeySecret,
     pb::edge::v1::{
         ListReplicaRecordsResponse, ReplicaRecord, ReplicatedKey, ReplicatedVault, VaultReader,
     },
@@ -28,7 +28,7 @@ fn key_state(secrets: Vec<KeySecret>) -> KeyState {
 }
 
 fn vault_event(id: &str) -> Vec<Name> {
-    vec![Name { key: NameKey::of_vault(id), leads_to: Some(NameTarget::Vault(id.to_owned())) }]
+    vec![ChangedRoute::of_vault(id.to_owned()).into()]
 }
 
 /// Responds to the edge's next request, with no further page.

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{KeySecret, NameKey, NameTarget, NamedFile};
+use crate::{ChangedRoute, KeySecret, NameKey, NameTarget, NamedFile};
 
 fn blob() -> impl Strategy<Value = BlobId> {
     any::<[u8; 32]>().prop_map(BlobId::from_bytes)
@@ -43,7 +43,7 @@ fn name() -> impl Strategy<Value = Name> {
     let leads_to = prop_oneof![
         Just(None),
         Just(Some(NameTarget::ChangedVault)),
-        Just(Some(NameTarget::Vault("vlt_1".to_owned()))),
+        Just(Some(NameTarget::Route(ChangedRoute::of_vault("vlt_1".to_owned())))),
         file.prop_map(|file| Some(NameTarget::File(file))),
     ];
     (any::<String>(), leads_to)
