@@ -182,6 +182,10 @@ impl<S> Admitted<S> {
         Self { stream, info, cut, silent, heard: 0, slot }
     }
 
+    pub(super) fn peer(&self) -> IpAddr {
+        self.info.peer
+    }
+
     pub(super) fn set_window(&mut self, window: ReceiveWindow) {
         self.info.window = Some(window);
     }

@@ -12,7 +12,11 @@ use http::{Request, Response, request::Parts};
 use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 use wcdn_core::{
-    auth::Caller, limits::Decision, ops::parse::entries, refusal::Refusal, services::Services,
+    auth::Caller,
+    limits::{Decision, windows::ReceiveWindow},
+    ops::parse::entries,
+    refusal::Refusal,
+    services::Services,
 };
 use wcdn_proto::pb::{
     BULK_METADATA_KEY,
@@ -62,6 +66,9 @@ where
         Box::pin(async move {
             let (mut head, body) = request.into_parts();
             let passed = pass(&services, &mut head).await;
+            let connection = head.extensions.get::<ConnectionInfo>();
+            let _active =
+                connection.and_then(|it| it.window.as_ref()).map(ReceiveWindow::begin_request);
             let budget = match &passed {
                 Ok(()) => head.extensions.get::<Caller>().and_then(|caller| caller.budget.clone()),
                 Err(Refusal::RateLimited { budget }) => Some(Decision::clone(budget)),

@@ -21,7 +21,7 @@ impl ServerQueues {
         while let Some(accepted) = incoming.next().await {
             // A failed handshake has already been logged.
             let Ok(mut connection) = accepted else { continue };
-            let window = budget.grant();
+            let window = budget.grant(connection.peer());
             let queue = if window.bytes == LARGE_WINDOW_BYTES { &self.large } else { &self.small };
             connection.set_window(window);
             if queue.send(Ok(connection)).await.is_err() {

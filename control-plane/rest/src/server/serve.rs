@@ -6,7 +6,7 @@ use axum::{
     Router,
     body::HttpBody as _,
     extract::{Request, State},
-    middleware::{Next, from_fn_with_state},
+    middleware::{Next, from_fn, from_fn_with_state},
     response::Response,
 };
 use http::{
@@ -32,7 +32,10 @@ use tower::{
 };
 use wcdn_core::{
     lifecycle::Lifecycle,
-    limits::connections::{ConnectionLimits, ExcessConnection, PeerAddress},
+    limits::{
+        connections::{ConnectionLimits, ExcessConnection, PeerAddress},
+        windows::ReceiveWindow,
+    },
     secrets::ServerTls,
     services::Services,
 };
@@ -148,6 +151,12 @@ async fn manage_connection(
     response
 }
 
+/// Counts the connection's receive window against the budget during a request.
+async fn count_window(request: Request, next: Next) -> Response {
+    let _active = request.extensions().get::<ReceiveWindow>().map(ReceiveWindow::begin_request);
+    next.run(request).await
+}
+
 /// An API, and the change to each request's URI before routing.
 #[derive(Clone)]
 struct App {
@@ -165,6 +174,7 @@ async fn accept(
     refuse: CancellationToken,
     tasks: TaskTracker,
 ) {
+    let app = App { router: app.router.layer(from_fn(count_window)), ..app };
     let acceptor = tls.map(|tls| TlsAcceptor::from(tls.certificates.server_config(&ALPN, None)));
     let room = Arc::new(Semaphore::new(services.limits.max_connections));
     let clients = ConnectionLimits::new(services.access.proxies.clone(), app.per_client);
@@ -242,7 +252,7 @@ impl Connection {
         let (streams, stall) =
             (self.services.limits.max_streams, self.services.limits.stall_timeout);
         let timer = StallTimer::new(stall.duration());
-        let window = self.services.receive_windows.grant();
+        let window = self.services.receive_windows.grant(peer);
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder
             .http1()
@@ -266,7 +276,9 @@ impl Connection {
         let App { router, rewrite, .. } = self.app;
         let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
             has_asked.cancel();
-            if request.version() != Version::HTTP_2 {
+            if request.version() == Version::HTTP_2 {
+                request.extensions_mut().insert(window.clone());
+            } else {
                 window.release();
             }
             request.extensions_mut().insert(PeerAddress(peer));
