@@ -119,6 +119,30 @@ async fn small_files_are_uploaded_32_at_a_time() {
 }
 
 #[tokio::test]
+async fn large_files_do_not_share_connections() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    for n in 0..20 {
+        shell.file(&format!("dist/{n}.txt"), &"text".repeat(20_000));
+    }
+    control_plane.state().shelf.holds_uploads = true;
+    let running = shell.start("upload dist/ --vault photos -q");
+    let all_started = async {
+        while offsets(&control_plane).len() < 8 {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), all_started).await.expect("8 uploads start");
+    running.interrupt();
+    running.end().await;
+    let mut ports = control_plane.state().shelf.ports.clone();
+    ports.sort_unstable();
+    ports.dedup();
+    assert_eq!(ports.len(), 8);
+    assert_eq!(offsets(&control_plane).len(), 8);
+}
+
+#[tokio::test]
 async fn interrupted_upload_resumes_from_its_offset() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);

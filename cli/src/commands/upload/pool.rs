@@ -2,6 +2,7 @@
 
 use std::{
     cell::{Cell, RefCell},
+    mem,
     time::Duration,
 };
 
@@ -56,6 +57,10 @@ struct UploadQueue<'a> {
     sent_bytes: Vec<Cell<u64>>,
     /// The number of files that have no result yet.
     unfinished: watch::Sender<usize>,
+    /// The connections without a large upload. Packet loss limits the rate of each one, so large
+    /// uploads do not share them.
+    free_connections: RefCell<Vec<Client>>,
+    /// One permit for each of `free_connections`.
     large_slots: Semaphore,
 }
 
@@ -79,15 +84,16 @@ impl UploadPool<'_> {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
-            large_slots: Semaphore::new(large_jobs.into()),
+            free_connections: RefCell::default(),
+            large_slots: Semaphore::new(0),
             unfinished: watch::Sender::new(files.len()),
             sent_bytes: vec![Cell::new(0); files.len().min(jobs.into())],
         };
-        let connections = shared
-            .sent_bytes
-            .chunks(shared.sent_bytes.len().div_ceil(large_jobs.into()).max(1))
-            .enumerate()
-            .map(|(n, jobs)| self.run_connection(client, &shared, jobs, n == 0));
+        let connection_count = files.len().min(large_jobs.into());
+        let connections = (0..connection_count).map(|n| {
+            let jobs = shared.sent_bytes.iter().skip(n).step_by(connection_count).collect();
+            self.run_connection(client, &shared, jobs, n == 0)
+        });
         tokio::select! {
             _all = join_all(connections) => {}
             () = self.report_progress(&shared) => {}
@@ -101,16 +107,18 @@ impl UploadPool<'_> {
         &self,
         client: &Client,
         shared: &UploadQueue<'_>,
-        jobs: &[Cell<u64>],
+        jobs: Vec<&Cell<u64>>,
         is_first: bool,
     ) {
         let connected =
             if is_first { Ok(client.clone()) } else { Box::pin(client.another()).await };
         match connected {
             Ok(client) => {
+                shared.free_connections.borrow_mut().push(client.clone());
+                shared.large_slots.add_permits(1);
                 let run =
                     |(n, sent_bytes)| self.run_worker(client.clone(), shared, sent_bytes, n > 0);
-                join_all(jobs.iter().enumerate().map(run)).await;
+                join_all(jobs.into_iter().enumerate().map(run)).await;
             }
             Err(failure) => shared.abort(failure),
         }
@@ -135,11 +143,13 @@ impl UploadPool<'_> {
             && let Some(local_file) = shared.next()
         {
             job.remaining_files = self.count_remaining(shared, local_file).await;
-            let _slot = shared
-                .large_slots
-                .acquire_many((local_file.size() > SMALL_FILE_BYTES).into())
-                .await;
+            let is_large = local_file.size() > SMALL_FILE_BYTES;
+            let _slot = shared.large_slots.acquire_many(is_large.into()).await;
+            let own = if is_large { shared.lend_connection(&mut job.client) } else { None };
             let result = job.upload_with_retries(local_file).await;
+            if let Some(own) = own {
+                shared.free_connections.borrow_mut().push(mem::replace(&mut job.client, *own));
+            }
             sent_bytes.set(0);
             shared.record_result(local_file, result);
             shared.unfinished.send_modify(|count| *count -= 1);
@@ -210,6 +220,12 @@ fn describe_progress((files, size): (usize, u64), sent: u64, done: usize, failed
 impl<'a> UploadQueue<'a> {
     fn next(&self) -> Option<&'a LocalFile> {
         if self.fatal.borrow().is_some() { None } else { self.remaining.borrow_mut().next() }
+    }
+
+    /// Replaces `client` with a free connection, and returns the original.
+    fn lend_connection(&self, client: &mut Client) -> Option<Box<Client>> {
+        let free = self.free_connections.borrow_mut().pop()?;
+        Some(Box::new(mem::replace(client, free)))
     }
 
     fn record_result(&self, local_file: &LocalFile, result: Result<AcceptedUpload, Failure>) {

@@ -26,6 +26,8 @@ pub(crate) struct Shelf {
     pub(crate) files: Vec<File>,
     /// Heads of uploads, in the order in which they began.
     pub(crate) heads: Vec<UploadHead>,
+    /// The client port of each upload.
+    pub(crate) ports: Vec<u16>,
     /// What came under each token, and under each name without one.
     pub(crate) bytes: BTreeMap<String, Vec<u8>>,
     /// What uploads became, by their tokens.
@@ -138,6 +140,7 @@ impl FileService for Service {
         asked: Request<Streaming<UploadFileRequest>>,
     ) -> Result<Response<UploadFileResponse>, Status> {
         self.admit(&asked)?;
+        self.state().shelf.ports.extend(asked.remote_addr().map(|address| address.port()));
         let file = Some(self.receive(asked.into_inner()).await?);
         Ok(Response::new(UploadFileResponse { file, terms: None }))
     }
