@@ -85,5 +85,5 @@ pub async fn get_manifest(
     sites: &SiteHosting,
     request: edge::GetManifestRequest,
 ) -> Result<Arc<[edge::GetManifestResponse]>, Refusal> {
-    Ok(sites.manifests.pages(&records.store, &request.manifest).await?.into())
+    sites.manifests.pages(&records.store, &request.manifest).await
 }

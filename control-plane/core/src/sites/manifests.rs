@@ -1,12 +1,15 @@
 //! Building manifests, and sending them to edges.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use futures_util::future::join_all;
 use moka::{policy::EvictionPolicy, sync::Cache};
 use prost::Message as _;
 use tokio::{
-    sync::{OnceCell, mpsc},
+    sync::{Mutex, OnceCell, mpsc},
     task::spawn_blocking,
 };
 use tokio_stream::wrappers::ReceiverStream;
@@ -35,7 +38,14 @@ const QUEUED_MESSAGES: usize = 4;
 /// Files in one page. With the longest paths, a page stays below 1 MiB.
 const PAGE_FILES: usize = 500;
 
-type CacheEntry = Arc<OnceCell<Arc<ChunkedManifest>>>;
+type CacheEntry = Arc<OnceCell<Arc<BuiltManifest>>>;
+
+#[derive(Debug)]
+struct BuiltManifest {
+    encoded: ChunkedManifest,
+    /// The pages that older edges are reading. During an upgrade, all edges read them at once.
+    pages: Mutex<Option<Weak<[GetManifestResponse]>>>,
+}
 
 /// Recently built manifests. Concurrent requests for one share its database query. Clones share the cache.
 #[derive(Debug, Clone)]
@@ -46,7 +56,7 @@ impl ManifestCache {
         let cache = Cache::builder()
             .max_capacity(CACHE_BYTES)
             .weigher(|_: &String, entry: &CacheEntry| {
-                let bytes = entry.get().map_or(0, |manifest| manifest.bytes().len());
+                let bytes = entry.get().map_or(0, |manifest| manifest.encoded.bytes().len());
                 u32::try_from(ENTRY_BYTES + bytes).unwrap_or(u32::MAX)
             })
             .eviction_policy(EvictionPolicy::lru())
@@ -83,19 +93,14 @@ impl ManifestCache {
         &self,
         store: &Store,
         id: &str,
-    ) -> Result<Vec<GetManifestResponse>, Refusal> {
+    ) -> Result<Arc<[GetManifestResponse]>, Refusal> {
         let manifest = self.get(store, id).await?;
-        let mut first = GetManifestResponse::decode(manifest.bytes().clone())
-            .map_err(|_| StoreError::Damaged { what: "manifest" })?;
-        if let Some(site) = first.walrus_site.take() {
-            return Ok(manifest_pages(site));
+        let mut shared = manifest.pages.lock().await;
+        if let Some(pages) = shared.as_ref().and_then(Weak::upgrade) {
+            return Ok(pages);
         }
-        let mut remaining = std::mem::take(&mut first.files).into_iter().peekable();
-        let mut pages = vec![first];
-        while remaining.peek().is_some() {
-            let files = remaining.by_ref().take(PAGE_FILES).collect();
-            pages.push(GetManifestResponse { files, ..Default::default() });
-        }
+        let pages: Arc<[GetManifestResponse]> = paginate(&manifest.encoded)?.into();
+        *shared = Some(Arc::downgrade(&pages));
         Ok(pages)
     }
 
@@ -111,7 +116,7 @@ impl ManifestCache {
             let results = join_all(builds).await;
             for (id, result) in ids.iter().zip(results) {
                 let messages = match result {
-                    Ok(manifest) => encoder.encode(id, &manifest),
+                    Ok(manifest) => encoder.encode(id, &manifest.encoded),
                     Err(refusal) => vec![SyncManifestsResponse {
                         manifest: id.clone(),
                         error: refusal.message(),
@@ -127,7 +132,7 @@ impl ManifestCache {
         }
     }
 
-    async fn get(&self, store: &Store, id: &str) -> Result<Arc<ChunkedManifest>, Refusal> {
+    async fn get(&self, store: &Store, id: &str) -> Result<Arc<BuiltManifest>, Refusal> {
         let unknown = || Refusal::NoDeploy { deploy: id.chars().take(80).collect() };
         if id.len() > 64 || id.contains('\0') {
             return Err(unknown());
@@ -136,8 +141,8 @@ impl ManifestCache {
             let wire = read(store, id).await?.ok_or_else(unknown)?;
             let encoding =
                 spawn_blocking(move || ChunkedManifest::new(wire.encode_to_vec().into()));
-            let manifest = encoding.await.map_err(|_| StoreError::Damaged { what: "manifest" })?;
-            let manifest = Arc::new(manifest);
+            let encoded = encoding.await.map_err(|_| StoreError::Damaged { what: "manifest" })?;
+            let manifest = Arc::new(BuiltManifest { encoded, pages: Mutex::default() });
             // The cache weighs an entry only when it is inserted.
             self.0.insert(id.to_owned(), Arc::new(OnceCell::from(Arc::clone(&manifest))));
             Ok::<_, Refusal>(manifest)
@@ -145,6 +150,21 @@ impl ManifestCache {
         let entry = self.0.get_with_by_ref(id, Arc::default);
         entry.get_or_try_init(build).await.cloned()
     }
+}
+
+fn paginate(manifest: &ChunkedManifest) -> Result<Vec<GetManifestResponse>, StoreError> {
+    let mut first = GetManifestResponse::decode(manifest.bytes().clone())
+        .map_err(|_| StoreError::Damaged { what: "manifest" })?;
+    if let Some(site) = first.walrus_site.take() {
+        return Ok(manifest_pages(site));
+    }
+    let mut remaining = std::mem::take(&mut first.files).into_iter().peekable();
+    let mut pages = vec![first];
+    while remaining.peek().is_some() {
+        let files = remaining.by_ref().take(PAGE_FILES).collect();
+        pages.push(GetManifestResponse { files, ..Default::default() });
+    }
+    Ok(pages)
 }
 
 async fn read(store: &Store, id: &str) -> Result<Option<GetManifestResponse>, StoreError> {
