@@ -165,9 +165,9 @@ edge:
 
   # -- Ingress for viewers. To use the Ingress, set `edge.config.proxy.trusted` to the network of the ingress controller's pods.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
-  # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`. `timeouts` are those of the HTTPRoute; `0s` disables
-  # the gateway's deadline, which would abort long downloads. Set `timeouts: null` if your gateway does not support them.
-  gateway: {enabled: false, parentRefs: [], hostnames: [], timeouts: {request: 0s}}
+  # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`. Add `timeouts` to set those of the HTTPRoute, or
+  # `timeouts: {}` for none. If the cluster has Envoy Gateway, the default is `{request: 0s}`, so that long downloads finish.
+  gateway: {enabled: false, parentRefs: [], hostnames: []}
   # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send events such as purges to the
@@ -278,7 +278,7 @@ controlPlane:
   # -- Gateway API routes to the control plane, as an alternative to `controlPlane.ingress`. Requires
   # `controlPlane.config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. `grpcHostnames` must differ from `hostnames`. If
   # `controlPlane.tls.enabled` is true, add a BackendTLSPolicy. `timeouts` works as in `edge.gateway`, for REST and S3 but not gRPC.
-  gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: [], timeouts: {request: 0s}}
+  gateway: {enabled: false, parentRefs: [], hostnames: [], grpcHostnames: []}
   # -- IP family policy of the Service, such as `PreferDualStack`.
   ipFamilyPolicy: ""
   # -- IP families of the Service, such as `[IPv4, IPv6]`.

@@ -45,8 +45,13 @@ spec:
   {{- end }}
   rules:
     - backendRefs: [{name: {{ include "wcdn.part" . }}, port: {{ .port }}}]
+      {{- /* Envoy Gateway aborts responses after 15 s, while other gateways, such as GKE's, reject a route with timeouts. */}}
+      {{- $timeouts := .values.gateway.timeouts }}
+      {{- if and (not (kindIs "map" $timeouts)) (.root.Capabilities.APIVersions.Has "gateway.envoyproxy.io/v1alpha1") }}
+      {{- $timeouts = dict "request" "0s" }}
+      {{- end }}
       {{- /* A GRPCRoute has no timeouts field. */}}
-      {{- with and (eq .kind "HTTPRoute") .values.gateway.timeouts }}
+      {{- with and (eq .kind "HTTPRoute") $timeouts }}
       timeouts: {{ toJson . }}
       {{- end }}
 {{- end }}

@@ -261,17 +261,20 @@ fn the_readme_states_the_default_footprint() {
 }
 
 #[test]
-fn http_routes_disable_the_gateways_deadline_unless_timeouts_are_removed() {
-    let routes = |kind| helm::releases().iter().flat_map(move |release| release.all(kind));
-    for (kind, timeouts) in [("HTTPRoute", json!({"request": "0s"})), ("GRPCRoute", Value::Null)] {
-        assert!(routes(kind).next().is_some(), "no release has a {kind}");
-        for route in routes(kind) {
-            assert_eq!(route["spec"]["rules"][0]["timeouts"], timeouts, "{route}");
-        }
+fn http_routes_get_default_timeouts_only_with_envoy_gateway() {
+    const ENVOY: &str = "--api-versions=gateway.envoyproxy.io/v1alpha1";
+    // These values have an HTTPRoute, and a GRPCRoute, which must get no timeouts.
+    let values = format!("--values={}", helm::file("wcdn/ci/extras-values.yaml").display());
+    for (options, expected) in [
+        (&[][..], None),
+        (&[ENVOY], Some(r#"{"request":"0s"}"#)),
+        (&[ENVOY, "--set-json=controlPlane.gateway.timeouts={}"], None),
+        (&["--set=controlPlane.gateway.timeouts.request=1h"], Some(r#"{"request":"1h"}"#)),
+    ] {
+        let manifests = helm::template(4, &[&[values.as_str()], options].concat()).unwrap();
+        let timeouts = manifests.lines().filter_map(|line| line.strip_prefix("      timeouts: "));
+        assert_eq!(Vec::from_iter(timeouts), Vec::from_iter(expected), "{options:?}");
     }
-    let values = helm::file("wcdn/ci/behind-a-proxy-values.yaml");
-    let values = ["--values", values.to_str().unwrap(), "--set=edge.gateway.timeouts=null"];
-    assert!(!helm::template(4, &values).unwrap().contains("timeouts:"));
 }
 
 /// Cilium never matches a pod by `ipBlock`.
