@@ -14,6 +14,9 @@ DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 # The annotation from which external-dns 0.22 and later create records.
 HOSTNAME_ANNOTATION = "external-dns.kubernetes.io/hostname"
 
+# That of earlier versions. Upgrade tests use an older commit's values, which have only this one.
+ALPHA_HOSTNAME_ANNOTATION = "external-dns.alpha.kubernetes.io/hostname"
+
 
 @dataclass
 class Service:
@@ -51,7 +54,9 @@ class Service:
     def external_dns_records(self) -> dict[str, list[str]]:
         """Returns the public DNS records that external-dns would create."""
         addresses = [self.external_ip] if self.external_ip else [pod.address for pod in self.pods]
-        hostnames = self.manifest["metadata"].get("annotations", {}).get(HOSTNAME_ANNOTATION, "")
+        annotations = self.manifest["metadata"].get("annotations", {})
+        fallback = annotations.get(ALPHA_HOSTNAME_ANNOTATION, "")
+        hostnames = annotations.get(HOSTNAME_ANNOTATION, fallback)
         return {name.strip(): addresses for name in hostnames.split(",") if name}
 
 
