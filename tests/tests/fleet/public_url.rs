@@ -57,6 +57,8 @@ async fn files_signed_urls_and_s3_redirects_use_the_public_url() {
     assert_eq!(redirect.header("location"), url);
 
     user.succeed(&format!("purge {url} --wait")).await;
+    let deleted = text_of(&user, "files delete docs/a.txt").await;
+    assert!(deleted.contains("stays readable") && !deleted.contains("/cdn/"), "{deleted}");
     let refused = user.run("sites create cdn").await;
     assert!(String::from_utf8_lossy(&refused.stderr).contains("in use or reserved"), "{refused:?}");
 }

@@ -168,7 +168,7 @@ fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
             complain("the content is blocked on the edges; other Walrus aggregators still serve it")
         }
         (false, false) => complain(
-            "to stop serving it, pass that URL to `wcdn blocks create`; next time, add --block (an operator may \
+            "to stop serving it, pass that URL or ID to `wcdn blocks create`; next time, add --block (an operator may \
              have to do either)",
         ),
     }

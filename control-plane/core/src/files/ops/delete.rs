@@ -69,9 +69,15 @@ pub async fn delete(
         matches!(version.state(), VersionState::Storing | VersionState::Certified)
             && !version.content_id.is_empty()
     });
+    let bases = view.base_urls();
+    // Unlike `blob_url`, this includes the URL of ciphertext.
+    let served_url = |version: &admin::Version| {
+        let is_rejected = block || version.names_only || version.needs_pin;
+        bases.preferred(&format!("/cdn/{}", version.content_id)).filter(|_| !is_rejected)
+    };
     let remaining = on_walrus.take(listed).map(|(file, version)| admin::RemainingContent {
         file,
-        url: version.urls.into_values().min().filter(|_| !block).unwrap_or_default(),
+        url: served_url(&version).unwrap_or_default(),
         content_id: version.content_id,
         expires_at_ms: version.ends_at_ms,
         server_side_encryption: version.server_side_encryption,
