@@ -1200,6 +1200,38 @@ export interface Operations {
     wait?: string;
   }; gives: Api.Receipt };
   /**
+   * List regions
+   *
+   * The list includes drained regions that have no edges.
+   *
+   * Requires an API key with the scope `nodes:read`.
+   */
+  listRegions: { takes: Nothing; gives: Api.Regions };
+  /**
+   * Drain a region
+   *
+   * Makes the region's edges fail their public health check, so that DNS sends viewers to other regions. The edges keep
+   * serving the requests that reach them. Returns 409 if no other region is serving, unless `force` is set.
+   *
+   * Requires an API key with the scope `nodes:admin`.
+   */
+  drainRegion: { takes: {
+    /** Region name. */
+    id: string;
+    body?: Api.DrainOptions | null;
+  }; gives: Api.RegionStatus };
+  /**
+   * Resume a region
+   *
+   * Ends the region's drain, so that DNS sends viewers to it again.
+   *
+   * Requires an API key with the scope `nodes:admin`.
+   */
+  resumeRegion: { takes: {
+    /** Region name. */
+    id: string;
+  }; gives: Api.RegionStatus };
+  /**
    * List reserved vault and site names
    *
    * Returns the reserved names, sorted by name. Requires an API key that is not restricted
@@ -2026,6 +2058,9 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   preload: ["POST", "/preload", ["cache:preload"]],
   getPreload: ["GET", "/preload/{id}", ["cache:preload","cache:read"]],
   getPurge: ["GET", "/purges/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin","sites:preview"]],
+  listRegions: ["GET", "/regions", ["nodes:read"]],
+  drainRegion: ["POST", "/regions/{id}/drain", ["nodes:admin"]],
+  resumeRegion: ["POST", "/regions/{id}/resume", ["nodes:admin"]],
   listReservedNames: ["GET", "/reserved-names", ["files:read"]],
   reserveName: ["POST", "/reserved-names", ["files:write"]],
   releaseReservedName: ["DELETE", "/reserved-names/{id}", ["files:write"]],

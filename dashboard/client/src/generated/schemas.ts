@@ -520,6 +520,8 @@ export type Deploy = {
    * expired.
    */
   missingFiles: number;
+  /** True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise. */
+  needsPin?: boolean;
   /** Reason why storing or renewing a file is delayed or has failed. */
   problem?: string | null;
   /** Name of the site. */
@@ -659,6 +661,14 @@ export type DomainCertificate = {
   uploaded: boolean;
 };
 
+/** Options for draining a region. */
+export type DrainOptions = {
+  /** Drain the region even if no other region is serving, or if it has no edges yet. */
+  force?: boolean;
+  /** Reason to record. If empty, a drained region keeps its earlier reason. */
+  reason?: string;
+};
+
 /** The result of deleting all files in a vault. */
 export type Emptied = {
   /**
@@ -697,10 +707,14 @@ export type ExpiryLoss = {
 
 /** The cache status of a blob on every live edge. */
 export type Explanation = {
+  /** True if an edge rejects the blob URL because of `content.only`. Omitted otherwise. */
+  blobUrlRejected?: boolean;
   blocked: boolean;
   id: string;
   nodes: NodeHolding[];
   pinned: boolean;
+  /** The deployment's public URL (`cdn.public_url`). Omitted if it is not set. */
+  publicUrl?: string;
   /** Whether the request had the URL of a site or of the S3 API. An ID or a vault name in its path was then ignored. Omitted if false. */
   resolvedByHost?: boolean;
   /** The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none. */
@@ -772,6 +786,11 @@ export type File = Version & {
   tags: string[];
   /** Time when the file was moved to the trash. */
   trashedAt?: string | null;
+  /**
+   * Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
+   * file is in the trash, if `needsPin` is true, or if no host is known.
+   */
+  url?: string;
   /**
    * URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
    * Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
@@ -1194,6 +1213,11 @@ export type Link = {
   path: string;
   /** Time when the URL expires. */
   until?: string | null;
+  /**
+   * Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
+   * host is known.
+   */
+  url?: string;
   /** Full signed URL for an edge in each available region. */
   urls: Record<string, string>;
 };
@@ -1221,6 +1245,8 @@ export type LinkRotation = {
 export type LinkSecret = {
   /** Version number of the signing secret. Every signed URL includes the version number of the secret that signed it. */
   number: number;
+  /** The deployment's public URL (`cdn.public_url`). Omitted if it is not set. */
+  publicUrl?: string;
   /** The 32-byte signing secret, in hexadecimal. */
   secret: string;
 };
@@ -2117,6 +2143,31 @@ export type RefreshedWalrusSites = {
   sites: WalrusSite[];
 };
 
+/** The state of a region. */
+export type RegionStatus = {
+  /** Number of edges that are connected to this control plane, and therefore receive drains from it. */
+  connectedEdges: number;
+  /** Reason for the drain. Null if the region is not drained, or no reason was given. */
+  drainReason?: string | null;
+  /** Start of the drain. Null if the region is not drained. */
+  drainedAt?: string | null;
+  /** Name of the API key that drained the region. Null if the region is not drained. */
+  drainedBy?: string | null;
+  /** Number of edges, including unreachable ones. */
+  edges: number;
+  region: string;
+  /** Number of edges that are live and not cordoned. */
+  servingEdges: number;
+  /**
+   * State of the region:
+   *
+   * - `serving`: at least one edge is live and not cordoned.
+   * - `drained`: an operator has taken the region out of DNS.
+   * - `unavailable`: the region is not drained, but has no serving edge.
+   */
+  state: string;
+};
+
 /** An origin's health as reported by the edges of one region. */
 export type RegionTraffic = {
   bytes: number;
@@ -2130,6 +2181,11 @@ export type RegionTraffic = {
   requests: number;
 };
 
+/** The regions that have edges or are drained. */
+export type Regions = {
+  items: RegionStatus[];
+};
+
 /** The content of a deleted file version, which Walrus keeps until its storage expires. */
 export type RemainingContent = {
   /** The ID with which anyone can read the content from Walrus. */
@@ -2140,7 +2196,7 @@ export type RemainingContent = {
   file: string;
   /** True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it. */
   serverSideEncryption?: boolean;
-  /** The content's URL on one edge. Null if the content was blocked. */
+  /** The content's blob URL. Null if the content was blocked, or if edges reject the URL because of `content.only`. */
   url?: string | null;
 };
 
@@ -2348,6 +2404,8 @@ export type Site = {
   liveDeployMessage?: string | null;
   /** Name of the site, which is the first label of its host name. */
   name: string;
+  /** True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise. */
+  needsPin?: boolean;
   /** Owner (tenant) of the site. */
   owner: string;
   /**
@@ -2761,6 +2819,11 @@ export type Version = {
    */
   blobId?: string | null;
   /**
+   * Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
+   * `serverSideEncryption` is true.
+   */
+  blobUrl?: string;
+  /**
    * IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
    * before WCDN recorded CIDs.
    */
@@ -2787,11 +2850,18 @@ export type Version = {
    * upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
    */
   estimatedCostFrost?: number;
+  /** True if an edge rejects blob URLs, because its `content.only` is `names`. Omitted otherwise. */
+  namesOnly?: boolean;
   /**
    * True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
    * omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
    */
   needsOperator?: boolean;
+  /**
+   * True if an edge rejects every URL of this version until it is pinned, because its `content.only` is `pinned`.
+   * Omitted otherwise.
+   */
+  needsPin?: boolean;
   /** Time of the next attempt to store the version. Null if no retry is scheduled. */
   nextTryAt?: string | null;
   /** Reason why storing the version on Walrus is delayed or has failed. */
@@ -2859,6 +2929,8 @@ export type WalrusSite = {
   ignoredEntries: number;
   /** Name that the owner gave the site object. Anyone can choose any name, so treat it as untrusted text. */
   name: string;
+  /** True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise. */
+  needsPin?: boolean;
   /** ID of the site object on Sui. */
   objectId: string;
   /** Reason why a newer version is not served. Null if there is none. */

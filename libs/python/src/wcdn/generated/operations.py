@@ -1578,6 +1578,45 @@ class Operations(BaseClient):
         )
         return result
 
+    def list_regions(self) -> api.Regions:
+        """List regions
+
+        The list includes drained regions that have no edges.
+
+        Requires an API key with the scope `nodes:read`.
+        """
+        result: api.Regions = self._call("GET", "/regions")
+        return result
+
+    def drain_region(self, id: str, body: api.DrainOptions | None = None) -> api.RegionStatus:
+        """Drain a region
+
+        Makes the region's edges fail their public health check, so that DNS sends viewers to other regions. The edges keep
+        serving the requests that reach them. Returns 409 if no other region is serving, unless `force` is set.
+
+        Requires an API key with the scope `nodes:admin`.
+
+        - `id`: Region name.
+        """
+        result: api.RegionStatus = self._call(
+            "POST",
+            f"/regions/{quote_segment(id)}/drain",
+            body=body,
+        )
+        return result
+
+    def resume_region(self, id: str) -> api.RegionStatus:
+        """Resume a region
+
+        Ends the region's drain, so that DNS sends viewers to it again.
+
+        Requires an API key with the scope `nodes:admin`.
+
+        - `id`: Region name.
+        """
+        result: api.RegionStatus = self._call("POST", f"/regions/{quote_segment(id)}/resume")
+        return result
+
     def list_reserved_names(
         self,
         *,

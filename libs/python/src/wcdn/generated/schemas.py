@@ -361,6 +361,8 @@ class Deploy(TypedDict):
     """Number of files whose content is not in the site's vault, because it was not uploaded, was deleted or has
     expired.
     """
+    needsPin: NotRequired[bool]
+    """True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise."""
     problem: NotRequired[str | None]
     """Reason why storing or renewing a file is delayed or has failed."""
     site: str
@@ -397,6 +399,10 @@ class Version(TypedDict):
     """ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
     patch ID). Null while a small file waits to be stored together with other files.
     """
+    blobUrl: NotRequired[str]
+    """Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
+    `serverSideEncryption` is true.
+    """
     cid: NotRequired[str | None]
     """IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
     before WCDN recorded CIDs.
@@ -419,9 +425,15 @@ class Version(TypedDict):
     """Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
     upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
     """
+    namesOnly: NotRequired[bool]
+    """True if an edge rejects blob URLs, because its `content.only` is `names`. Omitted otherwise."""
     needsOperator: NotRequired[bool]
     """True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
     omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
+    """
+    needsPin: NotRequired[bool]
+    """True if an edge rejects every URL of this version until it is pinned, because its `content.only` is `pinned`.
+    Omitted otherwise.
     """
     nextTryAt: NotRequired[str | None]
     """Time of the next attempt to store the version. Null if no retry is scheduled."""
@@ -473,6 +485,10 @@ class File(Version):
     tags: list[str]
     trashedAt: NotRequired[str | None]
     """Time when the file was moved to the trash."""
+    url: NotRequired[str]
+    """Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
+    file is in the trash, if `needsPin` is true, or if no host is known.
+    """
     urlsByName: dict[str, str]
     """URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
     Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
@@ -518,6 +534,8 @@ class Site(TypedDict):
     """Message of the live deploy. Null if it has none, or before the first deploy."""
     name: str
     """Name of the site, which is the first label of its host name."""
+    needsPin: NotRequired[bool]
+    """True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise."""
     owner: str
     """Owner (tenant) of the site."""
     plainTextFiles: int
@@ -900,6 +918,15 @@ class DomainCertificate(TypedDict):
     """Whether the certificate was uploaded. An uploaded certificate is not renewed automatically."""
 
 
+class DrainOptions(TypedDict):
+    """Options for draining a region."""
+
+    force: NotRequired[bool]
+    """Drain the region even if no other region is serving, or if it has no edges yet."""
+    reason: NotRequired[str]
+    """Reason to record. If empty, a drained region keeps its earlier reason."""
+
+
 class Emptied(TypedDict):
     """The result of deleting all files in a vault."""
 
@@ -940,10 +967,14 @@ class ExpiryLoss(TypedDict):
 class Explanation(TypedDict):
     """The cache status of a blob on every live edge."""
 
+    blobUrlRejected: NotRequired[bool]
+    """True if an edge rejects the blob URL because of `content.only`. Omitted otherwise."""
     blocked: bool
     id: str
     nodes: list[NodeHolding]
     pinned: bool
+    publicUrl: NotRequired[str]
+    """The deployment's public URL (`cdn.public_url`). Omitted if it is not set."""
     resolvedByHost: NotRequired[bool]
     """Whether the request had the URL of a site or of the S3 API. An ID or a vault name in its path was then ignored. Omitted if false."""
     restriction: NotRequired[str]
@@ -1417,6 +1448,10 @@ class Link(TypedDict):
     """Path of the signed URL, valid on any edge."""
     until: NotRequired[str | None]
     """Time when the URL expires."""
+    url: NotRequired[str]
+    """Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
+    host is known.
+    """
     urls: dict[str, str]
     """Full signed URL for an edge in each available region."""
 
@@ -1446,6 +1481,8 @@ class LinkSecret(TypedDict):
 
     number: int
     """Version number of the signing secret. Every signed URL includes the version number of the secret that signed it."""
+    publicUrl: NotRequired[str]
+    """The deployment's public URL (`cdn.public_url`). Omitted if it is not set."""
     secret: str
     """The 32-byte signing secret, in hexadecimal."""
 
@@ -2361,6 +2398,31 @@ class RefreshedWalrusSites(TypedDict):
     """The requested site. If no site was requested, the sites that changed."""
 
 
+class RegionStatus(TypedDict):
+    """The state of a region."""
+
+    connectedEdges: int
+    """Number of edges that are connected to this control plane, and therefore receive drains from it."""
+    drainReason: NotRequired[str | None]
+    """Reason for the drain. Null if the region is not drained, or no reason was given."""
+    drainedAt: NotRequired[str | None]
+    """Start of the drain. Null if the region is not drained."""
+    drainedBy: NotRequired[str | None]
+    """Name of the API key that drained the region. Null if the region is not drained."""
+    edges: int
+    """Number of edges, including unreachable ones."""
+    region: str
+    servingEdges: int
+    """Number of edges that are live and not cordoned."""
+    state: str
+    """State of the region:
+
+    - `serving`: at least one edge is live and not cordoned.
+    - `drained`: an operator has taken the region out of DNS.
+    - `unavailable`: the region is not drained, but has no serving edge.
+    """
+
+
 class RegionTraffic(TypedDict):
     """An origin's health as reported by the edges of one region."""
 
@@ -2375,6 +2437,12 @@ class RegionTraffic(TypedDict):
     requests: int
 
 
+class Regions(TypedDict):
+    """The regions that have edges or are drained."""
+
+    items: list[RegionStatus]
+
+
 class RemainingContent(TypedDict):
     """The content of a deleted file version, which Walrus keeps until its storage expires."""
 
@@ -2387,7 +2455,7 @@ class RemainingContent(TypedDict):
     serverSideEncryption: NotRequired[bool]
     """True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it."""
     url: NotRequired[str | None]
-    """The content's URL on one edge. Null if the content was blocked."""
+    """The content's blob URL. Null if the content was blocked, or if edges reject the URL because of `content.only`."""
 
 
 class Removal(TypedDict):
@@ -2942,6 +3010,8 @@ class WalrusSite(TypedDict):
     """Number of files, routes and redirects that are ignored because they are invalid or exceed a limit."""
     name: str
     """Name that the owner gave the site object. Anyone can choose any name, so treat it as untrusted text."""
+    needsPin: NotRequired[bool]
+    """True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise."""
     objectId: str
     """ID of the site object on Sui."""
     problem: NotRequired[str | None]
