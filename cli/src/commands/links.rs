@@ -132,20 +132,24 @@ fn print_signed_urls(
         output.document(&Link { path: link.path, url, urls, until })?;
         return Ok(CommandOutcome::Done);
     }
+    let expiry = format!("expires at {}", until.unwrap_or_default());
     if let Some(public) = url.filter(|url| !urls.values().any(|regional| regional == url)) {
         output.line(&text::plain(&public))?;
+        // As with `--region`, standard output has only the URL, so that a script can capture it.
+        if !output.is_quiet() {
+            complain(&format!("the signed URL {expiry}"));
+        }
     } else if urls.is_empty() {
         output.line(&text::plain(&link.path))?;
         complain("no edge is known, so only the path is shown; prefix it with the URL of an edge");
-        return Ok(CommandOutcome::Done);
     } else {
         let mut table = Table::new(["REGION", "URL"]);
         for (region, url) in &urls {
             table.row([region.into(), url.into()]);
         }
         output.table(&table)?;
+        output.remark(&expiry)?;
     }
-    output.remark(&format!("expires at {}", until.unwrap_or_default()))?;
     Ok(CommandOutcome::Done)
 }
 
