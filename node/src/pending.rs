@@ -53,6 +53,9 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(20);
 /// unlimited wait would fill a slow link with abandoned chunks.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// Timeout for finding a chunk in the memory of peers, including the wait for a slot.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The reason that a chunk is unavailable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PendingError {
@@ -187,6 +190,12 @@ impl PendingFiles {
         result.ok()?.0.slices().first().cloned()
     }
 
+    /// Responds to a peer's request from memory only.
+    pub(crate) fn cached_for_peer(&self, request: &ReadPendingRequest) -> Option<Bytes> {
+        let upload = Upload::from_wire(request.upload.as_ref()?)?;
+        self.cached(upload.id, request.chunk)?.slices().first().cloned()
+    }
+
     /// Returns a chunk if it is in memory.
     pub(crate) fn cached(&self, id: BlobId, chunk: Option<u32>) -> Option<Arc<Entry>> {
         self.cache.get_item(&ItemKey::pending(id, chunk))
@@ -198,6 +207,20 @@ impl PendingFiles {
         let running = self.running.lock();
         let is_running = |uses_peers| running.join(&ReadKey { item, uses_peers }).is_some();
         is_running(true) || is_running(false) || self.cached(id, Some(chunk)).is_some()
+    }
+
+    /// Finds a chunk at any peer. An edge that has just started owns chunks that only its peers hold.
+    async fn search_peers(
+        &self,
+        request: &ReadPendingRequest,
+        is_valid: impl Fn(&Bytes) -> bool,
+    ) -> Option<Bytes> {
+        let peers = self.peers.as_ref()?;
+        let search = Box::pin(async move {
+            let _slot = self.peer_slots.acquire(OwnerKey(request.owner_key)).await;
+            peers.find_cached_pending(request, is_valid).await
+        });
+        timeout(SEARCH_TIMEOUT, search).await.ok()?
     }
 
     async fn read_control_plane(&self, request: ReadPendingRequest) -> Result<Bytes, PendingError> {
@@ -351,7 +374,13 @@ impl PendingReader {
                 return Ok((bytes, ServedFrom::Peer));
             }
         }
-        let bytes = files.read_control_plane(request).await?;
+        let bytes = match files.read_control_plane(request.clone()).await {
+            Err(PendingError::Unavailable) if !self.is_for_peer => {
+                let found = files.search_peers(&request, is_valid).await;
+                return Ok((found.ok_or(PendingError::Unavailable)?, ServedFrom::Peer));
+            }
+            result => result?,
+        };
         if !is_valid(&bytes) {
             tracing::error!(
                 file = self.request.file,

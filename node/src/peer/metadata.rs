@@ -25,6 +25,7 @@ const NAMES_PREFIX: &str = "/v1/names/";
 pub(super) const LOAD_MANIFESTS_PREFIX: &str = "/v1/load-manifests/";
 pub(super) const MANIFESTS_PREFIX: &str = "/v1/manifests/";
 const PENDING_PREFIX: &str = "/v1/pending/";
+const CACHED_PENDING_PREFIX: &str = "/v1/cached-pending/";
 
 /// Maximum number of peers for one query.
 pub(super) const MAX_PEERS: usize = 8;
@@ -46,6 +47,8 @@ pub(crate) enum MetadataQuery {
     Manifest(GetManifestRequest),
     LoadManifests(PeerManifestLoad),
     Pending(ReadPendingRequest),
+    /// Like `Pending`, but a miss causes no read from a control plane.
+    CachedPending(ReadPendingRequest),
 }
 
 impl MetadataQuery {
@@ -59,6 +62,7 @@ impl MetadataQuery {
             .or_else(|| decode(path, MANIFESTS_PREFIX).map(Self::Manifest))
             .or_else(|| decode(path, LOAD_MANIFESTS_PREFIX).map(Self::LoadManifests))
             .or_else(|| decode(path, PENDING_PREFIX).map(Self::Pending))
+            .or_else(|| decode(path, CACHED_PENDING_PREFIX).map(Self::CachedPending))
     }
 }
 
@@ -85,6 +89,24 @@ impl Peers {
         let response =
             Arc::clone(&owner).get(encode_path(PENDING_PREFIX, request), MAX_CHUNK_BYTES);
         timeout(RELAY_TIMEOUT, response).await.inspect_err(|_| owner.suspected()).ok()?
+    }
+
+    /// Returns the first valid copy of a chunk in a peer's memory. Peers are queried in turn, so that only one sends it.
+    pub(crate) async fn find_cached_pending(
+        &self,
+        request: &ReadPendingRequest,
+        is_valid: impl Fn(&Bytes) -> bool,
+    ) -> Option<Bytes> {
+        let path = encode_path(CACHED_PENDING_PREFIX, request);
+        for peer in self.healthy_first().into_iter().take(MAX_PEERS) {
+            let response = timeout(RESPONSE_TIMEOUT, peer.get(path.clone(), MAX_CHUNK_BYTES)).await;
+            if let Ok(Some(bytes)) = response
+                && is_valid(&bytes)
+            {
+                return Some(bytes);
+            }
+        }
+        None
     }
 
     /// Returns all peers in random order, with the healthy ones first.

@@ -33,6 +33,7 @@ impl SharedMetadata {
                 Some(Bytes::new())
             }
             MetadataQuery::Pending(request) => self.pending.read_for_peer(request).await,
+            MetadataQuery::CachedPending(request) => self.pending.cached_for_peer(&request),
         };
         let status = if found.is_some() { StatusCode::OK } else { StatusCode::NOT_FOUND };
         let mut response = Response::new(Body::from_bytes(found.unwrap_or_default()));

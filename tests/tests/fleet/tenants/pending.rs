@@ -98,15 +98,16 @@ async fn a_block_by_name_covers_the_certified_and_the_pending_version() {
 }
 
 #[tokio::test]
-async fn a_region_reads_a_file_once() {
-    let fleet = region::peered(|topology| topology.regions = 1).await;
+async fn a_region_reads_a_file_once_and_shares_it_during_an_outage() {
+    let mut fleet = region::peered(|topology| topology.regions = 1).await;
     let rest = uploader::Uploader::of(&fleet);
     uploader::fault(&fleet.publisher(), json!({"status": 503})).await;
     rest.has_vault(json!({"name": "photos"})).await;
     let content = bytes(1, 5 << 19);
     rest.upload("a", &content).await;
     let read = async |n: usize| fleet.client.get(&fleet.edge(n % 3, "/cdn/n/photos/a")).await;
-    for reply in join_all((0..12).map(read)).await {
+    let replies = join_all((0..12).map(read)).await;
+    for reply in &replies {
         assert!(reply.body == content, "{}", reply.status);
     }
     let admin = fleet.cluster.control_plane().unwrap().admin;
@@ -117,6 +118,18 @@ async fn a_region_reads_a_file_once() {
         .find_map(|line| line.strip_prefix("wcdn_control_pending_read_bytes_total "));
     // Three chunks and their hashes.
     assert_eq!(value.unwrap().parse(), Ok(content.len() + 3 * 32));
+
+    // After a restart, the file's owner is the only edge without it.
+    let is_owner = |edge: &usize| {
+        replies.iter().skip(*edge).step_by(3).all(|it| it.header("x-source") != "peer")
+    };
+    let owner = (0..3).find(is_owner).unwrap();
+    fleet.restart_edge(owner, |_| {}).await;
+    region::know_each_other(&fleet).await;
+    fleet.stop_control_plane().await;
+    let reply = fleet.client.get(&fleet.edge(owner, "/cdn/n/photos/a")).await;
+    assert!(reply.body == content, "{}", reply.status);
+    assert_eq!(reply.header("x-source"), "peer");
 }
 
 #[tokio::test]
