@@ -116,9 +116,12 @@ async fn doctor_checks_that_the_public_url_reaches_an_edge() {
     .await;
     let user = User::of(&fleet);
     let other_server = fleet.cluster.control_plane().unwrap().admin;
-    for (server, status, message) in
-        [(fleet.address(), "pass", "in us-west"), (other_server, "fail", "does not reach an edge")]
-    {
+    let aggregator = fleet.aggregator(0).trim_start_matches("http://").parse().unwrap();
+    for (server, status, message) in [
+        (fleet.address(), "pass", "in us-west"),
+        (other_server, "fail", "does not reach an edge"),
+        (aggregator, "fail", "such as a Walrus aggregator"),
+    ] {
         balancer.sever();
         balancer.lead_to(server);
         let report = json_of(&user, "doctor").await;

@@ -55,8 +55,9 @@ fn evaluate(
     let HealthResponse { status, edge, body } = response;
     let Some(name) = edge else {
         return subject.warn(
-            format!("{url} reaches an edge, but /health returns {status} without an X-Edge header"),
-            "Upgrade the edges, and let the load balancer forward /health to them.",
+            format!("{url} responds, but /health returns {status} without an X-Edge header"),
+            "Check that cdn.public_url points to the edges, that the load balancer forwards \
+             /health to them, and that they are upgraded.",
         );
     };
     let Some(edge) = edges.iter().find(|edge| edge.who.node.as_str() == name) else {
@@ -87,8 +88,11 @@ async fn probe(http: &HttpClient, url: &BaseUrl) -> Result<HealthResponse, Strin
     let body = Limited::new(response.into_body(), MAX_BODY_BYTES);
     let body = body.collect().await.map(Collected::to_bytes).unwrap_or_default();
     if edge.is_none() {
-        // This distinguishes an older edge from another server.
-        probe_status_endpoint(http, url).await?;
+        // An aggregator also serves `/status`, but an edge of any version adds a request ID.
+        let headers = probe_status_endpoint(http, url).await?;
+        if !headers.contains_key("x-request-id") {
+            return Err("another server responds, such as a Walrus aggregator".to_owned());
+        }
     }
     Ok(HealthResponse { status, edge, body: String::from_utf8_lossy(&body).into_owned() })
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use http::{Request, StatusCode};
+use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt as _, Collected, Full, Limited};
 use tokio::time::timeout;
 use wcdn_proto::{BlobId, pb::admin::v1::Check};
@@ -109,16 +109,20 @@ fn is_address_usable_by_viewers(url: &BaseUrl, is_public_network: bool) -> bool 
     address.is_ok_and(|it| is_public(it) || (it.is_loopback() && !is_public_network))
 }
 
-/// Requests `/status`, to which an edge responds with "OK".
-pub(super) async fn probe_status_endpoint(http: &HttpClient, url: &BaseUrl) -> Result<(), String> {
+/// Requests `/status`, to which an edge responds with "OK". Returns the response headers.
+pub(super) async fn probe_status_endpoint(
+    http: &HttpClient,
+    url: &BaseUrl,
+) -> Result<HeaderMap, String> {
     let mut request = Request::new(Full::<Bytes>::default());
     *request.uri_mut() = url.join("/status");
     let response = http.send(request).await.map_err(|error| with_causes(&error))?;
     if response.status() != StatusCode::OK {
         return Err(format!("/status returns {}", response.status()));
     }
-    match Limited::new(response.into_body(), 16).collect().await.map(Collected::to_bytes) {
-        Ok(body) if body == "OK" => Ok(()),
+    let (head, body) = response.into_parts();
+    match Limited::new(body, 16).collect().await.map(Collected::to_bytes) {
+        Ok(body) if body == "OK" => Ok(head.headers),
         _ => Err("another server responds to /status".to_owned()),
     }
 }
