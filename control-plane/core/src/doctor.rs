@@ -7,6 +7,7 @@ mod aggregators;
 mod backups;
 mod certificates;
 mod check;
+mod drains;
 mod encryption;
 mod event_log;
 mod fleet;
@@ -125,13 +126,15 @@ impl Doctor {
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
         );
-        let (event_log, master_keys, backups) = tokio::join!(
+        let (event_log, drains, master_keys, backups) = tokio::join!(
             Box::pin(event_log::check(store)),
+            Box::pin(drains::check(store)),
             Box::pin(encryption::check_replicas(&self.node, master_key, store)),
             Box::pin(backups::check(&self.backups, store, &self.sqlite_path)),
         );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.push(event_log);
+        checks.extend(drains);
         checks.extend(edges.skipped);
         checks.extend(fleet::check_versions(&statuses));
         checks.extend(regions.skipped);

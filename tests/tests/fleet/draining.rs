@@ -51,6 +51,8 @@ async fn a_drained_region_fails_its_health_check_and_keeps_serving() {
     assert!(row.contains("drained") && row.contains("upgrade"), "{table}");
     let entry = find(&api, "/audit?action=region.drain", "target", &first).await;
     assert_eq!(entry["detail"]["reason"], "upgrade");
+    let report = String::from_utf8(user.run("doctor --json").await.stdout).unwrap();
+    assert!(report.contains(&format!("wcdn regions resume {first}")), "{report}");
 
     // An edge without saved state joins the drained region, and still becomes ready.
     fleet.restart_edge(0, |config| config.node.state_dir = None).await;
