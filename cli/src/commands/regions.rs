@@ -38,11 +38,16 @@ pub(super) async fn run(
             client.call("the resume request", ResumeRegionRequest { region }, rpc).await?.region
         }
     };
-    print_change(output, client.present("the region", changed, "no region")?)?;
+    let status = client.present("the region", changed, "no region")?;
+    print_change(client, output, status).await?;
     Ok(CommandOutcome::Done)
 }
 
-fn print_change(output: &Output, status: RegionStatus) -> Result<(), Failure> {
+async fn print_change(
+    client: &mut Client,
+    output: &Output,
+    status: RegionStatus,
+) -> Result<(), Failure> {
     if status.connected_edges < status.edges {
         print_warning(&format!(
             "{} of {} edges in {} are connected; the others apply the change when they reconnect",
@@ -54,7 +59,7 @@ fn print_change(output: &Output, status: RegionStatus) -> Result<(), Failure> {
         return Ok(());
     }
     let effect = match status.state.as_str() {
-        "drained" => "is drained; its edges keep serving while DNS moves viewers away",
+        "drained" => describe_drain(client, &status).await,
         "serving" => "is resumed and can receive traffic",
         _ => "is resumed, but has no serving edge",
     };
@@ -62,9 +67,28 @@ fn print_change(output: &Output, status: RegionStatus) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+async fn describe_drain(client: &mut Client, status: &RegionStatus) -> &'static str {
+    if status.edges == 0 {
+        return "is drained; it has no edges, and the drain applies to any that join";
+    }
+    // The drain has succeeded, even if the API key cannot list regions.
+    let Ok(regions) = fetch_regions(client).await else { return "is drained" };
+    if !regions.iter().any(|region| region.state == "serving") {
+        "is drained, but no other region is serving, so viewers have no region to move to"
+    } else if status.serving_edges == 0 {
+        "is drained; none of its edges is ready"
+    } else {
+        "is drained; its edges keep serving while DNS moves viewers away"
+    }
+}
+
+async fn fetch_regions(client: &mut Client) -> Result<Vec<RegionStatus>, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.regions.list_regions(request).await;
-    let regions = client.call("the list of regions", ListRegionsRequest {}, rpc).await?.regions;
+    Ok(client.call("the list of regions", ListRegionsRequest {}, rpc).await?.regions)
+}
+
+async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+    let regions = fetch_regions(client).await?;
     if output.is_json() {
         let regions = regions.into_iter().map(json::RegionStatus::from).collect();
         output.document(&Document { regions })?;
@@ -77,7 +101,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
 }
 
 fn table(output: &Output, regions: &[RegionStatus]) -> Table<7> {
-    let mut table = Table::new(["REGION", "STATE", "EDGES", "SERVING", "DRAINED", "BY", "REASON"]);
+    let mut table = Table::new(["REGION", "STATE", "EDGES", "READY", "DRAINED", "BY", "REASON"]);
     table.set_secondary(&["BY", "DRAINED"]);
     for status in regions {
         let tone = match status.state.as_str() {

@@ -40,7 +40,8 @@ async fn a_drained_region_fails_its_health_check_and_keeps_serving() {
     deployer.deploy("blog", &[("index.html", "home"), ("health", "site health")]).await;
     until_health(&fleet, 0, 200, "OK").await;
 
-    user.succeed(&format!("regions drain {first} --reason upgrade")).await;
+    let (text, _) = user.succeed(&format!("regions drain {first} --reason upgrade")).await;
+    assert!(text.contains("DNS moves viewers away"), "{text}");
     until_health(&fleet, 0, 503, "region_drained").await;
     until_health(&fleet, 1, 200, "OK").await;
     assert_eq!(Client::http2().get(&fleet.edge(0, "/health")).await.body, "region_drained");
@@ -65,6 +66,8 @@ async fn a_drained_region_fails_its_health_check_and_keeps_serving() {
     let path = format!("/regions/{third}/drain");
     assert_eq!(post(&api, &path, json!({})).await.code(), "LAST_SERVING_REGION");
     assert_eq!(post(&api, &path, json!({"force": true})).await.json()["state"], "drained");
+    let (text, _) = user.succeed(&format!("regions drain {third} --force")).await;
+    assert!(text.contains("no other region is serving"), "{text}");
     until_health(&fleet, 2, 503, "region_drained").await;
 
     user.succeed(&format!("regions resume {first}")).await;
@@ -75,7 +78,10 @@ async fn a_drained_region_fails_its_health_check_and_keeps_serving() {
     for path in ["/regions/planned/drain", "/regions/planned/resume"] {
         assert_eq!(post(&api, path, json!({})).await.code(), "REGION_UNKNOWN");
     }
-    post(&api, "/regions/planned/drain", json!({"force": true})).await;
+    let invalid = post(&api, "/regions/EU!/drain", json!({"force": true})).await;
+    assert_eq!(invalid.code(), "INVALID_REQUEST");
+    let (text, _) = user.succeed("regions drain planned --force").await;
+    assert!(text.contains("it has no edges"), "{text}");
     assert_eq!(find(&api, "/regions", "region", "planned").await["edges"], 0);
     post(&api, "/regions/planned/resume", json!({})).await;
     assert!(find(&api, "/regions", "region", "planned").await.is_null());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tokio::time::Instant;
-use wcdn_proto::{Region, pb::admin::v1 as admin};
+use wcdn_proto::{InvalidName, Region, pb::admin::v1 as admin};
 use wcdn_store::fleet::regions::model::{DrainGuard, DrainOutcome, DrainStates};
 
 use crate::{
@@ -88,7 +88,8 @@ pub async fn resume(
 }
 
 fn parse_region(name: &str) -> Result<Region, Refusal> {
-    name.parse().map_err(|_| Refusal::NoRegion { region: name.to_owned() })
+    name.parse()
+        .map_err(|error: InvalidName| Refusal::invalid("region", format!("is invalid: {error}")))
 }
 
 /// Rejects a mistyped name, for which the operation would succeed without any effect.
