@@ -65,10 +65,22 @@ check_route53_options() {
     [[ $used != *" ${BASH_REMATCH[2]} "* ]] ||
       fail "--route53 uses ${BASH_REMATCH[2]} twice; Route 53 allows one latency record per AWS region, so choose a neighboring one"
     used+="${BASH_REMATCH[2]} "
+    [[ ${entry#*,} =~ ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$ ]] ||
+      fail "--route53 $entry has no valid health check ID; use the UUID from aws route53 create-health-check"
   done
   for region in "$@"; do
     [[ " ${route53[*]}" == *" $region="* ]] || fail "$region has no latency record; add --route53 $region=AWS_REGION,HEALTH_CHECK_ID"
   done
+}
+
+# warn_about_stale_dns FOLDER REGION: reports DNS files from an earlier run that lack a region.
+warn_about_stale_dns() {
+  if [ -e "$1/powerdns/geo.zone" ] && ! grep -q " ; $2\$" "$1/powerdns/geo.zone"; then
+    echo "warning: $1/powerdns/geo.zone lacks $2; run the command again with --powerdns and --address" >&2
+  fi
+  if [ -d "$1/route53" ] && [ ! -e "$1/route53/$2.yaml" ]; then
+    echo "warning: $1/route53 lacks $2; run the command again with --route53" >&2
+  fi
 }
 
 print_powerdns_config() {

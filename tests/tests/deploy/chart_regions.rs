@@ -11,6 +11,9 @@ use wcdn_tests::{
 
 const REGIONS: [&str; 3] = ["us-west", "eu-west", "asia-pacific"];
 
+/// A Route 53 health check ID without its last digit.
+const ID_PREFIX: &str = "01234567-89ab-cdef-0123-456789abcde";
+
 /// What it says if it fails.
 pub(crate) fn regions(options: &[&str], folder: &Path, regions: &[&str]) -> String {
     let mut command = Command::new(helm::file("regions"));
@@ -123,6 +126,7 @@ fn control_planes_get_the_public_url_and_edges_wait_for_state() {
 fn route_53_records_have_both_prefixes_and_an_owner_per_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let options = "--domain cdn.example.com --route53 a=us-west-2,id-a --route53 b=eu-west-1,id-b";
+    let options = options.replace("id-", ID_PREFIX);
     assert_eq!(regions(&Vec::from_iter(options.split(' ')), folder.path(), &["a", "b"]), "");
     let output = folder.path().join("route53");
     for (region, aws_region) in [("a", "us-west-2"), ("b", "eu-west-1")] {
@@ -133,7 +137,7 @@ fn route_53_records_have_both_prefixes_and_an_owner_per_cluster() {
             "ttl: \"30\"".to_owned(),
             format!("set-identifier: \"{region}\""),
             format!("aws-region: {aws_region}"),
-            format!("aws-health-check-id: \"id-{region}\""),
+            format!("aws-health-check-id: \"{ID_PREFIX}{region}\""),
         ] {
             for prefix in ["external-dns.kubernetes.io", "external-dns.alpha.kubernetes.io"] {
                 assert!(service.contains(&format!("\n    {prefix}/{annotation}\n")), "{service}");
@@ -142,6 +146,28 @@ fn route_53_records_have_both_prefixes_and_an_owner_per_cluster() {
         let settings = values(&output, &format!("{region}.external-dns"));
         assert!(settings.contains(&format!("\ntxtOwnerId: {region}.cdn.example.com\n")));
     }
+}
+
+#[test]
+fn missing_helm_and_stale_dns_files_are_reported() {
+    let folder = tempfile::tempdir().unwrap();
+    let run_without_helm = || {
+        let mut command = Command::new(helm::file("regions"));
+        command.env("HELM", "missing-helm").args(["--domain", "cdn.example.com"]);
+        let output = command.arg(folder.path()).args(["a", "b"]).output().unwrap();
+        String::from_utf8(output.stderr).unwrap()
+    };
+    assert!(run_without_helm().contains("install Helm"));
+
+    let options = format!(
+        "--domain cdn.example.com --powerdns ns.example --address a=192.0.2.1 \
+         --route53 a=us-west-2,{ID_PREFIX}a"
+    );
+    assert_eq!(regions(&Vec::from_iter(options.split(' ')), folder.path(), &["a"]), "");
+    let warnings = run_without_helm();
+    assert!(warnings.contains("geo.zone lacks b"), "{warnings}");
+    assert!(warnings.contains("route53 lacks b"), "{warnings}");
+    assert!(!warnings.contains("lacks a"), "{warnings}");
 }
 
 #[test]
@@ -158,10 +184,11 @@ fn invalid_dns_options_are_rejected_before_writing_anything() {
         ("--powerdns ns.example --address a=2001:db8::1", "b has no address for the AAAA"),
         ("--route53 a=us-west-2", "invalid --route53"),
         ("--route53 c=us-west-2,id", "listed regions"),
-        ("--route53 a=us-west-2,id", "b has no latency record"),
-        ("--route53 a=us-west-2,id --route53 b=us-west-2,id", "us-west-2 twice"),
+        ("--route53 a=us-west-2,ID", "no valid health check ID"),
+        ("--route53 a=us-west-2,id-a", "b has no latency record"),
+        ("--route53 a=us-west-2,id-a --route53 b=us-west-2,id-b", "us-west-2 twice"),
     ] {
-        let options = format!("--domain cdn.example.com {options}");
+        let options = format!("--domain cdn.example.com {options}").replace("id-", ID_PREFIX);
         let error = regions(&Vec::from_iter(options.split(' ')), folder.path(), &["a", "b"]);
         assert!(error.contains(expected), "{options}: {error}");
     }
