@@ -163,6 +163,7 @@ async fn all_origins_down_serves_what_is_cached_and_names_those_tried_otherwise(
             assert!(message.contains(origin), "{fault}: {message}");
         }
         assert_eq!(miss.header("cache-control"), "no-store");
+        assert_eq!(fleet.get("/health").await.status, StatusCode::OK, "{fault}");
     }
     fleet.fault_all(json!({})).await;
     let healed = fleet.get(&format!("/cdn/{unknown}")).await;
