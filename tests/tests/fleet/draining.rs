@@ -86,6 +86,9 @@ async fn a_drained_region_fails_its_health_check_and_keeps_serving() {
     post(&api, "/regions/planned/resume", json!({})).await;
     assert!(find(&api, "/regions", "region", "planned").await.is_null());
 
+    // A restart waits until every edge is ready, which a cordoned edge is not.
+    user.succeed(&format!("edges uncordon {second}-1")).await;
+    until_health(&fleet, 1, 200, "OK").await;
     fleet.stop_control_plane().await;
     assert_eq!(fleet.get("/health").await.body, "OK", "an outage does not fail the check");
     fleet.restart_edge(2, |_| {}).await;
