@@ -96,7 +96,7 @@ references: cargo-is-here ## regenerate the CLI, configuration and Helm values r
 bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches, and check performance targets
 	@scripts/install bench
 	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
-	$(RELEASE_COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn -p wcdn-bench
+	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %) -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
 	@[ -n "$(ARGS)" ] || $(MAKE) test-timed
 
