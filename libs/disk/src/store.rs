@@ -242,6 +242,11 @@ impl Store {
         }
     }
 
+    /// Returns whether [`Self::close`] was called. A closed store is in [`State::Failing`] without any fault.
+    pub fn is_closing(&self) -> bool {
+        self.shared().is_closing()
+    }
+
     /// Writes the queue, saves a checkpoint and unlocks the file. Stops waiting after the timeout.
     pub async fn close(&self) {
         let shared = self.shared();

@@ -299,6 +299,11 @@ impl DiskTier {
         self.store.loaded().await;
     }
 
+    /// Returns whether [`Self::close`] was called.
+    pub(crate) fn is_closing(&self) -> bool {
+        self.store.is_closing()
+    }
+
     /// Writes queued entries and releases the file.
     pub(crate) async fn close(&self) {
         self.store.close().await;

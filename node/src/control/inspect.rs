@@ -166,9 +166,14 @@ impl Inspector {
     }
 }
 
-/// Returns the status of the disk cache, if there is one.
+/// Returns the status of the disk cache, if there is an open one.
 pub(super) fn disk_cache_status(cache: &Cache) -> Option<DiskCacheStatus> {
-    let stats = cache.disk()?.stats();
+    let disk = cache.disk()?;
+    let stats = disk.stats();
+    // The session outlives the disk in a shutdown. Checking after the read covers a concurrent close.
+    if disk.is_closing() {
+        return None;
+    }
     Some(DiskCacheStatus {
         state: stats.state.as_str().to_owned(),
         error: stats.error.unwrap_or_default(),
@@ -187,5 +192,30 @@ fn of_record(holding: Holding, tier: &str, record: &Record) -> Holding {
         token: Some(record.token.into()),
         inserted_at_ms: u64::try_from(inserted.as_millis()).unwrap_or(u64::MAX),
         ..holding
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_types::{ByteSize, Span};
+
+    use super::*;
+    use crate::{cache::disk::DiskTier, config, event_log::Log};
+
+    #[tokio::test]
+    async fn a_closed_disk_is_not_reported_as_failing() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut config = config::Cache::default();
+        config.disk.path = directory.path().to_owned();
+        config.disk.size = ByteSize::mib(64);
+        config.disk.timeout = Span::secs(30);
+        let log = Log::none();
+        let tier = DiskTier::open(&config, &log).unwrap();
+        let cache = Cache::new(&config, true, log).with_disk(tier);
+        let disk = cache.disk().unwrap();
+        disk.loaded().await;
+        assert_eq!(disk_cache_status(&cache).unwrap().state, "ready");
+        disk.close().await;
+        assert_eq!(disk_cache_status(&cache), None);
     }
 }
