@@ -190,6 +190,7 @@ impl EdgeBrain {
         self.peers.retain(|member| member.node != self.settings.node);
         let issuers = self.peers.iter().filter(|member| member.role == Role::Issuer);
         self.issuers = issuers.map(|member| (member.address, member.is_live)).collect();
+        self.catching.set_has_issuer(self.issuers.iter().any(|(_, is_live)| *is_live));
         self.stranger = None;
     }
 

@@ -18,6 +18,8 @@ pub(super) struct Catching {
     blind_since: Time,
     not_before: Time,
     vain: u32,
+    /// Whether a live issuer is known, whose datagrams could fill a gap.
+    has_issuer: bool,
 }
 
 /// A reading that is under way.
@@ -39,7 +41,13 @@ impl Catching {
             blind_since: now,
             not_before: now,
             vain: 0,
+            has_issuer: false,
         }
+    }
+
+    /// Records whether a live issuer is a member. Without one, a gap is read from the log at once.
+    pub(super) fn set_has_issuer(&mut self, has_issuer: bool) {
+        self.has_issuer = has_issuer;
     }
 
     /// Looks at holes again, after anything may have changed them.
@@ -73,7 +81,8 @@ impl Catching {
             || progress.needs_base()
             || progress.lacks_more_than(timing.max_missing);
         let blind = self.blind_since + timing.blind_patience;
-        let mended = self.hole_since().map(|since| since + timing.hole_patience);
+        let repair_wait = if self.has_issuer { timing.hole_patience } else { Time::ZERO };
+        let mended = self.hole_since().map(|since| since + repair_wait);
         let reason = if is_urgent { Time::ZERO } else { mended.map_or(blind, |at| at.min(blind)) };
         Some(reason.max(self.not_before))
     }

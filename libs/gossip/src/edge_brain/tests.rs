@@ -346,6 +346,17 @@ fn persistent_gap_is_filled_from_the_log_despite_newer_frames() {
 }
 
 #[test]
+fn an_edge_waits_for_datagrams_only_while_it_knows_a_live_issuer() {
+    let live = member(ISSUERS[0], Role::Issuer);
+    let dead = Member { is_live: false, ..live.clone() };
+    for (only_member, expected) in [(live, 0), (dead, 1), (member(NEIGHBOUR, Role::Edge), 1)] {
+        let mut edge = Edge::begun(at(1, 5));
+        edge.0.handle(Input::Members(vec![only_member]), ms(0));
+        assert_eq!(reads(&edge.0.handle(Input::Hint(at(1, 6)), ms(1_000))), expected);
+    }
+}
+
+#[test]
 fn hint_of_a_nonexistent_head_is_checked_once_and_dropped() {
     let mut edge = Edge::begun(at(1, 5));
     edge.pass(ms(1_000));
