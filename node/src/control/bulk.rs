@@ -145,8 +145,8 @@ async fn send_on(mut channel: Channel, request: Request<Bytes>) -> Result<Respon
     response.map_err(|error| Status::from_error(Box::new(error)))
 }
 
-/// Returns whether the connection is above a limit. Other limits have the same status code, so
-/// this looks for the setting that the message names.
+/// Returns whether the connection is above a limit. Other limits have the same status and error
+/// codes, which clients rely on, so this looks for the setting that the message names.
 fn is_connection_rejected(response: &Response<Body>) -> bool {
     Status::from_header_map(response.headers()).is_some_and(|status| {
         status.code() == Code::ResourceExhausted
