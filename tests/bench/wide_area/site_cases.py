@@ -18,6 +18,9 @@ INDEX = "index.html"
 # does not depend on the encoding that is being measured.
 MANIFEST_BYTES = 14_000
 
+# Longer than the control plane caches a built manifest.
+MANIFEST_CACHE_SECONDS = 11
+
 # The columns that distinguish a copy of a site. Copies share their stored files, so each path
 # gets 32 random bytes; identical manifests would compress and deduplicate to almost nothing.
 COPY_CHANGES = {
@@ -36,6 +39,8 @@ def new_edge(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     sites = create_sites(deployment, count)
 
     def load(place: str) -> float:
+        # Otherwise the far edge would get the manifests that were built for the edge at home.
+        time.sleep(MANIFEST_CACHE_SECONDS)
         started = time.monotonic()
         edge = deployment.start_edge(place, is_alone=True)
         seconds = time.monotonic() - started
@@ -47,7 +52,7 @@ def new_edge(deployment: Deployment, settings: Settings) -> Iterator[Table]:
         deployment.stop(edge.name)
         return seconds
 
-    # Otherwise only the first edge at home would pay for the control plane's cold caches.
+    # Otherwise only the first edge at home would pay for the database's cold cache.
     load("home")
     for loss in settings.loss_percents:
         at_home = []
