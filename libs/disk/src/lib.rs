@@ -117,7 +117,14 @@ pub trait Policy: Send + Sync + 'static {
     }
     /// Returns whether the records of this ID must survive eviction.
     fn is_pinned(&self, id: &BlobId) -> bool;
-    /// Reports that eviction could not keep a record of a pinned ID.
+    /// Returns whether the records of this object must survive eviction, without counting against
+    /// the quota for pins, which needs memory for each ID. The edge must keep reserved objects and
+    /// pins together within [`Store::pin_capacity`].
+    fn is_reserved(&self, key: Key) -> bool {
+        let _ = key;
+        false
+    }
+    /// Reports that eviction could not keep a record of a pinned ID or a reserved object.
     fn pin_lost(&self, id: &BlobId);
 }
 

@@ -33,6 +33,7 @@ struct Edge {
     is_lagging: Mutex<bool>,
     removed: Mutex<HashMap<BlobId, Position>>,
     pinned: Mutex<HashSet<BlobId>>,
+    reserved: Mutex<HashSet<Key>>,
     lost: Mutex<HashSet<BlobId>>,
     /// Held by a test to stall the writer.
     gate: tokio::sync::Mutex<()>,
@@ -54,6 +55,10 @@ impl Policy for Edge {
 
     fn is_pinned(&self, id: &BlobId) -> bool {
         self.pinned.lock().contains(id)
+    }
+
+    fn is_reserved(&self, key: Key) -> bool {
+        self.reserved.lock().contains(&key)
     }
 
     fn pin_lost(&self, id: &BlobId) {

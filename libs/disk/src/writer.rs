@@ -196,7 +196,7 @@ impl<'a> Writer<'a> {
             }
             offset += len as u64;
         }
-        if job.is_pinned {
+        if job.is_pinned && !policy.is_reserved(key) {
             let added = missing.iter().map(|&(.., len)| self.pins.cost(len)).sum();
             self.pins.mark_stale();
             if !self.pins.admit(self.shared, &key.id, added) {

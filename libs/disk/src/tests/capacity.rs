@@ -94,3 +94,19 @@ async fn a_full_queue_drops_writes_and_delays_pins() {
     let (pinned, ()) = tokio::join!(biased; store.write_pinned(write(3, 1)), async { drop(gate) });
     assert!(pinned.is_ok() && has(&store, 3, 1).await && has(&store, 1, 50_000).await);
 }
+
+#[tokio::test]
+async fn reserved_objects_survive_eviction_until_they_are_released() {
+    let disk = Disk::new();
+    let store = disk.open().await;
+    for n in 0..2 {
+        disk.edge.reserved.lock().insert(key(n));
+        store.write_pinned(write(n, 3000)).await.unwrap();
+    }
+    let store = disk.restart(store).await;
+    disk.edge.reserved.lock().remove(&key(1));
+    put(&store, 100..120, MIB).await;
+    assert!(has(&store, 0, 3000).await);
+    assert!(!has(&store, 1, 3000).await);
+    assert!(disk.edge.lost.lock().is_empty());
+}

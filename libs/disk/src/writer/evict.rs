@@ -105,11 +105,14 @@ impl Writer<'_> {
         }
 
         let is_pinned = shared.policy.is_pinned(&id);
-        let lost = is_pinned.then_some(id);
+        let is_reserved = shared.policy.is_reserved(header.record.key);
+        let lost = (is_pinned || is_reserved).then_some(id);
         let cost = self.pins.cost(entry.len());
         if !may_keep || (!self.fits(extent) && self.free_segments() == 0) {
             return Ok(lost);
-        } else if is_pinned && (self.pins.contains(&id) || self.pins.admit(shared, &id, 0)) {
+        } else if is_reserved
+            || is_pinned && (self.pins.contains(&id) || self.pins.admit(shared, &id, 0))
+        {
             shared.writes.rate.charge(extent);
         } else if entry.was_hit()
             && cost <= self.reinsertion_credit
