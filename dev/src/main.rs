@@ -2,7 +2,9 @@
 
 use std::{net::IpAddr, path::PathBuf, process::ExitCode, time::Duration};
 
+use anyhow::Context as _;
 use clap::{Parser, Subcommand};
+use tempfile::TempDir;
 use wcdn_daemon::{
     Signals,
     args::{Common, HasCommon},
@@ -79,13 +81,13 @@ struct Args {
     /// does not stop processes that you restart yourself.
     #[arg(long, requires = "data")]
     processes: bool,
-    /// Directory in which to keep blobs, the database and keys across restarts. It also gives each edge a
-    /// disk cache in DIR/cache. By default, all data is deleted on exit.
+    /// Directory in which to keep blobs, the database, keys and the edges' disk caches across restarts.
+    /// By default, all data is deleted on exit.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Size of each edge's disk cache, which is preallocated; 0 disables it. Requires --data. Defaults to
+    /// Size of each edge's disk cache, which is preallocated; 0 disables it. Defaults to
     /// cache.disk.size from --config, or 256MiB.
-    #[arg(long, value_name = "SIZE", requires = "data")]
+    #[arg(long, value_name = "SIZE")]
     disk_cache: Option<ByteSize>,
     /// Size of each edge's memory cache. Defaults to cache.memory from --config, or the edge's default.
     #[arg(long, value_name = "SIZE")]
@@ -160,7 +162,7 @@ fn main() -> ExitCode {
             edge.access_log.to = "stdout".into();
             edge.access_log.format = wcdn_node::config::LogFormat::Clf;
         }
-        configure_caches(&mut edge, &args);
+        let _temporary_caches = configure_caches(&mut edge, &args)?;
         if args.latency != Latency::INSTANT && args.network != WalrusNetwork::Local {
             let advice = "applies only to the Walrus simulator; remove it, or use --network local";
             return Err(anyhow::anyhow!("--latency {} {advice}", args.latency.name()).into());
@@ -243,20 +245,32 @@ async fn skip_epochs(args: &SkipArgs) -> anyhow::Result<()> {
 }
 
 /// Applies the cache flags. Each edge uses a subdirectory of `cache.disk.path`.
-fn configure_caches(edge: &mut wcdn_node::Config, args: &Args) {
+///
+/// Without `--data`, returns the temporary directory of the disk caches, which must outlive the edges.
+fn configure_caches(edge: &mut wcdn_node::Config, args: &Args) -> anyhow::Result<Option<TempDir>> {
     if let Some(memory) = args.memory_cache {
         edge.cache.memory = memory;
         // The largest slice that the edge accepts with this much memory.
         edge.fetch.slice = edge.fetch.slice.min(ByteSize::new(memory.bytes() / 16));
     }
-    let (disk, Some(data)) = (&mut edge.cache.disk, &args.data) else { return };
+    // Subcommands start no edges, and may run on a read-only file system.
+    if args.command.is_some() && args.data.is_none() {
+        return Ok(None);
+    }
+    let disk = &mut edge.cache.disk;
     let configured = Some(disk.size).filter(|size| size.bytes() > 0);
     disk.size = args.disk_cache.or(configured).unwrap_or(DEFAULT_DISK_CACHE);
     if disk.size.bytes() == 0 {
         disk.path.clear();
     } else if disk.path.as_os_str().is_empty() {
+        let Some(data) = &args.data else {
+            let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
+            disk.path = temporary.path().join("cache");
+            return Ok(Some(temporary));
+        };
         disk.path = data.join("cache");
     }
+    Ok(None)
 }
 
 /// Stores something to look at, if it can be, and says what there is.
