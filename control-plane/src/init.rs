@@ -122,7 +122,7 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     for (path, text) in configs.iter().filter(|(path, _)| path.exists()) {
         let existing = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         ensure!(
-            existing == text.as_bytes(),
+            existing == text.as_bytes() || predates_keep_warm(&existing, text),
             "{} already exists with other contents, so nothing was changed; edit it, or move it away and run init \
              again",
             path.display()
@@ -214,6 +214,17 @@ impl InitArgs {
             );
         }
     }
+}
+
+/// Returns whether `existing` has the settings of `text` except for keep-warm, as an earlier release wrote them.
+/// Provisioning scripts run `init` again after an upgrade, which must succeed and change nothing.
+fn predates_keep_warm(existing: &[u8], text: &str) -> bool {
+    let Ok(mut expected) = text.parse::<toml::Table>() else { return false };
+    if let Some(toml::Value::Table(sites)) = expected.get_mut("sites") {
+        sites.remove("keep_warm");
+    }
+    let existing = String::from_utf8_lossy(existing).parse::<toml::Table>();
+    expected.remove("keep_warm").is_some() && existing.is_ok_and(|table| table == expected)
 }
 
 /// Returns the key from its file, or else from the recovery file, or else a new one.

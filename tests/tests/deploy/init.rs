@@ -65,7 +65,7 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
         let control_plane = &files["control-plane.toml"];
         assert!(control_plane.contains(&format!("\nmax_frost_per_day = {frost}\n")));
-        for key in ["encrypt_private", "renew_by_default", "batch_by_default"] {
+        for key in ["encrypt_private", "renew_by_default", "batch_by_default", "keep_warm"] {
             assert!(control_plane.contains(&format!("\n{key} = true\n")), "{key}");
         }
         assert!(control_plane.contains("\nmax_blob = \"101 MiB\"\n"));
@@ -132,6 +132,19 @@ fn an_existing_configuration_is_never_overwritten() {
     fs::remove_file(dir.path().join("control-plane.toml")).unwrap();
     fs::write(dir.path().join("edge.toml"), "# edited\n").unwrap();
     assert_rejected(dir.path(), FLAGS, 1, "edge.toml already exists");
+}
+
+#[test]
+fn a_configuration_from_before_keep_warm_is_kept() {
+    let dir = initialized();
+    let path = dir.path().join("control-plane.toml");
+    let current = fs::read_to_string(&path).unwrap();
+    let is_older = |line: &&str| !line.contains("keep_warm") && !line.contains("default_allowance");
+    let older: String = current.split_inclusive('\n').filter(is_older).collect();
+    fs::write(&path, &older).unwrap();
+    assert_eq!(told(init(dir.path(), FLAGS)), "");
+    assert_eq!(fs::read_to_string(&path).unwrap(), older);
+    assert_rejected(dir.path(), &format!("{FLAGS} --daily-budget 1"), 1, "already exists");
 }
 
 #[test]
