@@ -146,6 +146,9 @@ class Pod(Machine):
     def _environment(self, manifests: Manifests) -> dict[str, str]:
         """Returns the container's environment. A variable can reference earlier ones."""
         variables = {"PATH": f"/{BIN_DIR}:/usr/bin:/bin"}
+        if any(it["name"] == "disk-cache" for it in self.container_spec.get("volumeMounts", [])):
+            # Edges preallocate their caches, and all of the lab's volumes share one disk.
+            variables["WCDN_CACHE__DISK__SIZE"] = "128 MiB"
         for entry in self.container_spec.get("env", []):
             source = entry.get("valueFrom", {})
             if "fieldRef" in source:

@@ -9,6 +9,10 @@ network: mainnet
 # -- URL that all regions share, such as `https://cdn.example.com`. The control plane uses it in file URLs, signed URLs and S3
 # redirects. Every region's certificate, Ingress or route must include its host. If empty, URLs name one region.
 publicUrl: ""
+# -- Keep live sites warm in a new release: enable `edge.diskCache` and `sites.keep_warm`, and allow each owner a tenth of
+# `edge.diskCache.size`. A release that was installed without this value ignores it. Argo CD and `helm template` treat every
+# release as new.
+warmNewInstall: false
 
 global:
   # -- Registry for the WCDN images if `image.registry` is empty. Third-party images from `docker.io` are also pulled from this
@@ -129,6 +133,16 @@ edge:
     # Requires `edge.kind: DaemonSet`.
     hostPath: ""
 
+  regionFills:
+    # -- Fetch cached blobs from other regions, and serve them to other regions on TCP port 4515.
+    # `edge.config.region_fills.max_egress` limits each edge's rate. `helm/regions --region-fills` generates these values.
+    enabled: false
+    # -- Addresses of the other regions, such as `{eu-west: ["fills-eu-west.cdn.example.com:4515"]}`.
+    regions: {}
+    # -- Service that other regions connect to. Its load balancer must pass TCP through, without the PROXY protocol. Set
+    # `loadBalancerSourceRanges` to the egress addresses of the other regions.
+    service: {type: LoadBalancer, loadBalancerClass: "", loadBalancerSourceRanges: [], annotations: {}}
+
   service:
     # -- Type of the Kubernetes Service that receives viewer traffic.
     type: LoadBalancer
@@ -168,7 +182,7 @@ edge:
   # -- Gateway API route for viewers. Requires `edge.config.proxy.trusted`. Add `timeouts` to set those of the HTTPRoute, or
   # `timeouts: {}` for none. If the cluster has Envoy Gateway, the default is `{request: 0s}`, so that long downloads finish.
   gateway: {enabled: false, parentRefs: [], hostnames: []}
-  # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4519 and 4543.
+  # -- Run edges in the host network of their Kubernetes node, on ports 4510, 4511, 4513, 4515 (`regionFills`), 4519 and 4543.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each edge, so that other regions can send events such as purges to the
   # edge over UDP (gossip). Set `edge.external.addresses` to a list with one external `IP:PORT` for each edge replica.

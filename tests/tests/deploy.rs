@@ -28,6 +28,8 @@ mod chart_uploads;
 mod chart_valkey;
 #[path = "deploy/chart_values.rs"]
 mod chart_values;
+#[path = "deploy/chart_warm.rs"]
+mod chart_warm;
 #[path = "deploy/cluster.rs"]
 mod cluster;
 #[path = "deploy/cluster_dns.rs"]

@@ -5,6 +5,7 @@ image: {registry: registry.example.com/wcdn/, pullSecrets: [{name: registry}]}
 edge:
   config:
     cache: {memory: 20 GiB, pinned_memory: 2 GiB, disk: {index_memory: 1 GiB, write_rate: 40 MiB}}
+    region_fills: {max_egress: 200 MiB}
     verify: {mode: strict, recheck: 0.05}
     cors: {origins: ["https://app.example.com"]}
     tls: {hsts: {max_age: 365d}}
@@ -16,6 +17,9 @@ edge:
     limits: {memory: 32Gi}
   tls: {issuer: {name: letsencrypt, kind: ClusterIssuer}, names: [cdn.example.com]}
   diskCache: {enabled: true, size: 2Ti, storageClass: local-nvme}
+  regionFills:
+    enabled: true
+    regions: {eu-west: ["fills-eu-west.cdn.example.com:4515"], asia.1: ["10.2.0.1:4515", "10.2.0.2:4515"]}
   autoscaling: {enabled: true}
   priorityClassName: high
   tolerations: [{key: cdn, operator: Exists}]

@@ -6,6 +6,8 @@
 {{- /* Control planes in the network of their machines have no labels there, and are reached by port. */}}
 {{- $planes := .Values.controlPlane.hostNetwork | ternary (include "wcdn.controlPlane.endpoints" . | fromJsonArray) .Values.controlPlane.endpoints }}
 {{- $urls := concat .Values.redis.urls $planes $origins (dig "ipfs" "gateways" list .Values.edge.config) }}
+{{- $fills := include "wcdn.edge.regionFills" . | fromJson }}
+{{- range $fills.regions }}{{ $urls = concat $urls . }}{{ end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,6 +22,10 @@ spec:
   ingress:
     # Viewers, and sealed datagrams of nodes anywhere.
     - ports: [{port: http}, {{ if include "wcdn.edge.tls" . }}{port: https}, {{ end }}{port: udp-gossip, protocol: UDP}]
+    {{- if $fills }}
+    # Edges of other regions, which authenticate with mutual TLS.
+    - ports: [{port: tcp-fills}]
+    {{- end }}
     - ports: [{port: tcp-peer}]
       from:
         {{- include "wcdn.from" $edge | nindent 8 }}

@@ -1,6 +1,8 @@
 region: asia-pacific
 publicUrl: https://cdn.example.com
 keys: {existingSecret: wcdn-keys}
+# Keeps live sites warm, on a disk cache volume for each edge (edge.diskCache).
+warmNewInstall: true
 edge:
   url: https://asia-pacific.cdn.example.com
   service:

@@ -1,6 +1,8 @@
 region: eu-west
 publicUrl: https://cdn.example.com
 keys: {existingSecret: wcdn-keys}
+# Keeps live sites warm, on a disk cache volume for each edge (edge.diskCache).
+warmNewInstall: true
 edge:
   url: https://eu-west.cdn.example.com
   service:

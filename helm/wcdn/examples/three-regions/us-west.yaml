@@ -1,6 +1,8 @@
 region: us-west
 publicUrl: https://cdn.example.com
 keys: {existingSecret: wcdn-keys}
+# Keeps live sites warm, on a disk cache volume for each edge (edge.diskCache).
+warmNewInstall: true
 edge:
   url: https://us-west.cdn.example.com
   service:

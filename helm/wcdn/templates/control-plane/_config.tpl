@@ -128,5 +128,12 @@
 {{- $_ := set $own "backup" (dict "destination" .destination) -}}
 {{- if .existingSecret }}{{ $_ := set $own.backup "credentials_file" "/run/secrets/backup/backup.credentials" }}{{ end -}}
 {{- end -}}
+{{- if include "wcdn.isWarmInstall" . -}}
+{{- $volume := include "wcdn.bytes" (include "wcdn.edge.diskCache" . | fromJson).size | int64 -}}
+{{- /* `merge` would overwrite an explicit false or 0. */ -}}
+{{- $_ := set $own "sites" (dict "keep_warm" (dig "sites" "keep_warm" true $given)) -}}
+{{- $allowance := dig "keep_warm" "default_allowance" (printf "%d MiB" (div $volume 10485760)) $given -}}
+{{- $_ := set $own "keep_warm" (dict "default_allowance" $allowance) -}}
+{{- end -}}
 {{- toJson (merge $given $own) -}}
 {{- end }}

@@ -4,6 +4,7 @@
 */}}
 {{- define "wcdn.edge.diskCache" -}}
 {{- $disk := merge (deepCopy (.Values.edge.diskCache | default dict)) (dict "size" "100Gi" "storageClass" "" "hostPath" "") -}}
+{{- if include "wcdn.isWarmInstall" . }}{{ $_ := set $disk "enabled" true }}{{ end -}}
 {{- toJson (empty $disk.enabled | ternary (dict) $disk) -}}
 {{- end }}
 

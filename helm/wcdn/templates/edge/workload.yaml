@@ -5,6 +5,7 @@
 {{- $hasTmp := contains "\"mountPath\":\"/tmp\"" (toJson $values.extraVolumeMounts) }}
 {{- $ports := dict "http" 4510 "http-admin" 4511 "tcp-peer" 4513 }}
 {{- if include "wcdn.edge.tls" . }}{{ $_ := set $ports "https" 4543 }}{{ end }}
+{{- if include "wcdn.edge.regionFills" . | fromJson }}{{ $_ := set $ports "tcp-fills" 4515 }}{{ end }}
 {{- $id := get (dict "StatefulSet" "$(POD_INDEX)" "DaemonSet" "$(MACHINE)" "Deployment" "$(POD_NAME)") $kind }}
 {{- $disk := include "wcdn.edge.diskCache" . | fromJson }}
 {{- $inherited := include "wcdn.edge.inherited" . }}
