@@ -12,6 +12,8 @@ sys.path.append(str(Path(__file__).resolve().parents[3] / "deploy" / "lab"))
 
 import site_cases
 import transfer_cases
+import warm_cases
+import warm_memory
 from deployment import Deployment
 from measurement import BenchError, Settings, Table
 from topology import Network
@@ -22,6 +24,9 @@ CASES = {
     "read-after-write": transfer_cases.read_after_write,
     "new-edge": site_cases.new_edge,
     "rollback": site_cases.rollback,
+    "keep-warm": warm_cases.keep_warm,
+    "region-fills": warm_cases.region_fills,
+    "warm-memory": warm_memory.warm_memory,
 }
 
 

@@ -1,14 +1,16 @@
 """A control plane, edges and the Walrus simulator, as processes on the benchmark's network.
 
-Only released settings and commands are used, so that two versions can be compared.
+The default configuration has only released settings, so that two versions can be compared.
 """
 
 import dataclasses
 import json
+import re
 import secrets
 import subprocess
 import tempfile
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
@@ -19,6 +21,9 @@ from topology import ADDRESSES, Network, Reply
 
 HOME = ADDRESSES["home"]
 WALRUS = f"http://{ADDRESSES['walrus']}"
+PUBLISHER_PORT = 4590
+AGGREGATOR_PORTS = (4591, 4592, 4593)
+STORAGE_NODE_PORTS = (4594, 4595, 4596)
 ORIGINS = ", ".join(f'{{name = "aggregator-{n}", url = "{WALRUS}:459{n}"}}' for n in (1, 2, 3))
 CONTROL_PLANE = "control-plane"
 
@@ -69,21 +74,36 @@ class Deployment:
         """Starts the simulator with a latency profile, and the control plane."""
         command = ["wcdn-dev", "--latency", latency, "walrus", "--address", ADDRESSES["walrus"]]
         self._spawn("walrus", "walrus", command)
-        self._wait_for("walrus", 4590, "/_stats")
+        self._wait_for("walrus", PUBLISHER_PORT, "/_stats")
         self.start_control_plane()
 
     def start_control_plane(self) -> None:
         self._spawn(CONTROL_PLANE, "home", self.control_command)
         self._wait_for(CONTROL_PLANE, 4600, "/readyz")
 
-    def start_edge(self, place: str, *, is_alone: bool = False) -> Edge:
+    def start_edge(
+        self, place: str, *, is_alone: bool = False, disk_mib: int = 0, config: Sequence[str] = ()
+    ) -> Edge:
         """Starts an edge and waits until it has every site. A lone edge has its own region."""
         name = f"{place}-{len(self.edges)}"
         edge = Edge(name, place, name if is_alone else place, 5000 + 4 * len(self.edges))
-        self._spawn(name, place, ["wcdn-node", "--config", self._write_edge_config(edge)])
+        if disk_mib:
+            disk = f'cache.disk = {{path = "{self.folder / name}-disk", size = "{disk_mib} MiB"}}'
+            config = [*config, disk]
+        file = self._write_edge_config(edge, "\n".join(config))
+        self._spawn(name, place, ["wcdn-node", "--config", file])
         self.edges.append(edge)
         self._wait_for(name, edge.port + 1, "/readyz", b"ready")
         return edge
+
+    def restart_edges(self) -> None:
+        """Kills every edge before it starts any, so that only their disks keep content."""
+        for edge in self.edges:
+            self.stop(edge.name)
+        for edge in self.edges:
+            file = self.folder / f"{edge.name}.toml"
+            self._spawn(edge.name, edge.place, ["wcdn-node", "--config", str(file)])
+            self._wait_for(edge.name, edge.port + 1, "/readyz", b"ready")
 
     def stop(self, name: str, *, is_graceful: bool = False) -> None:
         process = self.running.pop(name).process
@@ -96,7 +116,9 @@ class Deployment:
 
     def keep_uploads_pending(self) -> None:
         faults = b'{"refuse": true}'
-        reply = self.network.request("walrus", 4590, "/_faults", method="PUT", body=faults)
+        reply = self.network.request(
+            "walrus", PUBLISHER_PORT, "/_faults", method="PUT", body=faults
+        )
         if reply.status != 200:
             raise BenchError(f"cannot disable the publisher: {reply}")
 
@@ -104,6 +126,26 @@ class Deployment:
         """Sends a request from a viewer in the edge's region."""
         headers = {"Host": f"{site}.localhost"} if site else {}
         return self.network.request(edge.place, edge.port, path, headers=headers)
+
+    def metric(self, edge: Edge, name: str) -> float:
+        """Returns the sum of a metric's series."""
+        reply = self.network.request(edge.place, edge.port + 1, "/metrics")
+        if reply.status != 200:
+            raise BenchError(f"cannot read the metrics of {edge.name}: {reply}")
+        values = re.findall(rf"^{name}\b.* (\S+)$", reply.body.decode(), re.MULTILINE)
+        return sum(map(float, values))
+
+    def anonymous_mib(self, edge: Edge) -> float:
+        process = self.running[edge.name].process
+        assert process is not None, "only started machines are listed"
+        status = Path(f"/proc/{process.pid}/status").read_text()
+        return int(status.split("RssAnon:")[1].split()[0]) / 1024
+
+    def walrus_stats(self, port: int) -> dict[str, Any]:
+        reply = self.network.request("walrus", port, "/_stats")
+        if reply.status != 200:
+            raise BenchError(f"cannot read the simulator's statistics on port {port}: {reply}")
+        return dict(json.loads(reply.body))
 
     def cli(self, *arguments: str, place: str = "home") -> Completed:
         environment = {"WCDN_ENDPOINT": f"http://{HOME}:4501", "WCDN_API_KEY": self.api_key}
@@ -196,7 +238,7 @@ class Deployment:
         """)
         return str(file)
 
-    def _write_edge_config(self, edge: Edge) -> str:
+    def _write_edge_config(self, edge: Edge, extra: str) -> str:
         address = ADDRESSES[edge.place]
         seeds = [f"{address}:{it.port + 2}" for it in self.edges if it.region == edge.region]
         if edge.region == "home":
@@ -217,5 +259,6 @@ class Deployment:
             walrus.storage_nodes = ["{WALRUS}:4594", "{WALRUS}:4595", "{WALRUS}:4596"]
             cluster.key_file = "{self.folder}/cluster.key"
             control.endpoints = ["http://{HOME}:4501"]
+            {extra}
         """)
         return str(file)

@@ -11,9 +11,15 @@ MIB = 1 << 20
 # Seconds after which any single step counts as failed.
 TIMEOUT = 900
 
-Unit = Literal["Seconds", "Times", "Count", "MiB"]
+Unit = Literal["Millis", "Seconds", "Times", "Count", "MiB"]
 
-FORMATS = {"Seconds": "{:.2f} s", "Times": "{:.2f}x", "Count": "{:.0f}", "MiB": "{:.1f} MiB"}
+FORMATS = {
+    "Millis": "{:.2f} ms",
+    "Seconds": "{:.2f} s",
+    "Times": "{:.2f}x",
+    "Count": "{:.0f}",
+    "MiB": "{:.1f} MiB",
+}
 
 
 class BenchError(Exception):

@@ -44,6 +44,10 @@ class SetLink:
     link: wan.Link
 
 
+class JoinDistantRegions:
+    """A request for a standard link between `far` and `third`, which otherwise have none."""
+
+
 class CountBytes:
     """A request for the bytes that `home` has sent to `far`."""
 
@@ -76,6 +80,10 @@ class Router:
         match self.commands.recv():
             case SetLink(region, link):
                 self.wan.links[frozenset(("home", region))] = link
+                self.commands.send(None)
+            case JoinDistantRegions():
+                self.wan.heal("far", "third")
+                self.wan.links[frozenset(("far", "third"))] = wan.Link(delay=ROUND_TRIP_MS / 2000)
                 self.commands.send(None)
             case CountBytes():
                 self.commands.send(self.counted_bytes)
@@ -120,6 +128,12 @@ class Network:
         self.set_link("third", ROUND_TRIP_MS, loss_percent)
         loss = f"{loss_percent:g}%" if loss_percent else "no"
         return f"{ROUND_TRIP_MS} ms round trip, {loss} loss"
+
+    def use_full_mesh(self) -> str:
+        """Gives every pair of regions a lossless standard link, and returns a description."""
+        self.commands.send(JoinDistantRegions())
+        self.commands.recv()
+        return self.use_standard_links(0)
 
     def use_global_links(self) -> str:
         """Uses the distances of the `propagation` scenario, and returns a description."""

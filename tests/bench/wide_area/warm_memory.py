@@ -1,0 +1,82 @@
+"""The memory that an edge needs for the names and the blob list of a large warm vault."""
+
+import sqlite3
+import time
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+from deployment import CONTROL_PLANE, Deployment
+from measurement import BenchError, Settings, Table, wait_until
+
+VAULT = "library"
+
+# The copied blobs do not exist, so the disk cache's index does not grow. The `disk` scenario
+# measures that index, and this part of the target is reserved for it.
+TARGET_MIB = 64
+DISK_INDEX_MIB = 24
+
+# Time for the allocator to release the memory that loading used.
+SETTLE_SECONDS = 5
+
+# SQL for the columns in which a copy differs from the original file.
+COPY_CHANGES = {
+    "files": {"id": "new_file", "name": "CAST(new_name AS BLOB)", "folded": "new_name"},
+    "versions": {"file": "new_file", "blob": "new_blob"},
+    "blobs": {"id": "new_blob", "content": "new_blob", "digest": "new_blob"},
+}
+
+
+def warm_memory(deployment: Deployment, settings: Settings) -> Iterator[Table]:
+    """Measures a region's only edge, which is a keeper of every blob."""
+    count = settings.size(1_000_000)
+    deployment.start(latency="mainnet")
+    edge = deployment.start_edge("home", disk_mib=4096)
+    deployment.cli("vaults", "create", VAULT, "--epochs", "26")
+    folder = deployment.write_folder({"original.txt": b"A small file with its own blob"})
+    deployment.cli("upload", f"{folder}/", "--vault", VAULT, "--wait")
+    deployment.stop(CONTROL_PLANE, is_graceful=True)
+    copy_file(deployment.database, count - 1)
+    deployment.start_control_plane()
+    before = deployment.anonymous_mib(edge)
+
+    def has_names() -> bool:
+        progress = deployment.cli("vaults", "warm-status", VAULT).output["progress"]
+        reasons = {cold["reason"] for region in progress for cold in region["cold"]}
+        if reasons & {"over_allowance", "disk_full"}:
+            raise BenchError(f"the vault does not fit: {progress}")
+        return bool(reasons) and reasons <= {"fetching", "fetch_failed"}
+
+    started = time.monotonic()
+    deployment.cli("vaults", "update", VAULT, "--keep-warm")
+    wait_until("the edge has every name", has_names, interval=2)
+    seconds = time.monotonic() - started
+    time.sleep(SETTLE_SECONDS)
+    table = Table(f"{count} unbatched warm files on one edge")
+    table.add(
+        "added memory for names and the blob list",
+        [deployment.anonymous_mib(edge) - before],
+        "MiB",
+        limit=TARGET_MIB - DISK_INDEX_MIB,
+        detail=f"excludes the disk index, which has {DISK_INDEX_MIB} of the {TARGET_MIB} MiB",
+    )
+    table.add("time to load them", [seconds], "Seconds")
+    yield table
+
+
+def copy_file(path: Path, copies: int) -> None:
+    """Copies the database's only file, and gives each copy a random blob ID."""
+    with closing(sqlite3.connect(path)) as database:
+        database.executescript(f"""
+            PRAGMA cache_size = -524288;
+            CREATE TEMP TABLE copies AS
+            WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {copies})
+            SELECT printf('fil_%024x', i) AS new_file, randomblob(32) AS new_blob,
+                printf('%04d/%07d.txt', i / 1000, i) AS new_name FROM n;
+        """)
+        for table, changes in COPY_CHANGES.items():
+            columns = [row[1] for row in database.execute(f"PRAGMA table_info({table})")]
+            values = ", ".join(changes.get(column, column) for column in columns)
+            database.execute(f"INSERT INTO {table} SELECT {values} FROM {table}, copies")
+        database.execute("UPDATE vaults SET files = :n, bytes = bytes * :n", {"n": copies + 1})
+        database.commit()
