@@ -30,7 +30,7 @@ pub struct Diagnosis {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Check {
-    /// The kind of check, such as `read` or `certificate`.
+    /// The kind of check, such as `read`, `certificate` or `drain`.
     name: String,
     /// The edge, region or origin that was checked, or null if the check applies to the whole deployment.
     subject: Option<String>,
