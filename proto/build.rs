@@ -31,6 +31,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/walrus_sites.proto",
     "wcdn/admin/v1/tenants.proto",
     "wcdn/admin/v1/regions.proto",
+    "wcdn/admin/v1/keep_warm.proto",
 ];
 
 fn main() {

@@ -49,6 +49,7 @@ mod export;
 mod files;
 mod help;
 mod import;
+pub(crate) mod keep_warm;
 mod keys;
 mod leading_dash;
 mod links;

@@ -20,11 +20,11 @@ use wcdn_proto::pb::admin::v1::{
     analytics_service_client::AnalyticsServiceClient, audit_service_client::AuditServiceClient,
     doctor_service_client::DoctorServiceClient, domain_service_client::DomainServiceClient,
     file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
-    import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
-    link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
-    region_service_client::RegionServiceClient, site_service_client::SiteServiceClient,
-    tenant_service_client::TenantServiceClient, vault_service_client::VaultServiceClient,
-    walrus_site_service_client::WalrusSiteServiceClient,
+    import_service_client::ImportServiceClient, keep_warm_service_client::KeepWarmServiceClient,
+    key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
+    member_service_client::MemberServiceClient, region_service_client::RegionServiceClient,
+    site_service_client::SiteServiceClient, tenant_service_client::TenantServiceClient,
+    vault_service_client::VaultServiceClient, walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -44,6 +44,7 @@ pub(crate) struct Admin {
     pub(crate) alerts: AlertServiceClient<Keyed>,
     pub(crate) doctor: DoctorServiceClient<Keyed>,
     pub(crate) regions: RegionServiceClient<Keyed>,
+    pub(crate) keep_warm: KeepWarmServiceClient<Keyed>,
     pub(crate) keys: KeyServiceClient<Keyed>,
     pub(crate) links: LinkServiceClient<Keyed>,
     pub(crate) analytics: AnalyticsServiceClient<Keyed>,
@@ -71,6 +72,7 @@ impl Admin {
             alerts: AlertServiceClient::with_interceptor(channel.clone(), key.clone()),
             doctor: DoctorServiceClient::with_interceptor(channel.clone(), key.clone()),
             regions: RegionServiceClient::with_interceptor(channel.clone(), key.clone()),
+            keep_warm: KeepWarmServiceClient::with_interceptor(channel.clone(), key.clone()),
             keys: KeyServiceClient::with_interceptor(channel.clone(), key.clone()),
             links: LinkServiceClient::with_interceptor(channel.clone(), key.clone()),
             analytics: AnalyticsServiceClient::with_interceptor(channel.clone(), key.clone())

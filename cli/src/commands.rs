@@ -29,6 +29,7 @@ mod files;
 mod hooks;
 mod identity;
 mod import;
+mod keep_warm;
 mod keys;
 mod links;
 mod login;

@@ -28,6 +28,8 @@ mod hooks;
 mod imports;
 #[path = "rest/imports_tusky.rs"]
 mod imports_tusky;
+#[path = "rest/keep_warm.rs"]
+mod keep_warm;
 #[path = "rest/keys.rs"]
 mod keys;
 #[path = "rest/links.rs"]

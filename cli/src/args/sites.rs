@@ -17,6 +17,7 @@ pub(crate) use self::{
 use super::{
     WaitArgs,
     help::examples,
+    keep_warm::{KeepWarmArgs, STATUS_HELP},
     tenants::{CHANGE_HELP, CapArgs, SuspendArgs},
 };
 
@@ -112,6 +113,9 @@ pub(crate) enum SitesCommand {
     /// Show a site's URL, live deploy, domains, protection, renewal and limits
     #[command(after_long_help = examples(&["wcdn sites show blog"]))]
     Show(SiteName),
+    /// Show how much of a site is warm in each region, and why the rest is not
+    #[command(after_long_help = examples(&["wcdn sites warm-status blog"]) + STATUS_HELP)]
+    WarmStatus(SiteName),
     /// Create an empty site, for example to restrict an API key to it before the first deploy
     ///
     /// A name has 1 to 48 lowercase letters, digits and single hyphens.
@@ -122,18 +126,25 @@ pub(crate) enum SitesCommand {
         /// Tenant that owns the site [default: the tenant of your API key]
         #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
         owner: String,
+        #[command(flatten)]
+        warm: KeepWarmArgs,
     },
-    /// Set a site's primary domain, or redirect HTTP to HTTPS
-    #[command(after_long_help = examples(&["wcdn sites update blog --primary-domain example.com --force-https"]))]
+    /// Set a site's primary domain, redirect HTTP to HTTPS, or keep the site warm
+    #[command(after_long_help = examples(&[
+        "wcdn sites update blog --primary-domain example.com --force-https",
+        "wcdn sites update blog --keep-warm",
+    ]))]
     Update {
         #[command(flatten)]
         site: SiteName,
         /// Verified domain that the site's other host names redirect to, or `none`. Previews do not redirect
-        #[arg(long, value_name = "HOST", required_unless_present = "force_https")]
+        #[arg(long, value_name = "HOST", required_unless_present_any = ["force_https", "keep_warm"])]
         primary_domain: Option<String>,
         /// Redirect HTTP requests to HTTPS [default for a new site: false]
         #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
         force_https: Option<bool>,
+        #[command(flatten)]
+        warm: KeepWarmArgs,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -234,6 +245,7 @@ impl SitesCommand {
     pub(crate) fn site(&self) -> Option<&SiteName> {
         match self {
             Self::Show(site)
+            | Self::WarmStatus(site)
             | Self::Create { site, .. }
             | Self::Update { site, .. }
             | Self::Protect(ProtectSiteArgs { site, .. })

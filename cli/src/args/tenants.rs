@@ -3,7 +3,11 @@
 use clap::{ArgGroup, Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::{ByteSize, billing};
 
-use super::{WaitArgs, help::examples};
+use super::{
+    WaitArgs,
+    help::examples,
+    keep_warm::{WarmAllowance, parse_allowance},
+};
 
 pub(super) const CHANGE_HELP: &str = "\
 JSON output:
@@ -18,7 +22,8 @@ JSON output:
   budgetShortfalls: [{owner, maxFrostPerDay, addFrostPerDay, expiresAt}], repackSavings: [{vault, savingFrost}]}
   FUNDING: {fundedUntil, outlastsForecast, problem, addFrost, addMist, wallets: [{address, wal: {spendable, unspendable}, sui, \
   problem}]}, or null if your API key is restricted
-  LIMITS: {kind, name, owner, suspendedAt, reason, operatorCapBytes, tenantCapBytes, trafficBytes, budget, restriction, vaults}";
+  LIMITS: {kind, name, owner, suspendedAt, reason, operatorCapBytes, tenantCapBytes, trafficBytes, budget, restriction, vaults}, \
+  and `warmAllowanceBytes` if an operator has set it";
 
 const LIST_HELP: &str = "\
 JSON output:
@@ -63,17 +68,28 @@ pub(crate) enum OwnersCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
-    /// Set an owner's monthly traffic cap or daily storage budget
+    /// Set an owner's monthly traffic cap, daily storage budget or warm allowance
     #[command(after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB --budget 5"]) + CHANGE_HELP)]
     Limit {
         #[command(flatten)]
         subject: SubjectArgs,
         #[command(flatten)]
         cap: CapArgs,
-        /// WAL that the owner may spend on storage in any 24 hours, or 0 for no budget; for operators
-        #[arg(long, value_name = "WAL", value_parser = parse_budget, group = "limits")]
-        budget: Option<u64>,
+        #[command(flatten)]
+        owner: OwnerLimitArgs,
     },
+}
+
+/// The limits that only owners have.
+#[derive(Debug, Default, ClapArgs)]
+pub(crate) struct OwnerLimitArgs {
+    /// WAL that the owner may spend on storage in any 24 hours, or 0 for no budget; for operators
+    #[arg(long, value_name = "WAL", value_parser = parse_budget, group = "limits")]
+    pub(crate) budget: Option<u64>,
+    /// Size of the content that the owner may keep warm in each region, such as 50GiB; for operators. With 0, nothing is
+    /// warm. `default` restores the control plane's keep_warm.default_allowance setting
+    #[arg(long, value_name = "SIZE", value_parser = parse_allowance, group = "limits")]
+    pub(crate) warm_allowance: Option<WarmAllowance>,
 }
 
 #[derive(Debug, ClapArgs)]

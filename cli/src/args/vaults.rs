@@ -8,6 +8,7 @@ use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
 use super::{
     ExportArgs, ImportFilesArgs, InvitationsArgs, MembersArgs, WaitArgs,
     help::{self, examples},
+    keep_warm::{KeepWarmArgs, STATUS_HELP},
     tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
 };
 
@@ -126,10 +127,17 @@ pub(crate) enum VaultsCommand {
         /// Vault name or ID
         vault: String,
     },
+    /// Show how much of a vault is warm in each region, and why the rest is not
+    #[command(after_long_help = examples(&["wcdn vaults warm-status photos"]) + STATUS_HELP)]
+    WarmStatus {
+        /// Vault name or ID
+        vault: String,
+    },
     /// Update a vault. Settings that you omit are unchanged
     #[command(after_long_help = examples(&[
         "wcdn vaults update photos --access key --max-age 5m --wait",
         "wcdn vaults update photos --renew=false",
+        "wcdn vaults update photos --keep-warm=eu-west,us-west",
     ]))]
     Update {
         /// Vault name or ID
@@ -298,6 +306,8 @@ pub(crate) struct VaultSettingsArgs {
     /// [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) compress: Option<bool>,
+    #[command(flatten)]
+    pub(crate) warm: KeepWarmArgs,
 }
 
 /// Access mode of a vault.

@@ -49,8 +49,8 @@ pub(super) async fn run(
         OwnersCommand::Resume { subject, wait } => {
             tenants::resume(client, output, Kind::Owner, subject.name, wait).await
         }
-        OwnersCommand::Limit { subject, cap, budget } => {
-            tenants::limit(client, output, Kind::Owner, subject.name, cap, budget).await
+        OwnersCommand::Limit { subject, cap, owner } => {
+            tenants::limit(client, output, Kind::Owner, subject.name, cap, Some(owner)).await
         }
     }
 }

@@ -19,7 +19,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    propagation, reserved_names, server_side_encryption,
+    keep_warm, propagation, reserved_names, server_side_encryption,
     tenants::{self, Kind},
     usage,
 };
@@ -109,11 +109,22 @@ async fn run_sites(
     match command {
         C::List => list(client, output).await,
         C::Show(_) => show(client, output, &name).await,
-        C::Create { owner, .. } => {
-            print_site(output, create_site(client, name, owner).await?)?;
+        C::WarmStatus(_) => {
+            let site = fetch_site(client, &name).await?;
+            keep_warm::show(client, output, site.vault_id).await
+        }
+        C::Create { owner, warm, .. } => {
+            let site = create_site(client, name, owner).await?;
+            let vault = site.vault_id.clone();
+            print_site(output, site)?;
+            keep_warm::apply(client, output, &vault, warm).await?;
             Ok(CommandOutcome::Done)
         }
-        C::Update { primary_domain, force_https, wait, .. } => {
+        C::Update { primary_domain, force_https, warm, wait, .. } => {
+            if warm.keep_warm.is_some() {
+                let vault = fetch_site(client, &name).await?.vault_id;
+                keep_warm::apply(client, output, &vault, warm).await?;
+            }
             let primary_domain =
                 primary_domain.map(|host| if host == "none" { String::new() } else { host });
             update(

@@ -12,7 +12,8 @@ use super::{propagation, usage};
 use crate::{
     args::{
         WaitArgs,
-        tenants::{CapArgs, SuspendArgs},
+        keep_warm::WarmAllowance,
+        tenants::{CapArgs, OwnerLimitArgs, SuspendArgs},
     },
     client::{Admin, Client},
     failure::Failure,
@@ -77,15 +78,24 @@ pub(super) async fn limit(
     kind: Kind,
     name: String,
     CapArgs { wait, traffic }: CapArgs,
-    max_frost_per_day: Option<u64>,
+    owner: Option<OwnerLimitArgs>,
 ) -> Result<CommandOutcome, Failure> {
+    let OwnerLimitArgs { budget, warm_allowance } = owner.unwrap_or_default();
+    let warm_allowance_bytes = warm_allowance.and_then(WarmAllowance::bytes);
     let request = SetLimitsRequest {
         subject: kind.subject(name),
         traffic_cap_bytes: traffic.map(ByteSize::bytes),
-        max_frost_per_day,
+        max_frost_per_day: budget,
+        warm_allowance_bytes,
+        default_warm_allowance: warm_allowance == Some(WarmAllowance::Default),
     };
     let rpc = async |admin: &mut Admin, request| admin.tenants.set_limits(request).await;
     let response = client.call(LABEL, request, rpc).await?;
+    let stored = response.limits.as_ref().and_then(|limits| limits.warm_allowance_bytes);
+    if warm_allowance_bytes.is_some() && stored.is_none() {
+        let told = "the control plane ignored --warm-allowance; upgrade it";
+        return Err(Failure::Declined { told: told.to_owned() });
+    }
     report(client, output, response.limits, response.change, &wait).await
 }
 

@@ -92,7 +92,7 @@ async fn send(
     client.call("the usage summary", request, rpc).await
 }
 
-pub(super) fn limits_table(all: &[Limits]) -> Table<7> {
+pub(super) fn limits_table(all: &[Limits]) -> Table<8> {
     let mut table = Table::new([
         "NAME",
         "KIND",
@@ -100,8 +100,12 @@ pub(super) fn limits_table(all: &[Limits]) -> Table<7> {
         "TRAFFIC",
         "MONTHLY CAP",
         "DAILY BUDGET LEFT",
+        "WARM ALLOWANCE",
         "STATE",
     ]);
+    if all.iter().all(|it| it.warm_allowance_bytes.is_none()) {
+        table.hide(&["WARM ALLOWANCE"]);
+    }
     for it in all {
         let caps = [(it.operator_cap_bytes, "operator"), (it.tenant_cap_bytes, "tenant")];
         let cap = caps.into_iter().filter(|(bytes, _)| *bytes > 0).min();
@@ -122,6 +126,7 @@ pub(super) fn limits_table(all: &[Limits]) -> Table<7> {
             text::bytes(it.traffic_bytes).into(),
             cap.into(),
             it.budget.map_or(NOTHING.to_owned(), remaining).into(),
+            it.warm_allowance_bytes.map_or(NOTHING.to_owned(), text::bytes).into(),
             state.into(),
         ]);
     }

@@ -14,7 +14,7 @@ use wcdn_proto::{
 
 use super::{
     confirm::confirm,
-    propagation, reserved_names, secrets, server_side_encryption,
+    keep_warm, propagation, reserved_names, secrets, server_side_encryption,
     tenants::{self, Kind},
 };
 use crate::{
@@ -78,6 +78,7 @@ pub(super) async fn run(
             print_vault(output, vault, None)?;
             Ok(CommandOutcome::Done)
         }
+        C::WarmStatus { vault } => keep_warm::show(client, output, vault).await,
         C::Update { vault, name, owner, no_tags, change, wait } => {
             let tags = no_tags || !change.tags.is_empty();
             let request = UpdateVaultRequest {
@@ -108,6 +109,7 @@ pub(super) async fn run(
             } else if change.access.is_some() {
                 server_side_encryption::warn_if_public(&vault);
             }
+            keep_warm::apply(client, output, &vault.id, change.warm).await?;
             let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
         }
@@ -233,7 +235,10 @@ async fn create(
     if args.server_side_encryption {
         server_side_encryption::confirm_enabled(&vault)?;
     }
+    // The vault exists even if the next call fails, so it is printed first.
+    let id = vault.id.clone();
     print_vault(output, vault, None)?;
+    keep_warm::apply(client, output, &id, args.warm).await?;
     Ok(CommandOutcome::Done)
 }
 

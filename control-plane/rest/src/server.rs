@@ -198,6 +198,8 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(domains, set_certificate))
         .routes(route!(domains, delete_certificate))
         .routes(route!(domains, remove))
+        .routes(route!(vaults::keep_warm, get))
+        .routes(route!(vaults::keep_warm, set))
         .routes(route!(vaults::catalog, export))
         .routes(route!(vaults::catalog, import))
         .routes(route!(imports, list))

@@ -51,7 +51,7 @@ pub(crate) async fn resume(call: ApiCall, body: Body) -> Result<Response, Proble
     Ok(changed(response.limits, response.change))
 }
 
-/// Set a traffic cap or a storage budget
+/// Set a traffic cap, a storage budget or a warm allowance
 ///
 /// Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
 /// exceed a budget wait.

@@ -214,6 +214,8 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "ImportFiles"
                 | "ImportCatalog"
                 | "ExportCatalog"
+                | "GetKeepWarm"
+                | "SetKeepWarm"
                 | "CreateLink"
                 | "GetLinkSecret"
                 | "GetS3Credentials"
@@ -286,6 +288,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
                 ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
                 (_, "/current" | "/export-key") => json!({"version": 1}),
                 (_, "/export") => json!({}),
+                (_, "/keep-warm") => json!({"enabled": true}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),
                 (_, "/link-key/rotate" | "/rotate" | "/cordon" | "/uncordon" | "/drain") => {

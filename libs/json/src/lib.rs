@@ -21,6 +21,7 @@ pub mod file_keys;
 pub mod files;
 pub mod fleet;
 pub mod imports;
+pub mod keep_warm;
 pub mod keys;
 pub mod members;
 pub mod origins;

@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{
+    keys::given,
     purge::Change,
     renewals::{Funding, RenewalForecast},
     some, time,
@@ -55,6 +56,10 @@ pub struct NewLimits {
     traffic_cap_bytes: Option<u64>,
     /// An owner's storage budget for any 24 hours in FROST, or 0 to remove it. Requires an unrestricted API key.
     max_frost_per_day: Option<u64>,
+    /// The bytes that an owner may keep warm in each region. With 0, nothing is warm. Null restores the deployment's
+    /// default. Requires an unrestricted API key.
+    #[serde(with = "given")]
+    warm_allowance_bytes: Option<Option<u64>>,
 }
 
 /// The limits of one site, vault or owner, and their use.
@@ -82,6 +87,10 @@ pub struct TenantLimits {
     restriction: Option<String>,
     /// The number of vaults that the subject covers, including those of sites.
     vaults: u64,
+    /// The bytes that the owner may keep warm in each region. Omitted if the deployment's default applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    warm_allowance_bytes: Option<u64>,
 }
 
 /// A limit on storage purchases in any 24 hours, in FROST (10⁻⁹ WAL).
@@ -115,7 +124,7 @@ pub struct UsageSummary {
     stored_bytes: u64,
     /// The deployment's budget. Null if there is none, or if the API key is restricted.
     budget: Option<Budget>,
-    /// Up to 10,000 subjects that are suspended, or have a cap or a budget.
+    /// Up to 10,000 subjects that are suspended, or have a cap, a budget or a warm allowance.
     limits: Vec<TenantLimits>,
     /// The 20 vaults whose files expire first, in that order.
     expiries: Vec<NextExpiry>,
@@ -157,11 +166,20 @@ impl From<Resumption> for admin::ResumeRequest {
 
 impl From<NewLimits> for admin::SetLimitsRequest {
     fn from(body: NewLimits) -> Self {
-        let NewLimits { site, vault, owner, traffic_cap_bytes, max_frost_per_day } = body;
+        let NewLimits {
+            site,
+            vault,
+            owner,
+            traffic_cap_bytes,
+            max_frost_per_day,
+            warm_allowance_bytes,
+        } = body;
         Self {
             subject: Some(admin::LimitSubject { site, vault, owner }),
             traffic_cap_bytes,
             max_frost_per_day,
+            warm_allowance_bytes: warm_allowance_bytes.flatten(),
+            default_warm_allowance: warm_allowance_bytes == Some(None),
         }
     }
 }
@@ -176,6 +194,7 @@ impl From<admin::Limits> for TenantLimits {
             tenant_cap_bytes: it.tenant_cap_bytes,
             traffic_bytes: it.traffic_bytes,
             vaults: it.vaults,
+            warm_allowance_bytes: it.warm_allowance_bytes,
             suspended_at: time(it.suspended_at_ms),
             reason: some(it.reason),
             budget: it.budget.map(Into::into),

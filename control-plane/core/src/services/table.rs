@@ -10,7 +10,7 @@ use crate::{
     auth::Operation,
     doctor, domains, explain, files, fleet,
     fleet::ops::{pins, preloads, regions},
-    imports, keys, log, members, origins,
+    imports, keep_warm, keys, log, members, origins,
     origins::ops::health,
     publishing, purge,
     purge::ops::{blocks, hooks, receipts},
@@ -108,6 +108,10 @@ handlers! {
     StopImport              => imports::ops::stop(records).await;
     ImportFiles             => imports::ops::add(records, importer).await;
     ImportCatalog           => imports::ops::catalog::import(records, importer).await;
+
+    // KeepWarmService
+    GetKeepWarm             => keep_warm::ops::get(records, nodes).await;
+    SetKeepWarm             => keep_warm::ops::set(records, nodes).await;
 
     // KeyService
     CreateKey               => keys::ops::create(records, access).await;

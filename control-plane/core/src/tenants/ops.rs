@@ -6,7 +6,7 @@ use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     now_ms,
-    tenants::model::{AboveOperatorCap, LimitChange, Subject},
+    tenants::model::{AboveOperatorCap, LimitChange, Subject, WarmAllowance},
 };
 
 use crate::{
@@ -40,12 +40,25 @@ pub async fn set_limits(
     caller: &Caller,
     request: admin::SetLimitsRequest,
 ) -> Result<admin::SetLimitsResponse, Refusal> {
-    let admin::SetLimitsRequest { subject, traffic_cap_bytes: cap, max_frost_per_day } = request;
+    let warm_allowance = parse_warm_allowance(&request)?;
+    let admin::SetLimitsRequest { subject, traffic_cap_bytes: cap, max_frost_per_day, .. } =
+        request;
     let is_owner = subject.as_ref().is_some_and(|subject| !subject.owner.is_empty());
     let (is_tenant, deployment) = (caller.key.settings.is_bound(), storing.max_frost_per_day);
     let change = match (cap, max_frost_per_day) {
-        (None, None) => {
-            return Err(Refusal::invalid("traffic_cap_bytes", "is missing; set a cap or a budget"));
+        _ if warm_allowance.is_some() && is_tenant => {
+            return Err(Refusal::BeyondCaller {
+                what: "only an operator can set a warm allowance".to_owned(),
+            });
+        }
+        _ if warm_allowance.is_some() && !is_owner => {
+            return Err(Refusal::invalid("warm_allowance_bytes", "can only be set for an owner"));
+        }
+        (None, None) if warm_allowance.is_none() => {
+            return Err(Refusal::invalid(
+                "traffic_cap_bytes",
+                "is missing; set a cap, a budget or a warm allowance",
+            ));
         }
         (_, Some(_)) if is_tenant => {
             return Err(Refusal::BeyondCaller {
@@ -62,10 +75,24 @@ pub async fn set_limits(
             return Err(Refusal::invalid("max_frost_per_day", problem));
         }
         (Some(cap), None) if is_tenant => LimitChange::TenantCap(cap),
-        _ => LimitChange::ByOperator { cap, max_frost_per_day },
+        _ => LimitChange::ByOperator { cap, max_frost_per_day, warm_allowance },
     };
     let (limits, change) = apply(urls, caller, subject, change).await?;
     Ok(admin::SetLimitsResponse { limits, change })
+}
+
+fn parse_warm_allowance(
+    request: &admin::SetLimitsRequest,
+) -> Result<Option<WarmAllowance>, Refusal> {
+    match (request.warm_allowance_bytes, request.default_warm_allowance) {
+        (Some(_), true) => Err(Refusal::invalid(
+            "warm_allowance_bytes",
+            "cannot be combined with default_warm_allowance",
+        )),
+        // The largest storable allowance is effectively unlimited.
+        (Some(bytes), false) => Ok(Some(WarmAllowance::Bytes(bytes.min(i64::MAX as u64)))),
+        (None, is_default) => Ok(is_default.then_some(WarmAllowance::Default)),
+    }
 }
 
 /// Stores a change and notifies the edges. Every change is idempotent, so a caller can retry after a failed notification.

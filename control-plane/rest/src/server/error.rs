@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 47] = [
+const SENT_AS: [(&str, &str); 49] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -152,6 +152,8 @@ const SENT_AS: [(&str, &str); 47] = [
     ("key_pem", "keyPem"),
     ("max_frost_per_day", "maxFrostPerDay"),
     ("traffic_cap_bytes", "trafficCapBytes"),
+    ("warm_allowance_bytes", "warmAllowanceBytes"),
+    ("default_warm_allowance", "warmAllowanceBytes"),
 ];
 
 /// Messages within others, whose fields stand for themselves in JSON.

@@ -129,6 +129,8 @@ operations! {
     EmptyVault          [FilesWrite]                 Owner       FILE_DELETE          [emptyVault(404, 409)];
     DeleteVault         [FilesWrite]                 Owner       VAULT_DELETE         [deleteVault(404, 409, 412)];
     ExportCatalog       [FilesWrite]                 Owner       VAULT_EXPORT         [exportCatalog(404)];
+    GetKeepWarm         [FilesRead]                  Viewer      -                    [getKeepWarm(404)];
+    SetKeepWarm         [FilesWrite]                 Owner       VAULT_UPDATE         [setKeepWarm(404)];
     ListReservedNames   [FilesRead]                  -           -                    [listReservedNames];
     ReleaseReservedName [FilesWrite]                 -           VAULT_RELEASE_NAME   [releaseReservedName(404)];
 
