@@ -47,6 +47,11 @@ const store = createMockState(() => [
   }),
 ]);
 
+export function mockWarmAllowance(owner: string): number {
+  const limits = store.value.find(({ kind, name }) => kind === "owner" && name === owner);
+  return limits?.warmAllowanceBytes ?? 10 * 2 ** 30;
+}
+
 const mockExpiry = (vault: string, days: number, files: number, renews: boolean): NextExpiry => ({
   vault,
   files,
@@ -102,6 +107,9 @@ export const handlers: MockHandlers = {
     const limits = existing ?? mockLimits(kind, name, { trafficBytes: 0 });
     if (!existing) store.value.push(limits);
     limits.operatorCapBytes = body.trafficCapBytes ?? limits.operatorCapBytes;
+    if (body.warmAllowanceBytes !== undefined) {
+      limits.warmAllowanceBytes = body.warmAllowanceBytes ?? undefined;
+    }
     return { limits, change: recordCacheChange("names", 1) };
   },
   getUsageSummary: ({ owner }) => {

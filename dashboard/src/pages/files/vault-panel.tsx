@@ -11,6 +11,7 @@ import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { describeEncryption, PlainTextNotice } from "./encryption";
+import { KeepWarmPanel } from "./keep-warm/panel";
 import { SignedUrlDialog } from "./link-dialog";
 import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
@@ -73,6 +74,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
           </div>
         </PanelBody>
       </Panel>
+      <KeepWarmPanel vaultId={vault.id} noun="vaults" name={vault.name} />
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
       {dialog === "link" && (
         <SignedUrlDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />

@@ -72,6 +72,9 @@ const COLUMNS: readonly Column<TenantLimits>[] = [
         )}
         <CapMeter limits={limits} />
         {limits.budget && <BudgetMeter label={text.budget} budget={limits.budget} />}
+        {limits.warmAllowanceBytes !== undefined && (
+          <p>{text.warmAllowance(formatQuantity(byteQuantity(limits.warmAllowanceBytes)))}</p>
+        )}
       </div>
     ),
   },

@@ -51,6 +51,7 @@ export const words = selectTranslation({
       budget: "Budget per 24 hours",
       operatorCap: "Monthly traffic cap (set by the operator)",
       tenantCap: "Monthly traffic cap (set by the tenant)",
+      warmAllowance: (size: string) => `Warm allowance: ${size}`,
       limit: "Limits",
       used: (used: string, max: string) => `${used} of ${max}`,
       suspended: "Suspended",
