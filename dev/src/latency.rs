@@ -9,12 +9,17 @@ use std::{str::FromStr, time::Duration};
 pub struct Latency {
     /// Time that an aggregator waits before it handles a request.
     pub aggregator: Duration,
+    /// Time that an aggregator takes for a response in its cache. `None` if aggregators have no cache.
+    pub aggregator_hit: Option<Duration>,
     /// Rate at which an aggregator sends on each connection, in MiB/s. 0 means no limit.
     pub connection_mib_s: f64,
     /// Time that a storage node takes to respond.
     pub storage_node: Duration,
-    /// Percentage of storage nodes that are down. Aggregators and publishers are not affected.
+    /// Percentage of storage nodes that are down. Publishers are not affected.
     pub storage_nodes_down_percent: usize,
+    /// Percentage of storage nodes that are down and never respond, which affects aggregators' ranges and quilt files.
+    /// The other nodes that are down close the connection.
+    pub storage_nodes_silent_percent: usize,
     /// Time that a publisher takes to store a blob after receiving it.
     pub publisher: Duration,
     /// Time that a full node waits before it handles a call.
@@ -25,7 +30,10 @@ pub struct Latency {
 
 /// An error for a name that is not a latency profile.
 #[derive(Debug, thiserror::Error)]
-#[error("unknown latency profile {0:?}; use instant or mainnet")]
+#[error(
+    "unknown latency profile {0:?}; use instant, mainnet or mainnet:silent=N, \
+     where N is a multiple of 4 from 0 to 32"
+)]
 pub struct UnknownProfile(String);
 
 /// The behavior of a storage node that is down.
@@ -44,9 +52,11 @@ impl Latency {
     /// No delays and no outages.
     pub const INSTANT: Self = Self {
         aggregator: Duration::ZERO,
+        aggregator_hit: None,
         connection_mib_s: 0.0,
         storage_node: Duration::ZERO,
         storage_nodes_down_percent: 0,
+        storage_nodes_silent_percent: 0,
         publisher: Duration::ZERO,
         full_node: Duration::ZERO,
         replica_lag: Duration::ZERO,
@@ -56,9 +66,11 @@ impl Latency {
     /// assumptions.
     pub const MAINNET: Self = Self {
         aggregator: Duration::from_millis(2_300),
+        aggregator_hit: Some(Duration::from_millis(20)),
         connection_mib_s: 4.0,
         storage_node: Duration::from_millis(300),
         storage_nodes_down_percent: 16,
+        storage_nodes_silent_percent: 8,
         publisher: Duration::from_secs(20),
         full_node: Duration::from_millis(50),
         replica_lag: Duration::from_secs(1),
@@ -68,6 +80,16 @@ impl Latency {
     #[must_use]
     pub const fn with_instant_publisher(self) -> Self {
         Self { publisher: Duration::ZERO, ..self }
+    }
+
+    /// Returns the same profile with this percentage of silent storage nodes. One node is 4%.
+    #[must_use]
+    pub fn with_silent_percent(self, percent: usize) -> Self {
+        Self {
+            storage_nodes_down_percent: self.storage_nodes_down_percent.max(percent),
+            storage_nodes_silent_percent: percent,
+            ..self
+        }
     }
 
     /// Returns the profile's name for `--latency`, or `custom`.
@@ -83,11 +105,18 @@ impl Latency {
         }
     }
 
-    /// Returns the outage of the storage node with this index. Outages are evenly spaced, and alternate in kind.
+    /// Returns the outage of the storage node with this index. Outages of both kinds are evenly spaced.
     pub(crate) fn outage(&self, node: usize) -> Option<Outage> {
-        let down_among = |count| count * self.storage_nodes_down_percent / 100;
-        let kind = if down_among(node) % 2 == 0 { Outage::Hang } else { Outage::Refuse };
-        (down_among(node + 1) > down_among(node)).then_some(kind)
+        let down_among = |count: usize| count * self.storage_nodes_down_percent / 100;
+        let earlier = down_among(node);
+        if down_among(node + 1) == earlier {
+            return None;
+        }
+        let silent_among = |down: usize| {
+            (down * self.storage_nodes_silent_percent).div_ceil(self.storage_nodes_down_percent)
+        };
+        let is_silent = silent_among(earlier + 1) > silent_among(earlier);
+        Some(if is_silent { Outage::Hang } else { Outage::Refuse })
     }
 }
 
@@ -98,6 +127,13 @@ impl FromStr for Latency {
     type Err = UnknownProfile;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
+        // Walrus tolerates the loss of a third of its shards.
+        if let Some(percent) = text.strip_prefix("mainnet:silent=")
+            && let Ok(percent @ 0..=32) = percent.parse::<usize>()
+            && percent.is_multiple_of(4)
+        {
+            return Ok(Self::MAINNET.with_silent_percent(percent));
+        }
         let found = PROFILES.into_iter().find(|(name, _)| *name == text);
         found.map(|(_, profile)| profile).ok_or_else(|| UnknownProfile(text.to_owned()))
     }

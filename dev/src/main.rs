@@ -68,6 +68,7 @@ struct Args {
     network: WalrusNetwork,
     /// Delays of the Walrus simulator: instant or mainnet. With mainnet, aggregators take 2.3 s per request
     /// and send 4 MiB/s per connection, 16% of storage nodes are down, and the publisher takes 20 s.
+    /// Aggregators have caches, and 8% of storage nodes are silent; mainnet:silent=N sets that percentage.
     #[arg(long, value_name = "PROFILE", default_value = "instant")]
     latency: Latency,
     /// Number of edges in each region, from 1 to 5.

@@ -20,6 +20,7 @@ mod path_id;
 mod publisher;
 mod range;
 mod reading;
+mod response_cache;
 mod routes;
 mod saved;
 pub mod sites;
@@ -49,6 +50,7 @@ use self::{
     full_node::FullNode,
     identity::TlsIdentity,
     reading::SharedBandwidth,
+    response_cache::ResponseCache,
     sites::Sites,
     socket::{Cut, Socket},
     store::Store,
@@ -131,6 +133,7 @@ struct Daemon {
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
     line: SharedBandwidth,
+    cache: ResponseCache,
     max_body: usize,
     max_quilt_body: usize,
     /// What only a publisher knows.
@@ -197,6 +200,7 @@ impl Standin {
                 missed: Mutex::default(),
                 stats: Mutex::default(),
                 line: SharedBandwidth::default(),
+                cache: ResponseCache::default(),
                 max_body: options.max_body,
                 max_quilt_body: options.max_quilt_body,
                 memory: publisher::Memory::default(),

@@ -159,7 +159,7 @@ async fn index(daemon: &Daemon, id: &BlobId) -> Result<(Bytes, QuiltIndex), Refu
     let index = QuiltIndex::read(daemon.store.encoding(), std::slice::from_ref(&quilt));
     let index = index.map_err(|_| internal())?;
     let columns = index.patches().first().map_or(1, |patch| patch.start);
-    daemon.simulate_read(id, quilt.len(), &RequestedBlobRange::Columns(columns)).await?;
+    daemon.simulate_read(id, quilt.len(), &RequestedBlobRange::Columns(0..columns)).await?;
     Ok((quilt, index))
 }
 
@@ -169,7 +169,7 @@ async fn patch(
     quilt: Bytes,
     asked: &Parts,
 ) -> Result<Response, Refusal> {
-    let columns = RequestedBlobRange::Columns(id.end().saturating_sub(id.start()));
+    let columns = RequestedBlobRange::Columns(id.start()..id.end());
     daemon.simulate_read(&id.quilt(), quilt.len(), &columns).await?;
     let patch = quilt::read_patch(daemon.store.encoding(), &[quilt], id.start(), id.end());
     let patch = patch.map_err(|_| internal())?;

@@ -222,7 +222,12 @@ impl Chain {
 
     /// Whether a shard is assigned to a node in the current epoch.
     pub(super) fn is_owner(&self, node: usize, shard: u16) -> bool {
-        shard_owner(&self.state.lock().committee, shard) == Some(node)
+        self.owner(shard) == Some(node)
+    }
+
+    /// Returns the index of the node that owns a shard in the current epoch.
+    pub(super) fn owner(&self, shard: u16) -> Option<usize> {
+        shard_owner(&self.state.lock().committee, shard)
     }
 
     /// Whether a node has a shard's slivers of a blob that was stored at `stored_at`. `None` if it does not have the shard.

@@ -29,6 +29,7 @@ use self::meter::InFlight;
 use super::{
     Daemon, Kind,
     answer::{Aip, internal, too_many},
+    response_cache::Lookup,
     socket::{Cut, Ending},
     storage_node,
 };
@@ -71,7 +72,8 @@ pub struct Faults {
     /// once all that a request needs is there. At once if 0.
     pub read_mib_s: f64,
     /// Aggregators: the share of each blob's rows that no storage node gives. A range that touches one
-    /// is 500 after ten seconds; whole blobs are put together without them. Storage nodes: these rows, and the same
+    /// is 500 after ten seconds; whole blobs are put together without them. A quilt file or index on a lost column
+    /// takes ten seconds and a whole read. Storage nodes: these rows, and the same
     /// share of those that extend a blob, are not answered.
     pub dead_rows: f64,
     /// Aggregators: answer a range with the whole blob.
@@ -145,6 +147,8 @@ pub struct Faults {
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Stats {
     requests: u64,
+    /// Number of requests whose response was in an aggregator's cache.
+    cache_hits: u64,
     /// Number of requests whose response is incomplete and whose connection is still open.
     pub(super) in_flight: u64,
     /// Response body bytes handed to connections. If a client disconnects, this includes what was still buffered.
@@ -221,8 +225,17 @@ pub(super) async fn before(
     if rand::random::<f64>() < faults.latency_share.unwrap_or(1.0) {
         delay = Duration::from_millis(faults.latency_ms);
     }
+    let mut lookup = Lookup::Uncacheable;
     match daemon.kind {
-        Kind::Aggregator => (delay, mib_s) = (delay + latency.aggregator, latency.connection_mib_s),
+        Kind::Aggregator => {
+            if latency.aggregator_hit.is_some() {
+                lookup = daemon.cache.lookup(&request);
+            }
+            let is_hit = matches!(lookup, Lookup::Hit(_));
+            daemon.stats.lock().cache_hits += u64::from(is_hit);
+            delay += latency.aggregator_hit.filter(|_| is_hit).unwrap_or(latency.aggregator);
+            mib_s = latency.connection_mib_s;
+        }
         Kind::StorageNode(node) => match latency.outage(node) {
             Some(Outage::Hang) => pending().await,
             outage => {
@@ -242,7 +255,7 @@ pub(super) async fn before(
         sleep(delay).await;
     }
     let respond_at = Instant::now() + overlapped;
-    let mut response = respond(&daemon, &faults, request, next).await;
+    let mut response = respond(&daemon, &faults, lookup, request, next).await;
     if let Some(at) = faults.hold_at {
         response = hold::hold_body(response, at, changed).await;
     }
@@ -261,7 +274,13 @@ fn is_resume(request: &Request) -> bool {
 }
 
 /// Returns the daemon's response, or the one that a fault replaces it with.
-async fn respond(daemon: &Daemon, faults: &Faults, request: Request, next: Next) -> Response {
+async fn respond(
+    daemon: &Daemon,
+    faults: &Faults,
+    lookup: Lookup,
+    request: Request,
+    next: Next,
+) -> Response {
     if faults.refuse {
         let mut response = Response::new(Body::empty());
         response.extensions_mut().insert(Refused);
@@ -276,7 +295,7 @@ async fn respond(daemon: &Daemon, faults: &Faults, request: Request, next: Next)
     }
     let cut = request.extensions().get::<Cut>().cloned();
     let response = match daemon.kind {
-        Kind::Aggregator => proxy::forward(daemon, faults, request, next).await,
+        Kind::Aggregator => proxy::forward(daemon, faults, lookup, request, next).await,
         Kind::Publisher | Kind::StorageNode(_) => next.run(request).await,
     };
     if faults.damage() && daemon.kind != Kind::Publisher && response.status().is_success() {

@@ -10,7 +10,7 @@ use tokio::{
     sync::Semaphore,
     time::{Instant, sleep},
 };
-use wcdn_walrus::BlobId;
+use wcdn_walrus::{BlobId, shard_of};
 
 use super::{
     Daemon,
@@ -18,6 +18,7 @@ use super::{
     faults::Faults,
     slivers::MISSING_SLIVER_TIMEOUT,
 };
+use crate::latency::Outage;
 
 /// Time that an aggregator spends on an unavailable blob: six attempts with backoff.
 const UNAVAILABLE_BLOB_DELAY_MS: u64 = 17_000;
@@ -29,8 +30,8 @@ pub(super) enum RequestedBlobRange {
     Whole { is_checked: bool },
     /// A byte range, which requires every row that overlaps it.
     Bytes(Range<usize>),
-    /// A number of columns, for files in a quilt.
-    Columns(u16),
+    /// The columns of a quilt's file or index.
+    Columns(Range<u16>),
 }
 
 /// The network link that all reads of an aggregator share.
@@ -85,14 +86,22 @@ impl Daemon {
             RequestedBlobRange::Bytes(range) => {
                 let row = usize::from(encoding.columns()) * symbol;
                 let rows = range.start / row..range.end.div_ceil(row);
-                if rows.clone().any(|row| faults.is_row_lost(id, row)) {
+                if rows.clone().any(|row| self.is_pair_silent(&faults, id, row)) {
                     sleep(MISSING_SLIVER_TIMEOUT).await;
                     return Err(internal().into());
                 }
                 rows.len() * row
             }
-            RequestedBlobRange::Columns(count) => {
-                usize::from(*count) * usize::from(encoding.rows()) * symbol
+            RequestedBlobRange::Columns(columns) => {
+                let mut pairs =
+                    columns.clone().filter_map(|it| (encoding.n_shards() - 1).checked_sub(it));
+                if pairs.any(|pair| self.is_pair_silent(&faults, id, pair.into())) {
+                    // Unlike a range, a quilt read falls back to decoding the whole blob.
+                    sleep(MISSING_SLIVER_TIMEOUT).await;
+                    length
+                } else {
+                    columns.len() * usize::from(encoding.rows()) * symbol
+                }
             }
         };
         self.line.occupy_for(faults.time_to_read(bytes)).await;
@@ -100,6 +109,15 @@ impl Daemon {
             return Err(internal().into());
         }
         Ok(())
+    }
+
+    /// Returns whether a sliver pair is on a storage node that never responds, because of a fault or the latency profile.
+    fn is_pair_silent(&self, faults: &Faults, id: &BlobId, pair: usize) -> bool {
+        let n_shards = self.store.encoding().n_shards();
+        let shard = u16::try_from(pair).ok().map(|pair| shard_of(id, pair, n_shards));
+        let owner = shard.and_then(|shard| self.chain.owner(shard));
+        let outage = owner.and_then(|node| self.latency.lock().outage(node));
+        outage == Some(Outage::Hang) || faults.is_row_lost(id, pair)
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{
     Router,
     body::Body,
-    extract::Request,
+    extract::{Request, State},
     middleware::{self, Next},
     response::Response,
 };
@@ -21,7 +21,9 @@ pub(super) fn with_manners(daemon: Arc<Daemon>) -> Router {
         Kind::Publisher => {
             (publisher::routes(), status.merge(publisher::own_routes()).merge(control::routes()))
         }
-        Kind::Aggregator => (aggregator::routes(), status),
+        Kind::Aggregator => {
+            (aggregator::routes(), status.route("/_cache", axum::routing::delete(clear_cache)))
+        }
         Kind::StorageNode(_) => {
             (storage_node::routes().merge(symbols::routes()), storage_node::health_route())
         }
@@ -32,6 +34,10 @@ pub(super) fn with_manners(daemon: Arc<Daemon>) -> Router {
         .merge(faults::routes())
         .layer(middleware::from_fn(cors))
         .with_state(daemon)
+}
+
+async fn clear_cache(State(daemon): State<Arc<Daemon>>) {
+    daemon.cache.clear();
 }
 
 /// CORS as the real daemons have it: everything allowed, nothing exposed, `OPTIONS` answered.

@@ -7,12 +7,13 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 
-use super::{Aip, Daemon, Faults, blob_in};
+use super::{Aip, Daemon, Faults, Lookup, blob_in};
 
 /// Passes a request to the aggregator's routes, and changes the response as `faults` specify.
 pub(super) async fn forward(
     daemon: &Daemon,
     faults: &Faults,
+    lookup: Lookup,
     request: Request,
     next: Next,
 ) -> Response {
@@ -25,7 +26,7 @@ pub(super) async fn forward(
     if !bypasses && cached.is_some_and(|id| daemon.missed.lock().contains_key(&id)) {
         return Aip::BLOB_NOT_FOUND.into_response();
     }
-    let mut response = next.run(request).await;
+    let mut response = daemon.cache.serve(lookup, next.run(request)).await;
     if let Some(id) = cached {
         match response.status() {
             StatusCode::NOT_FOUND => daemon.missed.lock().insert(id, 1),

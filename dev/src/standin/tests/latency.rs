@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::{Instant, pause, timeout};
 
 use super::*;
-use crate::Topology;
+use crate::{Topology, latency::Outage};
 
 const MIB: usize = 1 << 20;
 
@@ -26,7 +26,7 @@ async fn stats(daemon: &BaseUrl) -> Value {
 async fn faults_add_to_the_profile_and_clearing_them_keeps_it() {
     let walrus = walrus(|_| {}).await;
     let path = format!("/v1/blobs/{}", walrus.store(vec![b'x'; 2 * MIB]).await);
-    walrus.standin.set_latency(Latency::MAINNET);
+    walrus.standin.set_latency(Latency { aggregator_hit: None, ..Latency::MAINNET });
     pause();
     let read = || tenths(get(walrus.reads_from(), &path, ""));
     assert_eq!(read().await, 23 + 5);
@@ -50,7 +50,7 @@ async fn the_publisher_is_slow_except_while_seeding() {
 }
 
 #[tokio::test]
-async fn sixteen_percent_of_storage_nodes_are_down_but_aggregators_serve_every_row() {
+async fn sixteen_percent_of_storage_nodes_are_down_and_the_silent_ones_break_ranges() {
     let latency = Latency::MAINNET.with_instant_publisher();
     let topology = Topology { latency, ..Topology::for_tests() };
     let starting = crate::walrus::start(&topology, Ipv4Addr::LOCALHOST.into(), Default::default());
@@ -69,7 +69,11 @@ async fn sixteen_percent_of_storage_nodes_are_down_but_aggregators_serve_every_r
     let count = |outcome| replies.iter().filter(|reply| **reply == outcome).count();
     assert_eq!([Some(true), Some(false), None].map(count), [21, 2, 2], "served, refused, hung");
     assert_eq!(tenths(get(&standin.storage_node_urls[0], &metadata, "")).await, 3);
-    assert_eq!(get(&standin.aggregator_urls[0], &blob, "bytes=0-9999").await.0, 206);
+    let aggregator = &standin.aggregator_urls[0];
+    assert_eq!(get(aggregator, &blob, "bytes=0-9999").await.0, 500);
+    assert_eq!(get(aggregator, &blob, "").await.0, 200);
+    standin.set_latency(latency.with_silent_percent(0));
+    assert_eq!(get(aggregator, &blob, "bytes=0-9999").await.0, 206);
 }
 
 #[tokio::test]
@@ -92,4 +96,36 @@ async fn stats_count_sent_bytes_and_open_requests() {
     drop(response);
     let closed = async { while counters().await != [100 + (64 << 10), 0] {} };
     timeout(Duration::from_secs(60), closed).await.unwrap();
+}
+
+#[test]
+fn the_profile_name_sets_the_share_of_silent_nodes() {
+    for percent in (0..=32).step_by(4) {
+        let latency: Latency = format!("mainnet:silent={percent}").parse().unwrap();
+        let silent = (0..25).filter(|node| latency.outage(*node) == Some(Outage::Hang));
+        assert_eq!(silent.count() * 4, percent);
+    }
+    for percent in ["", "3", "36"] {
+        assert!(format!("mainnet:silent={percent}").parse::<Latency>().is_err());
+    }
+}
+
+#[tokio::test]
+async fn an_aggregator_caches_successful_responses_by_url() {
+    let walrus = walrus(|_| {}).await;
+    let aggregator = walrus.reads_from();
+    let blob = format!("/v1/blobs/{}", walrus.store("0123456789").await);
+    let range = format!("{blob}/byte-range?start=2&length=3");
+    let invalid = format!("{blob}/byte-range?start=2&length=30");
+    walrus.standin.set_latency(Latency::MAINNET);
+    pause();
+    exchange(aggregator, "GET", &blob, "cache-control: no-store\r\n", "").await;
+    for (path, repeated) in [(&blob, 0), (&range, 0), (&invalid, 23)] {
+        assert_eq!(tenths(get(aggregator, path, "")).await, 23, "{path}");
+        assert_eq!(tenths(get(aggregator, path, "")).await, repeated, "{path}");
+    }
+    assert_eq!(get(aggregator, &range, "").await, (200, b"234".to_vec()));
+    assert_eq!(stats(aggregator).await["cache_hits"], 3);
+    ask(aggregator, "DELETE", "/_cache", "").await;
+    assert_eq!(tenths(get(aggregator, &blob, "")).await, 23);
 }

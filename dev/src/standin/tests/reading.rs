@@ -163,3 +163,22 @@ async fn shares_and_speeds_that_make_no_sense_are_refused() {
         assert!(reply.starts_with("HTTP/1.1 400 "), "{faults}: {reply}");
     }
 }
+
+#[tokio::test]
+async fn a_quilt_file_or_index_on_a_silent_node_is_served_after_ten_seconds() {
+    let walrus = walrus(|_| {}).await;
+    let part =
+        QuiltPart { identifier: "a".into(), content: vec![b'x'; 100].into(), tags: [].into() };
+    let quilt = walrus.publisher.store_quilt(vec![part], StoreOptions::default()).await.unwrap();
+    let id = quilt.blob_id();
+    walrus.fault(json!({"dead_rows": 1.0})).await;
+    tokio::time::pause();
+    for (path, tenths) in [
+        (format!("/v1/blobs/by-quilt-patch-id/{}", quilt.patches[0].id), 100),
+        (format!("/v1/quilts/{id}/patches"), 100),
+        (format!("/v1/blobs/by-quilt-id/{id}/a"), 200),
+        (format!("/v1/blobs/{id}"), 0),
+    ] {
+        assert_eq!(timed(walrus.reads_from(), &path, "").await, (200, tenths), "{path}");
+    }
+}
