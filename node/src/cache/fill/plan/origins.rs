@@ -76,7 +76,9 @@ pub(super) fn usable(origins: &[OriginState]) -> Vec<usize> {
         usable.retain(|n| status(n).is_healthy);
     }
     let fastest = usable.iter().map(|n| status(n).speed.latency).min().unwrap_or_default();
-    usable.retain(|n| status(n).speed.latency <= fastest * 2 + Duration::from_secs(1));
+    // The fastest may have served only cache hits so far, so a normal cold latency excludes no origin.
+    let limit = (fastest * 2).max(Speed::ASSUMED.latency) + Duration::from_secs(1);
+    usable.retain(|n| status(n).speed.latency <= limit);
     usable.sort_by_key(|n| {
         let OriginStatus { speed, load, .. } = status(n);
         let run_time = speed.latency + speed.transfer_time(MIN_RUN_BYTES);
