@@ -37,6 +37,7 @@ pub struct Node {
 struct NodeHealth {
     breaker: Breaker<Instant>,
     latency: LatencyEstimator,
+    is_silent: bool,
 }
 
 /// Owners of one shard: the previous and the new one during an epoch change.
@@ -134,7 +135,19 @@ impl Node {
 
     /// Records a successful response, and clears the backoff.
     pub fn record_success(&self) {
-        self.health.lock().breaker.reset();
+        let mut health = self.health.lock();
+        health.breaker.reset();
+        health.is_silent = false;
+    }
+
+    /// Records that a row had to be decoded because the node did not respond.
+    pub(super) fn record_silence(&self) {
+        self.health.lock().is_silent = true;
+    }
+
+    /// Returns whether the node has served nothing since [`Self::record_silence`].
+    pub(super) fn is_silent(&self) -> bool {
+        self.health.lock().is_silent
     }
 
     #[doc(hidden)]

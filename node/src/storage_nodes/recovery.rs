@@ -4,7 +4,7 @@
 //! symbols, of which two thirds suffice.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     pin::pin,
     sync::Arc,
 };
@@ -51,7 +51,7 @@ enum SymbolEndpoint {
 impl StorageNodes {
     /// Returns the verified rows that storage nodes serve directly or that can be decoded from symbols.
     ///
-    /// Rows that are overdue are also decoded from symbols, while their requests continue.
+    /// Rows that are overdue, or whose node is known to be silent, are also decoded from symbols, while their requests continue.
     ///
     /// # Cancel safety
     /// Cancel safe.
@@ -63,11 +63,16 @@ impl StorageNodes {
     ) -> BTreeMap<u16, Bytes> {
         let mut direct: FuturesUnordered<_> =
             rows.iter().map(|row| self.row_from_owner(id, hashes, *row)).collect();
+        let mut awaited: BTreeSet<u16> =
+            rows.iter().copied().filter(|row| !self.is_row_owner_silent(id, *row)).collect();
         let mut found = BTreeMap::new();
         let overdue = self.nodes.average_latency().overdue_after(rows.len() * hashes.row_len());
         let receiving = async {
-            while let Some(row) = direct.next().await {
-                found.extend(row);
+            while !awaited.is_empty()
+                && let Some((row, bytes)) = direct.next().await
+            {
+                awaited.remove(&row);
+                found.extend(bytes.map(|bytes| (row, bytes)));
             }
         };
         let _overdue = timeout(overdue, receiving).await;
@@ -75,18 +80,30 @@ impl StorageNodes {
         let mut recovery = pin!(self.recover_rows(id, hashes, &missing).fuse());
         while missing.iter().any(|row| !found.contains_key(row)) {
             tokio::select! {
-                Some(row) = direct.next() => found.extend(row),
+                Some((row, bytes)) = direct.next() => if let Some(bytes) = bytes {
+                    awaited.remove(&row);
+                    found.insert(row, bytes);
+                },
                 rows = &mut recovery, if !recovery.is_terminated() => found.extend(rows.unwrap_or_default()),
                 else => break,
             }
         }
+        // Only decoded rows count: the other nodes responded, so the edge's own network is not the cause.
+        awaited.retain(|row| found.contains_key(row));
+        for node in awaited.into_iter().filter_map(|row| self.row_owner(id, row)) {
+            node.record_silence();
+        }
         found
+    }
+
+    /// Returns whether the row's storage node is silent, so that a range with this row probably times out at aggregators.
+    pub(crate) fn is_row_owner_silent(&self, id: &BlobId, row: u16) -> bool {
+        self.row_owner(id, row).is_some_and(|node| node.is_silent())
     }
 
     /// Returns whether the row's storage node failed recently, so that aggregators probably cannot read the row either.
     pub fn is_row_owner_down(&self, id: &BlobId, row: u16) -> bool {
-        let node = self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()));
-        node.is_some_and(|node| node.is_in_backoff())
+        self.row_owner(id, row).is_some_and(|node| node.is_in_backoff())
     }
 
     #[doc(hidden)]
@@ -95,18 +112,21 @@ impl StorageNodes {
         self.is_row_owner_down(id, row)
     }
 
+    fn row_owner(&self, id: &BlobId, row: u16) -> Option<Arc<Node>> {
+        self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()))
+    }
+
     /// Requests a row from the owners of its shard, unless they are unknown or have all just failed.
     async fn row_from_owner(
         &self,
         id: &BlobId,
         hashes: &SliverHashes,
         row: u16,
-    ) -> Option<(u16, Bytes)> {
-        let node = self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()))?;
-        if node.is_in_backoff() {
-            return None;
+    ) -> (u16, Option<Bytes>) {
+        if self.row_owner(id, row).is_none_or(|node| node.is_in_backoff()) {
+            return (row, None);
         }
-        Some((row, self.row(id, hashes, row).await?))
+        (row, self.row(id, hashes, row).await)
     }
 
     /// Decodes rows from unverified symbols, or from verified ones if that does not yield the right rows.
@@ -201,7 +221,7 @@ impl StorageNodes {
         };
         let mut order: Vec<_> = columns.values().flat_map(split).collect();
         order.shuffle(&mut rand::rng());
-        order.sort_by_cached_key(|(node, _)| node.is_in_backoff());
+        order.sort_by_cached_key(|(node, _)| node.is_in_backoff() || node.is_silent());
         order
     }
 }

@@ -219,3 +219,18 @@ async fn a_page_prefetches_the_quilts_of_its_assets_within_the_miss_budget() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn silent_storage_nodes_cost_one_whole_read_and_no_aggregator_is_blamed() {
+    let fleet = Fleet::single(with_rows).await;
+    let (id, body) = store(&fleet, 11, 8 * MIB).await;
+    fleet.fault_all(json!({"latency_ms": 500, "connection_mib_s": 4, "dead_rows": 0.3})).await;
+    fleet.fault_storage_nodes(json!({"without_slivers": true})).await;
+    let reply = fleet.get(&format!("/cdn/{id}")).await;
+    assert!(reply.complete && reply.body == body);
+    assert_eq!(aggregator_total(&fleet, "whole_reads").await, 1);
+    for outcome in ["refused", "timed_out"] {
+        let label = format!("outcome=\"{outcome}\"");
+        assert_eq!(fleet.metric("wcdn_origin_requests_total", &label).await, 0.0, "{label}");
+    }
+}

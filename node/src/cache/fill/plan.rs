@@ -2,6 +2,8 @@
 //!
 //! A *run* is one request for consecutive blocks. This module does no I/O and reads no clock.
 
+mod fallback;
+mod grid;
 mod origins;
 mod priority;
 mod run;
@@ -12,11 +14,11 @@ use tokio::time::Instant;
 
 pub(super) use self::origins::OriginStatus;
 use self::{
+    fallback::RangeTrial,
     origins::OriginState,
     priority::{Needed, RAMP_FACTOR},
-    run::Run,
+    run::{Hedge, Run},
 };
-use crate::origin::speed::{MAX_RUN_BYTES, MIN_RUN_BYTES, Speed};
 
 /// The download state of a body's blocks, and the runs in flight.
 #[derive(Debug)]
@@ -27,6 +29,7 @@ pub(super) struct Plan {
     origins: Vec<OriginState>,
     next_id: RunId,
     can_recover: bool,
+    trial: RangeTrial,
     /// Number of runs that may still be given priority.
     priority_runs_left: u32,
 }
@@ -101,6 +104,7 @@ impl Plan {
             origins: origins.into_iter().map(OriginState::new).collect(),
             next_id: 0,
             can_recover: true,
+            trial: RangeTrial::default(),
             priority_runs_left: MAX_PRIORITY_RUNS,
         }
     }
@@ -132,7 +136,7 @@ impl Plan {
         let candidates = origins::usable(&self.origins);
         let best = self.origins[*candidates.first()?].status.speed;
         let needed = self.needed(reads).into_iter().find(|it| self.is_unplanned(*it, best, now))?;
-        let has_priority = needed.is_awaited || needed.distance.is_some();
+        let has_priority = needed.has_priority();
         let mut available = candidates.iter().filter(|n| self.has_capacity(**n, has_priority));
         let (origin, permit) = available.find_map(|n| Some((*n, acquire(*n, has_priority)?)))?;
 
@@ -143,15 +147,14 @@ impl Plan {
                 run.blocks.end = start;
             }
         }
-        let connections = candidates.iter().map(|n| self.origins[*n].status.speed.connections());
-        let bytes = self.run_bytes(self.origins[origin].status.speed, connections.sum());
-        let bytes = needed.distance.map_or(bytes, |distance| bytes.min(distance * RAMP_FACTOR));
-        let wanted = self.block_index(bytes.next_multiple_of(self.layout.block_len)).max(1);
         let is_free = |block: &usize| self.is_unplanned(Needed::later(*block), best, now);
-        let free = 1 + (start + 1..self.blocks.len()).take_while(is_free).count();
+        let free = 1 + (start + 1..self.cell_of(start).end).take_while(is_free).count();
+        let wanted =
+            needed.distance.map_or(free, |bytes| self.block_index(bytes * RAMP_FACTOR).max(1));
         // A short remainder is not worth another request.
         let end = start + if free <= wanted + wanted / 2 { free } else { wanted };
         let id = self.add_run(origin, start..end, now, has_priority);
+        self.trial.record_request(end - start);
         self.origins[origin].status.load += 1;
         self.priority_runs_left -= u32::from(has_priority);
         Some(Request { id, permit, range: self.offset(start)..self.offset(end) })
@@ -159,6 +162,7 @@ impl Plan {
 
     /// Marks the runs that have missed their deadline, and returns the origin of each and the time waited.
     pub(super) fn mark_late_runs(&mut self, now: Instant) -> Vec<(usize, Duration)> {
+        self.start_due_hedges(now);
         let mut late = Vec::new();
         for n in 0..self.runs.len() {
             let run = &self.runs[n];
@@ -178,54 +182,12 @@ impl Plan {
         late
     }
 
-    /// Takes up to `count` blocks to read from storage nodes, and returns their offsets. Once all origins are late,
-    /// that includes blocks that were never requested.
-    pub(super) fn take_for_recovery(&mut self, reads: &[Range<u64>], count: usize) -> Vec<u64> {
-        let are_all_late =
-            !self.has_usable_origin() && self.origins.iter().any(OriginState::is_late);
-        if !self.can_recover || !are_all_late && !self.has_overdue_blocks() {
-            return Vec::new();
-        }
-        let mut taken = Vec::new();
-        for Needed { block, .. } in self.needed(reads) {
-            let is_planned = self.runs.iter().any(|run| run.claims(block));
-            let is_wanted = match self.blocks[block] {
-                BlockState::Overdue => !is_planned,
-                BlockState::Missing => !is_planned && are_all_late,
-                BlockState::Recovering | BlockState::Done => false,
-            };
-            if is_wanted && taken.len() < count {
-                self.blocks[block] = BlockState::Recovering;
-                taken.push(self.offset(block));
-            }
-        }
-        taken
-    }
-
-    /// Returns a block that storage nodes did not supply to the origins.
-    pub(super) fn record_unrecovered(&mut self, offset: u64) {
-        let block = self.block_index(offset);
-        if self.blocks[block] == BlockState::Recovering {
-            self.blocks[block] = BlockState::Missing;
-        }
-    }
-
-    /// Puts back a block that was taken for recovery but could not be started.
-    pub(super) fn defer_recovery(&mut self, offset: u64) {
-        let block = self.block_index(offset);
-        self.blocks[block] = BlockState::Overdue;
-    }
-
-    /// Stops using storage nodes.
-    pub(super) fn disable_recovery(&mut self) {
-        self.can_recover = false;
-        let overdue = self.blocks.iter_mut().filter(|state| **state == BlockState::Overdue);
-        overdue.for_each(|state| *state = BlockState::Missing);
-    }
-
     pub(super) fn record_head(&mut self, id: RunId, now: Instant) {
         if let Some(run) = self.runs.iter_mut().find(|run| run.id == id) {
             run.record_head(&mut self.origins[run.origin], now);
+            if !run.is_whole_blob() {
+                self.trial.record_response(run.blocks.len());
+            }
         }
     }
 
@@ -244,7 +206,7 @@ impl Plan {
         let others = self.runs.iter().filter(|other| other.origin == run.origin).count() as u64;
         let origin = &mut self.origins[run.origin];
         match failure {
-            Failure::RowsUnavailable if run.deadline.is_none() => {}
+            Failure::RowsUnavailable if run.is_whole_blob() => {}
             Failure::RowsUnavailable => {
                 origin.late_runs += u32::from(!run.is_late);
                 self.reassign(run.origin, run.sent_at, run.blocks);
@@ -263,8 +225,10 @@ impl Plan {
     /// Removes the runs that are complete, or whose next block came from another source. Returns each with its origin
     /// if it delivered anything.
     pub(super) fn take_finished_runs(&mut self) -> Vec<(RunId, Option<usize>)> {
+        let kept = self.extend_whole_blob_run();
         let is_finished = |run: &mut Run| {
-            run.blocks.is_empty() || self.blocks[run.blocks.start] == BlockState::Done
+            Some(run.id) != kept
+                && (run.blocks.is_empty() || self.blocks[run.blocks.start] == BlockState::Done)
         };
         let finished = self.runs.extract_if(.., is_finished);
         finished.map(|run| (run.id, (run.delivered > 0).then_some(run.origin))).collect()
@@ -301,14 +265,6 @@ impl Plan {
                 && self.runs.iter().filter(|run| !run.has_priority).count() < MAX_RUNS
     }
 
-    /// Returns the length of a full run. A small blob is spread over all connections.
-    fn run_bytes(&self, speed: Speed, connections: u64) -> u64 {
-        match self.layout.is_slice {
-            true => MAX_RUN_BYTES,
-            false => (self.layout.length / connections).clamp(MIN_RUN_BYTES, speed.run_bytes()),
-        }
-    }
-
     fn add_run(
         &mut self,
         origin: usize,
@@ -331,6 +287,7 @@ impl Plan {
             progress_at: None,
             deadline: Some(sent_at + head_timeout),
             is_late: false,
+            hedge: Hedge::Off,
             has_priority,
         });
         id
@@ -362,11 +319,7 @@ impl Plan {
         if late_origins == 1 && self.punctual_origins(origin, sent_at).next().is_some() {
             return true;
         }
-        for state in &mut self.blocks[blocks] {
-            if self.can_recover && *state == BlockState::Missing {
-                *state = BlockState::Overdue;
-            }
-        }
+        self.mark_overdue(blocks);
         false
     }
 

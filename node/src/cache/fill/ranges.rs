@@ -236,6 +236,15 @@ impl<'a> ParallelDownload<'a> {
         {
             let permit = permit.bypassing_cached_404(task.shared.cache.is_recently_certified(&id));
             let (bytes, total) = (self.verifier.in_blob(&range), self.verifier.hashes.length());
+            if let Some(nodes) = task.shared.verifier.storage_nodes()
+                && self
+                    .verifier
+                    .hashes
+                    .rows_of(&bytes)
+                    .any(|row| nodes.is_row_owner_silent(&id, row))
+            {
+                self.plan.schedule_hedge(run);
+            }
             let response = async move {
                 Download::open_byte_range(permit, &id, bytes, total, task.shared.pool.fetch()).await
             };

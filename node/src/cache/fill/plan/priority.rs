@@ -8,7 +8,7 @@ use super::{
     BlockState, Layout, Plan,
     run::{MIN_HEAD_TIMEOUT, RATE_WARM_UP, Run},
 };
-use crate::origin::speed::{MAX_RUN_BYTES, MIN_RUN_BYTES, Speed};
+use crate::origin::speed::{MAX_RUN_BYTES, Speed};
 
 /// A block that is needed.
 #[derive(Debug, Clone, Copy)]
@@ -35,6 +35,10 @@ impl Needed {
     pub(super) fn later(block: usize) -> Self {
         Self { block, is_awaited: false, distance: None }
     }
+
+    pub(super) fn has_priority(self) -> bool {
+        self.is_awaited || self.distance.is_some()
+    }
 }
 
 impl Plan {
@@ -51,7 +55,7 @@ impl Plan {
             let end = read.end.saturating_add(read_ahead).min(length).next_multiple_of(block_len);
             if self.priority_runs_left == 0 {
                 // Runs start at fixed offsets, so that scattered reads cannot cut them into single blocks.
-                let first = self.block_index(read.start - read.start % MIN_RUN_BYTES);
+                let first = self.cell_of(self.block_index(read.start)).start;
                 far.extend((first..self.block_index(end)).filter(is_missing).map(Needed::later));
                 continue;
             }
@@ -83,7 +87,12 @@ impl Plan {
         let is_in_time = |run: &Run| {
             let speed = self.origins[run.origin].status.speed;
             let measured = run.measured_rate(self.layout.block_len, now);
-            let before = (needed.block - run.blocks.start) as u64 * self.layout.block_len;
+            // The request for the whole blob keeps or loses a later cell as a unit, so that new runs start on the grid.
+            let cell_start = self.cell_of(needed.block).start;
+            let is_by_cell =
+                run.is_whole_blob() && !needed.has_priority() && cell_start > run.blocks.start;
+            let block = if is_by_cell { cell_start } else { needed.block };
+            let before = (block - run.blocks.start) as u64 * self.layout.block_len;
             let head = run.head_at.unwrap_or(run.sent_at + speed.latency).duration_since(now);
             let arrival = head
                 + Speed { rate: measured.unwrap_or(speed.rate), ..speed }.transfer_time(before);

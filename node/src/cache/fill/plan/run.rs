@@ -4,7 +4,7 @@ use std::{ops::Range, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{RunId, origins::OriginState};
+use super::{RunId, grid::MAX_CELL_BYTES, origins::OriginState};
 use crate::origin::speed::Speed;
 
 #[derive(Debug)]
@@ -23,6 +23,16 @@ pub(super) struct Run {
     pub(super) deadline: Option<Instant>,
     pub(super) is_late: bool,
     pub(super) has_priority: bool,
+    pub(super) hedge: Hedge,
+}
+
+/// Whether a run's blocks are also read from storage nodes before the run is late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Hedge {
+    Off,
+    /// From this time on, unless the head has arrived.
+    At(Instant),
+    Started,
 }
 
 /// Minimum time before a head is late. A cold read through an aggregator takes about 2.3 s on mainnet, however fast its
@@ -41,12 +51,16 @@ pub(super) const RATE_WARM_UP: Duration = Duration::from_secs(1);
 /// Returns the time after which the head of a run of `bytes` is late.
 pub(super) fn head_timeout(speed: Speed, bytes: u64) -> Duration {
     // An aggregator that does not stream reads this run together with the others in flight.
-    let competing = (bytes * speed.connections()).min(speed.window_bytes()).max(bytes);
+    let competing = (bytes.min(MAX_CELL_BYTES) * speed.connections()).max(bytes);
     let reading = Speed::ASSUMED.transfer_time(if speed.streams { 0 } else { competing });
     (speed.latency * 2).max(MIN_HEAD_TIMEOUT) + reading
 }
 
 impl Run {
+    pub(super) fn is_whole_blob(&self) -> bool {
+        self.deadline.is_none()
+    }
+
     /// Returns whether the plan counts on this run.
     pub(super) fn is_claiming(&self) -> bool {
         !self.is_late && (self.deadline.is_some() || self.head_at.is_some())
@@ -82,6 +96,7 @@ impl Run {
     /// Records the head. A late head does not count against the origin once it has arrived.
     pub(super) fn record_head(&mut self, origin: &mut OriginState, now: Instant) {
         (self.head_at, self.progress_at) = (Some(now), Some(now));
+        self.hedge = Hedge::Off;
         origin.slowest_head = origin.slowest_head.max(Some(now - self.sent_at));
         origin.responses += 1;
         origin.late_runs -= u32::from(std::mem::take(&mut self.is_late));

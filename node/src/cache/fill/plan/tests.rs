@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::origin::speed::{MAX_RUN_BYTES, Speed};
 
 const MIB: u64 = 1 << 20;
 const TICK: Duration = Duration::from_millis(10);
@@ -31,6 +32,10 @@ struct Simulation {
     requests: u64,
     transferred: u64,
     recovered: u64,
+    /// Blocks with a row on a silent storage node. A range request for one gets no response.
+    silent_blocks: Vec<usize>,
+    knows_silent_nodes: bool,
+    ranges: Vec<Range<u64>>,
 }
 
 impl Simulation {
@@ -53,6 +58,9 @@ impl Simulation {
             requests: 1,
             transferred: 0,
             recovered: 0,
+            silent_blocks: Vec::new(),
+            knows_silent_nodes: false,
+            ranges: Vec::new(),
         }
     }
 
@@ -68,7 +76,14 @@ impl Simulation {
         while let Some(Request { id, permit: origin, range }) =
             self.plan.next_request(&self.reads, now, |origin, _| Some(origin))
         {
-            let next_at = now + self.origins[origin].latency;
+            let mut next_at = now + self.origins[origin].latency;
+            if self.silent_blocks.iter().any(|block| range.contains(&self.plan.offset(*block))) {
+                next_at += Duration::from_secs(900);
+                if self.knows_silent_nodes {
+                    self.plan.schedule_hedge(id);
+                }
+            }
+            self.ranges.push(range.clone());
             self.transfers.push(Transfer { id, origin, range, next_at, has_head: false });
             self.requests += 1;
         }
@@ -246,4 +261,48 @@ fn one_late_run_does_not_send_the_rest_of_the_blob_to_storage_nodes() {
     download.seconds_until(0..120 * MIB);
     let recovered = download.recovered * download.plan.layout.block_len;
     assert!((1..=MAX_RUN_BYTES).contains(&recovered), "{recovered}");
+}
+
+#[test]
+fn edges_with_different_origins_and_measurements_request_the_same_ranges() {
+    let ranges = |origins: usize, rate: f64| {
+        let mut download = Simulation::new(60 * MIB, &vec![MAINNET; origins], 0..u64::MAX);
+        download.plan.origins.iter_mut().for_each(|origin| origin.status.speed.rate = rate);
+        download.seconds_until(0..60 * MIB);
+        download.ranges.sort_by_key(|range| range.start);
+        download.ranges
+    };
+    assert_eq!(ranges(1, MAINNET.rate / 2.0), ranges(3, MAINNET.rate * 2.0));
+}
+
+#[test]
+fn with_silent_nodes_the_first_request_delivers_the_blob_even_if_some_ranges_succeed() {
+    for readable in [0..0, 0..10, 20..30, 50..60] {
+        for origins in [1, 3] {
+            let mut download = Simulation::new(20 * MIB, &vec![MAINNET; origins], 0..u64::MAX);
+            let blocks = 0..download.plan.blocks.len();
+            download.silent_blocks = blocks.filter(|block| !readable.contains(block)).collect();
+            let seconds = download.seconds_until(0..20 * MIB);
+            assert!(seconds <= 1.05 * direct_seconds(20 * MIB), "{seconds} s, {readable:?}");
+            assert_eq!(download.recovered, 0);
+        }
+    }
+}
+
+#[test]
+fn a_seek_to_a_known_silent_node_is_hedged_after_one_round_trip() {
+    let seek = 50 * MIB..50 * MIB + 1;
+    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], seek.clone());
+    download.silent_blocks = vec![download.plan.block_index(seek.start)];
+    download.knows_silent_nodes = true;
+    let seconds = download.seconds_until(seek);
+    assert!((2.6..3.0).contains(&seconds), "{seconds}");
+    assert!(download.plan.origins.iter().all(|origin| origin.late_runs == 0));
+}
+
+#[test]
+fn an_origin_that_has_served_only_cache_hits_does_not_exclude_the_others() {
+    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], 0..u64::MAX);
+    download.plan.origins[0].status.speed.latency = Duration::from_millis(20);
+    assert_eq!(origins::usable(&download.plan.origins).len(), 3);
 }
