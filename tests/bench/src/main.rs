@@ -137,6 +137,8 @@ enum Scenario {
     ColdSite,
     /// Start time, seek times and stalls of a cold video in Chromium, with mainnet latency.
     ColdVideo,
+    /// A cold quilt file and a cold blob while 8% of storage nodes are silent.
+    SilentNodes,
     /// Hits by site host, and compressed hits compared with nginx and Caddy.
     Sites,
     /// Time and memory for a new edge to load 10,000 sites, and its restart without a control plane.
@@ -198,6 +200,7 @@ impl Scenario {
             }
             Self::ColdSite => mainnet::site::measure,
             Self::ColdVideo => mainnet::video::measure,
+            Self::SilentNodes => mainnet::silent_nodes::measure,
             Self::Disk => claims::disk::measure,
             Self::Id => claims::id::measure,
             Self::Memory => claims::memory::measure,

@@ -1,9 +1,11 @@
 //! Cold reads with the mainnet latency profile. The simulator, the edges and the clients run in this process.
 //!
 //! The edges have no Redis, peers or preloading, and each edge reads a blob only once. It therefore has none of the blob's
-//! bytes or hashes, and does not know its length.
+//! bytes or hashes, and does not know its length. Aggregators' caches are emptied before each read through an edge, and
+//! no direct read is a cache hit.
 
 pub(crate) mod reads;
+pub(crate) mod silent_nodes;
 pub(crate) mod site;
 pub(crate) mod video;
 
@@ -11,16 +13,20 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use futures_util::future::join_all;
-use http::HeaderMap;
+use http::{HeaderMap, Method};
 use tokio::time::{sleep, timeout};
 use wcdn_dev::{Latency, Topology};
-use wcdn_tests::{Fleet, bytes};
-use wcdn_walrus::Encoding;
+use wcdn_tests::{Fleet, bytes, client::Reply};
+use wcdn_walrus::{BlobId, Encoding};
 
 use crate::figures::{Figures, Rounds, Unit};
 
 /// Size of an unrelated blob that each edge reads first, so that it has measured its origins like an edge in service.
 const WARM_UP_BYTES: usize = 8 << 20;
+
+/// Size of a second blob, and a range of it with a row on every storage node. The seek shows an edge which are silent.
+const WARM_UP_SEEK_BYTES: usize = 20 << 20;
+const WARM_UP_SEEK: &str = "bytes=18000000-19999999";
 
 /// Maximum wait for the requests that an edge continues after its viewer has left.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -41,16 +47,42 @@ async fn start_with(aggregators: u16, edges: u16, change: impl FnOnce(&mut Topol
     .await
 }
 
-/// Reads an unrelated blob through the first `edges` edges.
+/// Reads an unrelated blob, and seeks in another, through the first `edges` edges.
 async fn warm_up(fleet: &Fleet, edges: u16) -> anyhow::Result<()> {
-    let path = format!("/cdn/{}", fleet.store(bytes(u64::MAX, WARM_UP_BYTES)).await);
-    let read = async |edge: u16| fleet.client.get(&fleet.edge(edge.into(), &path)).await;
-    for reply in join_all((0..edges).map(read)).await {
+    let whole = format!("/cdn/{}", fleet.store(bytes(u64::MAX, WARM_UP_BYTES)).await);
+    let part = format!("/cdn/{}", fleet.store(bytes(u64::MAX - 1, WARM_UP_SEEK_BYTES)).await);
+    let read = async |edge: u16| {
+        let first = fleet.client.get(&fleet.edge(edge.into(), &whole)).await;
+        [first, fleet.client.range(&fleet.edge(edge.into(), &part), WARM_UP_SEEK).await]
+    };
+    for reply in join_all((0..edges).map(read)).await.into_iter().flatten() {
         let is_complete = reply.status.is_success() && reply.complete;
         ensure!(is_complete, "the warm-up read failed, with status {}", reply.status);
     }
     wait_until_idle(fleet).await;
     Ok(())
+}
+
+async fn clear_aggregator_caches(fleet: &Fleet) {
+    for url in fleet.cluster.standin().iter().flat_map(|simulator| &simulator.aggregator_urls) {
+        let url = format!("http://{}/_cache", url.authority());
+        fleet.client.request(Method::DELETE, &url).send().await;
+    }
+}
+
+/// Has the simulator encode a blob before a timed read. It keeps the symbols of one blob; real nodes have them on disk.
+async fn encode_symbols(fleet: &Fleet, id: &BlobId) {
+    if let Some(simulator) = fleet.cluster.standin() {
+        let node = simulator.storage_node_urls[0].authority();
+        let route = "decodingSymbols?targetSlivers=0&targetType=primary";
+        fleet.client.get(&format!("http://{node}/v1/blobs/{id}/{route}")).await;
+    }
+}
+
+/// Reads from the first aggregator, without using or filling its cache.
+async fn read_directly(fleet: &Fleet, path: &str) -> Reply {
+    let url = format!("{}{path}", fleet.aggregator(0));
+    fleet.client.request(Method::GET, &url).header("cache-control", "no-store").send().await
 }
 
 /// Returns the sum of a counter over all aggregators. `pointer` is a JSON pointer into `/_stats`.

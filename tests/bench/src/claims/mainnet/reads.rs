@@ -1,6 +1,8 @@
 //! Cold reads of blobs through an edge, compared with reading the same bytes from one aggregator.
 //!
-//! Three networks run concurrently, because reads mostly wait. Within a network, only one edge reads at a time.
+//! Direct reads use networks without silent storage nodes, because an aggregator fails a long range otherwise.
+//!
+//! Four networks run concurrently, because reads mostly wait. Within a network, only one edge reads at a time.
 
 pub(crate) mod encrypted;
 
@@ -13,10 +15,14 @@ use http::Method;
 use http_body_util::BodyExt as _;
 use serde_json::json;
 use tokio::{runtime::Runtime, time::Instant};
+use wcdn_dev::Latency;
 use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{Fleet, bytes};
 
-use super::{aggregator_stat, compare, is_verified, start, wait_until_idle, warm_up};
+use super::{
+    aggregator_stat, clear_aggregator_caches, compare, encode_symbols, is_verified, start,
+    wait_until_idle, warm_up,
+};
 use crate::figures::{Figures, Rounds, Unit};
 
 /// The blob sizes of a full run.
@@ -29,12 +35,15 @@ pub(crate) const SIZES: [ByteSize; 6] = [
     ByteSize::mib(200),
 ];
 
-/// Targets for a whole blob from three aggregators. Other sizes have none.
+/// Targets for a whole blob from three aggregators, without silent storage nodes. Other sizes have none.
 const THREE_AGGREGATOR_TARGETS: [(ByteSize, f64); 2] =
     [(ByteSize::mib(20), 0.8), (ByteSize::mib(200), 0.35)];
 
 /// Rate at which a buffering aggregator reads from storage nodes, for all its requests together.
 const READ_MIB_S: f64 = 4.0;
+
+/// Size from which an edge may decode rows from storage nodes.
+const MIN_DECODED_BYTES: usize = 4 << 20;
 
 /// A kind of request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -81,23 +90,28 @@ pub(crate) fn measure(sizes: &[ByteSize], is_quick: bool) -> anyhow::Result<Vec<
     let rounds = if is_quick { 1 } else { 3 };
     Runtime::new()?.block_on(Box::pin(async {
         // Storing takes CPU time, so all of it precedes the first measurement.
-        let three =
-            Network::start(3, sizes, &[Read::Whole, Read::Play, Read::Seek], rounds).await?;
+        let all_reads = &[Read::Whole, Read::Play, Read::Seek];
+        let three = Network::start(3, sizes, all_reads, rounds).await?;
+        let responsive = Network::start(3, sizes, all_reads, 1).await?;
         let one = Network::start(1, sizes, &[Read::Whole], rounds).await?;
         let buffering = Network::start(3, sizes, &[Read::Whole, Read::Seek], 1).await?;
-        tokio::try_join!(three.warm_up(), one.warm_up(), buffering.warm_up())?;
+        responsive.remove_silent_nodes();
+        buffering.remove_silent_nodes();
+        try_join_all([&three, &responsive, &one, &buffering].map(Network::warm_up)).await?;
         buffering.fleet.fault_all(json!({"read_mib_s": READ_MIB_S})).await;
-        let (from_three, from_one, from_buffering) = tokio::join!(
-            Box::pin(three.direct_then_edges(sizes.len())),
+        let (from_three, from_responsive, from_one, from_buffering) = tokio::join!(
+            Box::pin(three.through_edges()),
+            Box::pin(responsive.direct_then_edges(sizes.len())),
             Box::pin(one.through_edges()),
             // Concurrent reads would share the aggregator's read rate.
             Box::pin(buffering.direct_then_edges(1)),
         );
-        for network in [three, one, buffering] {
+        for network in [three, responsive, one, buffering] {
             network.fleet.stop().await;
         }
-        let (direct, from_three) = from_three?;
-        let mut tables = tables(sizes, &direct, &from_three, &from_one?);
+        let (direct, from_responsive) = from_responsive?;
+        let mut tables = tables(sizes, &direct, &from_three?, &from_one?);
+        tables.push(responsive_table(sizes, &direct, &from_responsive));
         tables.push(match from_buffering {
             Ok((direct, edge)) => buffering_table(sizes, &direct, &edge),
             Err(error) => Figures::failed("cold-reads: buffering aggregators", &error),
@@ -122,6 +136,20 @@ impl Network {
         Ok(Self { fleet, blobs, reads, rounds })
     }
 
+    fn remove_silent_nodes(&self) {
+        if let Some(simulator) = self.fleet.cluster.standin() {
+            simulator.set_latency(Latency::MAINNET.with_instant_publisher().with_silent_percent(0));
+        }
+    }
+
+    /// Prepares the simulator for a cold read through an edge.
+    async fn prepare(&self, blob: &Blob) {
+        clear_aggregator_caches(&self.fleet).await;
+        if blob.body.len() >= MIN_DECODED_BYTES {
+            encode_symbols(&self.fleet, &blob.id).await;
+        }
+    }
+
     async fn warm_up(&self) -> anyhow::Result<()> {
         warm_up(&self.fleet, self.passes().count().try_into()?).await
     }
@@ -144,6 +172,8 @@ impl Network {
             };
             stream::iter(&self.blobs).map(read).buffered(concurrency).try_collect::<Vec<_>>().await
         };
+        // Each URL is read once per aggregator, so no read is a cache hit.
+        ensure!(self.rounds == 1, "direct reads need a network with one round");
         let mut direct = Samples::default();
         for (kind, size, sample) in try_join_all(self.passes().map(pass)).await?.concat() {
             direct.add(kind, size, sample);
@@ -159,6 +189,7 @@ impl Network {
             let ids: Vec<_> = self.blobs.iter().map(|blob| blob.id).collect();
             fleet.operator().purge(&ids).await;
             for blob in &self.blobs {
+                self.prepare(blob).await;
                 let by_blob = format!("/by_blob/{}", blob.id);
                 let requests = aggregator_stat(fleet, &by_blob).await;
                 let fetched_bytes = aggregator_stat(fleet, "/body_bytes").await;
@@ -230,14 +261,14 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     let table = |what: &str| Figures::new(format!("cold-reads: {what}, relative to a direct read"));
     let mut tables = Vec::new();
     for (what, kind, limit) in [
-        ("first byte", Read::Whole, 1.2),
-        ("first byte of `Range: bytes=0-`", Read::Play, 1.2),
-        ("first byte of a seek to 60%", Read::Seek, 1.3),
+        ("first byte", Read::Whole, Some(1.2)),
+        ("first byte of `Range: bytes=0-`", Read::Play, Some(1.2)),
+        ("first byte of a seek to 60%", Read::Seek, None),
     ] {
         let mut figures = table(what);
         for &size in sizes {
             let (edge, direct) = (three.first_byte(kind, size), direct.first_byte(kind, size));
-            compare(&mut figures, &size.to_string(), &edge, &direct, Some(limit));
+            compare(&mut figures, &size.to_string(), &edge, &direct, limit);
         }
         tables.push(figures);
     }
@@ -247,8 +278,7 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     for &size in sizes {
         let (name, direct) = (size.to_string(), direct.total(size));
         compare(&mut with_one, &name, &one.total(size), &direct, Some(1.1));
-        let target = THREE_AGGREGATOR_TARGETS.iter().find(|(at, _)| *at == size).map(|it| it.1);
-        compare(&mut with_three, &name, &three.total(size), &direct, target);
+        compare(&mut with_three, &name, &three.total(size), &direct, Some(1.1));
 
         let requests =
             [one, three].map(|edge| edge.of(Read::Whole, size, |it| it.requests).median());
@@ -267,9 +297,25 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     tables
 }
 
+fn responsive_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Figures {
+    let mut figures = Figures::new(
+        "cold-reads: three aggregators and no silent storage nodes, relative to a direct read",
+    );
+    for &size in sizes {
+        let seek = |samples: &Samples| samples.first_byte(Read::Seek, size);
+        let what = format!("{size}, first byte of a seek");
+        compare(&mut figures, &what, &seek(edge), &seek(direct), Some(1.3));
+        let target = THREE_AGGREGATOR_TARGETS.iter().find(|(at, _)| *at == size).map(|it| it.1);
+        let what = format!("{size}, whole blob");
+        compare(&mut figures, &what, &edge.total(size), &direct.total(size), target);
+    }
+    figures
+}
+
 fn buffering_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Figures {
     let mut figures = Figures::new(format!(
-        "cold-reads: aggregators that buffer responses at {READ_MIB_S} MiB/s, relative to a direct read"
+        "cold-reads: aggregators that buffer responses at {READ_MIB_S} MiB/s and no silent \
+         storage nodes, relative to a direct read"
     ));
     for &size in sizes {
         for (what, kind) in [("first byte", Read::Whole), ("first byte of a seek", Read::Seek)] {

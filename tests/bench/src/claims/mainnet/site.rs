@@ -12,7 +12,10 @@ use wcdn_tests::{
     sites::{self, Deployer},
 };
 
-use super::{aggregator_stat, compare, is_verified, start, wait_until_idle, warm_up};
+use super::{
+    aggregator_stat, clear_aggregator_caches, compare, is_verified, read_directly, start,
+    wait_until_idle, warm_up,
+};
 use crate::figures::{Figures, Rounds, Unit};
 
 const ASSETS: u64 = 29;
@@ -46,6 +49,7 @@ async fn run(rounds: u16) -> anyhow::Result<Figures> {
             unverified.set(unverified.get() + u32::from(!is_verified(&reply.headers)));
             Ok(reply)
         };
+        clear_aggregator_caches(&fleet).await;
         let before = aggregator_stat(&fleet, "/requests").await;
         edge.0.push(load_page(&files, from_edge).await?);
         wait_until_idle(&fleet).await;
@@ -58,8 +62,7 @@ async fn run(rounds: u16) -> anyhow::Result<Figures> {
         files.iter().map(|(name, text)| (*name, Bytes::from(text.to_string()), "image/png"));
     let (quilt, _) = fleet.store_quilt(&patches.collect::<Vec<_>>()).await;
     let from_aggregator = async |name: &str| {
-        let url = format!("{}/v1/blobs/by-quilt-id/{quilt}/{name}", fleet.aggregator(0));
-        Ok(fleet.client.get(&url).await)
+        Ok(read_directly(&fleet, &format!("/v1/blobs/by-quilt-id/{quilt}/{name}")).await)
     };
     let direct = try_join_all((0..rounds).map(|_| load_page(&files, &from_aggregator))).await?;
     fleet.stop().await;

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use tokio::runtime::Runtime;
 use wcdn_tests::tools::{script, tool};
 
-use super::{start, warm_up};
+use super::{encode_symbols, start, warm_up};
 use crate::{
     figures::{Figures, Unit},
     process::program,
@@ -38,6 +38,7 @@ pub(crate) fn measure(_is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let fleet = runtime.block_on(start(3, 1));
     let id = runtime.block_on(fleet.store(video.into()));
     runtime.block_on(warm_up(&fleet, 1))?;
+    runtime.block_on(encode_symbols(&fleet, &id));
     let mut node = Command::new("node");
     node.arg(script("browser/video.mjs")).arg(tool("browser/node_modules"));
     let output = run(node.arg(fleet.edge(0, &format!("/cdn/{id}"))));

@@ -34,6 +34,7 @@ pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
         // The order alternates, because an edge's second read reuses the connections of its first.
         for n in [edge % 2, 1 - edge % 2] {
             let url = network.fleet.edge(edge, &format!("/cdn/n/{}/video", VAULTS[n]));
+            network.prepare(&network.blobs[n]).await;
             let sample = network.read(&url, &network.blobs[n], Read::Seek, "").await?;
             seconds[n].0.push(sample.first_byte_s);
             wait_until_idle(&network.fleet).await;
