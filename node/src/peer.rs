@@ -18,6 +18,7 @@ mod manifests;
 pub(crate) mod metadata;
 pub mod metrics;
 pub mod notes;
+pub(crate) mod quilt_parts;
 pub mod ring;
 pub(crate) mod state;
 pub(crate) mod tls;

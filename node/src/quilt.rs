@@ -3,40 +3,45 @@
 mod columns;
 mod context;
 mod file_entry;
+mod for_peers;
 mod from_disk;
+mod from_peers;
 mod large_file;
 mod part_source;
 mod prefetch;
 mod stored_quilt;
+mod whole_quilt;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
-use tokio::{sync::SemaphorePermit, time::timeout};
+use tokio::time::{Instant, timeout};
 use wcdn_types::{BlobId, Position, QuiltPatchId};
-use wcdn_walrus::quilt::{self, QuiltError, QuiltIndex};
+use wcdn_walrus::quilt::QuiltError;
 
 #[doc(hidden)]
 pub use self::QuiltReadContext as Means;
 #[allow(deprecated)]
 pub use self::context::Context;
 pub(crate) use self::from_disk::StoredFile;
+pub(crate) use self::from_peers::PeerFile;
 pub(crate) use self::large_file::SharedLargeFile;
-use self::part_source::timeout_error;
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
+use self::{part_source::timeout_error, whole_quilt::hedged};
 pub use crate::entry::quilt_index::CachedQuiltIndex;
 #[allow(deprecated)]
 pub use crate::entry::quilt_index::Indexed;
 use crate::{
     cache::{
         Cache, Lookup,
-        fill::{Fills, MAX_SMALL_QUILT, Obtained, Ready, Want, error::FillError},
+        fill::{Fills, MAX_SMALL_QUILT, error::FillError},
         length,
     },
     clients::Account,
-    entry::{
-        self, Entry, Key, Part,
-        quilt_index::{IndexWithoutReservation, QuiltLayout},
-    },
+    content::ServedFrom,
+    entry::{Entry, Key, Part, quilt_index::QuiltLayout},
     event_log::metrics::Tier,
     single_flight::SingleFlight,
 };
@@ -44,7 +49,7 @@ use crate::{
 /// Names and files of quilts.
 ///
 /// A small quilt is fetched and verified like every blob, by one node of the region, and its files are cut
-/// out of it. Of a large one that is not in memory only columns are fetched: those of the index, and those of
+/// out of it. Of a large one that the region lacks only columns are fetched: those of the index, and those of
 /// the file.
 #[derive(Debug, Clone)]
 pub struct Quilts {
@@ -60,7 +65,14 @@ enum Load {
     Strategy(BlobId),
     Index(BlobId),
     File(QuiltPatchId),
+    /// Loading a quilt from disk for a peer.
+    Whole(BlobId),
+    PeerIndex(BlobId),
+    PeerFile(QuiltPatchId),
 }
+
+/// The result of a read, with the tier that supplied the bytes.
+type Sourced<T> = Result<(T, ServedFrom), QuiltServeError>;
 
 /// A file that can be sent.
 #[derive(Debug)]
@@ -162,11 +174,21 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
+        Ok(self.list_with_source(id, account, patience).await?.0)
+    }
+
+    /// Like [`Self::list`], and also returns the tier that supplied the index.
+    pub(crate) async fn list_with_source(
+        &self,
+        id: BlobId,
+        account: &Account,
+        patience: Duration,
+    ) -> Sourced<Arc<CachedQuiltIndex>> {
         for _ in 0..MAX_OVERTAKEN {
             let reading = timeout(patience, Box::pin(self.read_index(id, account, patience)));
-            let indexed = reading.await.map_err(|_| timeout_error(patience))??;
+            let (indexed, source) = reading.await.map_err(|_| timeout_error(patience))??;
             if self.admits(&id, indexed.fetch_log_position()) {
-                return Ok(indexed);
+                return Ok((indexed, source));
             }
         }
         Err(FillError::Overtaken.into())
@@ -182,15 +204,35 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<File, QuiltServeError> {
+        if let Some(PeerFile::Entry(entry)) = Box::pin(self.file_from_peers(id, account)).await {
+            return Ok(File::Entry(entry));
+        }
+        Ok(self.fetch_file(id, account, patience).await?.0)
+    }
+
+    /// Like [`Self::patch`] for a file that no peer holds, and also returns the tier that supplied it.
+    pub(crate) async fn fetch_file(
+        &self,
+        id: QuiltPatchId,
+        account: &Account,
+        patience: Duration,
+    ) -> Sourced<File> {
+        let started_at = SystemTime::now();
         for _ in 0..MAX_OVERTAKEN {
             let finding = timeout(patience, Box::pin(self.find(id, account, patience)));
-            let file = finding.await.map_err(|_| timeout_error(patience))??;
+            let (file, mut source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
-                File::Entry(entry) => entry.record().token,
+                File::Entry(entry) => {
+                    // Another request fetched the quilt while this one waited.
+                    if source == ServedFrom::Memory && entry.record().inserted > started_at {
+                        source = ServedFrom::Walrus;
+                    }
+                    entry.record().token
+                }
                 File::Large(file) => file.log_position(),
             };
             if self.admits(&id.quilt(), token) {
-                return Ok(file);
+                return Ok((file, source));
             }
         }
         Err(FillError::Overtaken.into())
@@ -200,19 +242,18 @@ impl Quilts {
         self.cache().log().admits(quilt, token, Tier::Fill)
     }
 
-    async fn find(
-        &self,
-        id: QuiltPatchId,
-        account: &Account,
-        patience: Duration,
-    ) -> Result<File, QuiltServeError> {
+    async fn find(&self, id: QuiltPatchId, account: &Account, patience: Duration) -> Sourced<File> {
+        let started_at = Instant::now();
         if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
-            return Ok(File::Entry(entry));
+            return Ok((File::Entry(entry), ServedFrom::Disk));
         }
+        let from_whole = Box::pin(self.file_from_whole(id, account, patience));
         match self.strategy(id.quilt(), account, patience).await? {
-            Strategy::Whole => self.cut_out(id, account, patience).await.map(File::Entry),
+            Strategy::Whole => from_whole.await,
             Strategy::Columns(layout) => {
-                self.fetch_file_by_columns(&layout, id, account, patience).await
+                let by_columns =
+                    Box::pin(self.fetch_file_by_columns(&layout, id, account, patience));
+                hedged(by_columns, from_whole, self.hedge_time(&layout, started_at)).await
             }
         }
     }
@@ -224,16 +265,18 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<Strategy, QuiltServeError> {
-        if let Some(strategy) = self.known_strategy(&id) {
+        let known = self.known_strategy(&id);
+        // The region may have received the whole quilt since this edge last read columns of it.
+        if matches!(known, Some(Strategy::Whole)) || self.can_load_whole(id, account).await {
+            return Ok(Strategy::Whole);
+        }
+        if let Some(strategy) = known {
             return Ok(strategy);
         }
         let permit = self.single_flight.acquire(Load::Strategy(id), patience).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
-        }
-        if self.can_load_whole(id).await {
-            return Ok(Strategy::Whole);
         }
         let layout = self.column_layout(id, account, patience).await?;
         Ok(layout.map_or(Strategy::Whole, Strategy::Columns))
@@ -282,50 +325,6 @@ impl Quilts {
         SMALL.min(self.fills().whole())
     }
 
-    async fn cut_out(
-        &self,
-        id: QuiltPatchId,
-        account: &Account,
-        patience: Duration,
-    ) -> Result<Arc<Entry>, QuiltServeError> {
-        let quilt = self.quilt(id.quilt(), account, patience).await?;
-        let permit = self.permit(patience).await?;
-        // Whoever waited for a turn looks again first.
-        if let Lookup::Hit(entry) = self.cache().lookup(&key(id)) {
-            return Ok(entry);
-        }
-        let most = self.most(id, quilt.record().length);
-        let held =
-            self.cache().reserve_by_size(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
-        let encoding = self.context.encoding;
-        let is_checked = quilt.record().level.is_verified() || !self.fills().checks();
-        let etag = file_entry::etag(&id, is_checked);
-        let cut = tokio::task::spawn_blocking(move || {
-            let entry::Record { level, token, inserted, .. } = *quilt.record();
-            let patch = quilt::read_patch(encoding, quilt.slices(), id.start(), id.end())
-                .map_err(QuiltServeError::NotAQuilt)?;
-            Ok(file_entry::build_file_entry(
-                patch,
-                file_entry::Provenance { level, token, inserted },
-                etag,
-                held,
-            )
-            .with_disk_source(quilt.is_from_disk()))
-        });
-        let cut: Result<Entry, QuiltServeError> = cut.await.map_err(|_| QuiltServeError::NoRoom)?;
-        let entry = Arc::new(cut?);
-        drop(permit);
-        self.cache().admit_with_variants(key(id), &entry).await;
-        Ok(entry)
-    }
-
-    /// The most bytes a file can have: those of its columns. What is too much is given back once
-    /// it is cut.
-    fn most(&self, id: QuiltPatchId, quilt_length: u64) -> u64 {
-        let column = quilt_length / u64::from(self.context.encoding.columns());
-        (column * u64::from(id.end() - id.start())).min(quilt_length)
-    }
-
     /// The index of a quilt that was not removed since.
     fn kept(&self, quilt: &BlobId) -> Option<Arc<CachedQuiltIndex>> {
         let indexed = self.cache().indexes().get(quilt)?;
@@ -343,68 +342,28 @@ impl Quilts {
         id: BlobId,
         account: &Account,
         patience: Duration,
-    ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
+    ) -> Sourced<Arc<CachedQuiltIndex>> {
         if let Some(indexed) = self.kept(&id) {
-            return Ok(indexed);
+            return Ok((indexed, ServedFrom::Memory));
         }
         if let Some(indexed) = Box::pin(self.stored_index(id, patience)).await {
-            return Ok(indexed);
+            return Ok((indexed, ServedFrom::Disk));
         }
-        if let Strategy::Columns(layout) = self.strategy(id, account, patience).await?
-            && let Some(indexed) = self.index(&layout, account, patience).await?
-        {
-            return Ok(indexed);
+        if let Some(indexed) = Box::pin(self.index_from_peers(id, account)).await {
+            return Ok((indexed, ServedFrom::Peer));
         }
-        let quilt = self.quilt(id, account, patience).await?;
-        let _permit = self.permit(patience).await?;
-        if let Some(indexed) = self.kept(&id) {
-            return Ok(indexed);
-        }
-        let (encoding, is_verified) = (self.context.encoding, quilt.record().level.is_verified());
-        let token = quilt.record().token;
-        let read = tokio::task::spawn_blocking(move || {
-            let index = QuiltIndex::read(encoding, quilt.slices())?;
-            Ok(IndexWithoutReservation::new(index, id))
+        let started_at = Instant::now();
+        let from_whole = || Box::pin(self.index_from_whole(id, account, patience));
+        let Strategy::Columns(layout) = self.strategy(id, account, patience).await? else {
+            return from_whole().await;
+        };
+        let by_columns = Box::pin(async {
+            match self.index(&layout, account, patience).await? {
+                Some(indexed) => Ok((indexed, ServedFrom::Walrus)),
+                None => from_whole().await,
+            }
         });
-        let read: Result<IndexWithoutReservation, QuiltError> =
-            read.await.map_err(|_| QuiltServeError::NoRoom)?;
-        let read = read.map_err(QuiltServeError::NotAQuilt)?;
-        let held = self.cache().reserve(read.weight()).ok_or(QuiltServeError::NoRoom)?;
-        let indexed = Arc::new(read.with_reservation(token, None, None, held));
-        // Kept only where verified: the index of an unverified quilt goes with its quilt.
-        if is_verified {
-            self.cache().indexes().insert(id, Arc::clone(&indexed));
-        }
-        Ok(indexed)
-    }
-
-    /// Waits for a turn to cut, but no longer than a viewer waits for anything.
-    async fn permit(&self, patience: Duration) -> Result<SemaphorePermit<'_>, QuiltServeError> {
-        match timeout(patience, self.context.cores.acquire()).await {
-            Ok(Ok(permit)) => Ok(permit),
-            Ok(Err(_)) | Err(_) => Err(QuiltServeError::NoRoom),
-        }
-    }
-
-    async fn quilt(
-        &self,
-        id: BlobId,
-        account: &Account,
-        patience: Duration,
-    ) -> Result<Arc<Entry>, QuiltServeError> {
-        if let Lookup::Hit(entry) = self.cache().lookup(&whole(id)) {
-            return Ok(entry);
-        }
-        let ready =
-            match self.fills().obtain(whole(id), None, account, Want::Whole, patience).await? {
-                Obtained::Hit(entry) => return Ok(entry),
-                Obtained::Filled { ready, .. } => ready,
-            };
-        match ready {
-            Ready::Entry(entry, _) => Ok(entry),
-            // Whoever said that it is small was wrong, or did not say.
-            Ready::Large { .. } | Ready::Streaming(_) => Err(FillError::Abandoned.into()),
-        }
+        hedged(by_columns, from_whole(), self.hedge_time(&layout, started_at)).await
     }
 }
 

@@ -94,6 +94,16 @@ impl Memory {
         self.entries.keys().filter_map(|key| Some((key, self.entries.peek(&key)?)))
     }
 
+    /// Returns the keys that were read since the last call.
+    pub(super) fn take_used(&self) -> impl Iterator<Item = Key> + Send + '_ {
+        self.entries.take_used().filter_map(|key| key.stored())
+    }
+
+    /// Returns an entry without counting a use.
+    pub(super) fn peek(&self, key: &Key) -> Option<Arc<Entry>> {
+        self.entries.peek(&ItemKey::from(*key))
+    }
+
     /// Entries held.
     pub fn entries(&self) -> u64 {
         self.entries.len() as u64

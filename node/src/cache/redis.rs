@@ -13,6 +13,7 @@ pub mod metrics;
 mod old_names;
 mod permit;
 pub mod pin_renewal;
+mod read_renewal;
 pub mod record;
 mod removal;
 pub mod rewarm;
@@ -198,6 +199,7 @@ impl Redis {
             return None;
         }
         count(Counted::Hit);
+        self.renew_after_hit(*id, &attested.record);
         Some(Found { redis: self.clone(), place, attested, first })
     }
 

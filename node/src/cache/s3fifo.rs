@@ -13,7 +13,7 @@ use std::{
     fmt,
     hash::{BuildHasher, Hash},
     iter, mem,
-    sync::atomic::{AtomicU8, Ordering::Relaxed},
+    sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed},
 };
 
 use foldhash::fast::RandomState;
@@ -45,6 +45,8 @@ struct Place<K, V> {
     slot: Slot,
     /// Up to [`MOST_USES`], since it came to the front of its queue.
     uses: AtomicU8,
+    /// Whether it was used since the last [`S3Fifo::take_used`].
+    was_used: AtomicBool,
 }
 
 const SHARDS: usize = 64;
@@ -78,6 +80,7 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
         if uses < MOST_USES {
             // Not added: of two uses at once one may be lost, but the mark is never passed.
             place.uses.store(uses + 1, Relaxed);
+            place.was_used.store(true, Relaxed);
         }
         Some(place.value.clone())
     }
@@ -104,7 +107,14 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
             }
             Entry::Vacant(vacant) => {
                 let (queue, slot) = order.join(hash, weight);
-                vacant.insert(Place { key, value, queue, slot, uses: AtomicU8::new(0) });
+                vacant.insert(Place {
+                    key,
+                    value,
+                    queue,
+                    slot,
+                    uses: AtomicU8::new(0),
+                    was_used: AtomicBool::new(false),
+                });
                 None
             }
         };
@@ -217,6 +227,25 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
         self.shards
             .iter()
             .flat_map(|shard| shard.0.read().iter().map(|place| place.key).collect::<Vec<_>>())
+    }
+
+    /// Returns the keys that were used since the last call.
+    pub(crate) fn take_used(&self) -> impl Iterator<Item = K> + Send + '_
+    where
+        K: Send + Sync,
+        V: Send + Sync,
+    {
+        self.shards.iter().flat_map(|shard| {
+            let mut keys = Vec::new();
+            for place in shard.0.write().iter_mut() {
+                if mem::take(place.was_used.get_mut()) {
+                    // A read at the maximum writes nothing, so it would not set the flag again.
+                    place.uses.fetch_min(MOST_USES - 1, Relaxed);
+                    keys.push(place.key);
+                }
+            }
+            keys
+        })
     }
 
     /// How many values there are.

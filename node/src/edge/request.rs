@@ -1,6 +1,10 @@
 //! A viewer's request, as the stages of the pipeline see it.
 
-use std::{net::IpAddr, ops::Range, sync::Arc};
+use std::{
+    net::IpAddr,
+    ops::Range,
+    sync::{Arc, OnceLock},
+};
 
 use http::{
     HeaderMap, HeaderName, Method,
@@ -19,7 +23,10 @@ use super::{
     request_id::RequestId,
 };
 use crate::{
-    access_log::Pending, clients::Account, content::coding::AcceptedCodings, hosting::SiteHost,
+    access_log::Pending,
+    clients::Account,
+    content::{ServedFrom, coding::AcceptedCodings},
+    hosting::SiteHost,
 };
 
 /// Headers that make a request conditional or partial.
@@ -56,6 +63,8 @@ pub(super) struct Request {
     /// The HTTP/2 stream.
     pub(super) stream: Option<Arc<Stream>>,
     pub(super) log: Option<Box<Pending>>,
+    /// The tier that supplied a quilt's index, if the request waited for one.
+    pub(super) index_source: OnceLock<ServedFrom>,
 }
 
 impl Request {
@@ -88,6 +97,7 @@ impl Request {
             key,
             stream: None,
             log: None,
+            index_source: OnceLock::new(),
         }
     }
 

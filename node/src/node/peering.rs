@@ -165,6 +165,7 @@ impl Peering {
             names,
             hosting,
             pending: Arc::clone(&edge.pending),
+            quilts: edge.quilts.clone(),
         }));
         let tasks = (connections.clone(), edge.viewers.streams.clone());
         accepting.spawn(serve(server, listener, tasks, refuse.clone(), edge.cut.clone()));

@@ -18,12 +18,13 @@ use wcdn_types::pb::edge::v1::{
     FindNamesRequest, FindNamesResponse, GetManifestRequest, PeerManifestLoad, ReadPendingRequest,
 };
 
-use super::{Peers, client::Peer};
+use super::{Peers, client::Peer, quilt_parts::PartRequest};
 use crate::entry::Key;
 
 const NAMES_PREFIX: &str = "/v1/names/";
 pub(super) const LOAD_MANIFESTS_PREFIX: &str = "/v1/load-manifests/";
 pub(super) const MANIFESTS_PREFIX: &str = "/v1/manifests/";
+pub(super) const QUILT_PART_PREFIX: &str = "/v1/quilt-parts/";
 const PENDING_PREFIX: &str = "/v1/pending/";
 const CACHED_PENDING_PREFIX: &str = "/v1/cached-pending/";
 
@@ -49,6 +50,7 @@ pub(crate) enum MetadataQuery {
     Pending(ReadPendingRequest),
     /// Like `Pending`, but a miss causes no read from a control plane.
     CachedPending(ReadPendingRequest),
+    QuiltPart(PartRequest),
 }
 
 impl MetadataQuery {
@@ -63,6 +65,7 @@ impl MetadataQuery {
             .or_else(|| decode(path, LOAD_MANIFESTS_PREFIX).map(Self::LoadManifests))
             .or_else(|| decode(path, PENDING_PREFIX).map(Self::Pending))
             .or_else(|| decode(path, CACHED_PENDING_PREFIX).map(Self::CachedPending))
+            .or_else(|| decode(path, QUILT_PART_PREFIX).map(Self::QuiltPart))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Responses to peers' requests for names, routes, manifests and pending files. They never query another peer.
+//! Responses to peers' requests for names, routes, manifests, quilt files and pending files. They never query another peer.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use prost::Message as _;
 use super::body::Body;
 use crate::{
     hosting::Hosting, names::NameCache, peer::metadata::MetadataQuery, pending::PendingFiles,
+    quilt::Quilts,
 };
 
 /// The state that is shared with peers.
@@ -17,6 +18,7 @@ pub(crate) struct SharedMetadata {
     pub(crate) names: Arc<NameCache>,
     pub(crate) hosting: Arc<Hosting>,
     pub(crate) pending: Arc<PendingFiles>,
+    pub(crate) quilts: Quilts,
 }
 
 impl SharedMetadata {
@@ -34,6 +36,9 @@ impl SharedMetadata {
             }
             MetadataQuery::Pending(request) => self.pending.read_for_peer(request).await,
             MetadataQuery::CachedPending(request) => self.pending.cached_for_peer(&request),
+            MetadataQuery::QuiltPart(request) => {
+                Box::pin(self.quilts.respond_to_peer(&request)).await
+            }
         };
         let status = if found.is_some() { StatusCode::OK } else { StatusCode::NOT_FOUND };
         let mut response = Response::new(Body::from_bytes(found.unwrap_or_default()));

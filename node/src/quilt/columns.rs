@@ -13,12 +13,13 @@ use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
 use super::{
-    File, LargeFile, Load, QuiltServeError, Quilts, file_entry, from_disk, key,
+    File, LargeFile, Load, QuiltServeError, Quilts, Sourced, file_entry, from_disk, key,
     part_source::OriginFailover,
 };
 use crate::{
     cache::{Lookup, fill::error::FillError, length},
     clients::Account,
+    content::ServedFrom,
     entry::{
         self, Level, UNCHECKED_TTL,
         quilt_index::{CachedQuiltIndex, IndexWithoutReservation, QuiltLayout},
@@ -95,7 +96,12 @@ impl Quilts {
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
-        let (index, is_verified) = self.fetch_index(&layout).await?;
+        // An index from the disk or a peer only lacks the layout.
+        let held = self.kept(&id).filter(|held| held.is_verified() && layout.hashes.is_some());
+        let (index, is_verified) = match held {
+            Some(held) => (held.index.clone(), true),
+            None => self.fetch_index(&layout).await?,
+        };
         if !is_verified && !fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length }.into());
         }
@@ -116,13 +122,14 @@ impl Quilts {
     /// Fetches an index, and returns whether it was verified.
     async fn fetch_index(&self, layout: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
         let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, layout.id);
-        let mut source = OriginFailover::new(pool, &self.context.cache, &id);
+        let mut source = OriginFailover::new(pool, &self.context.cache, layout);
+        let timeouts = &source.timeouts();
         let mut suspects: Option<(QuiltIndex, Arc<Origin>)> = None;
         let failure = loop {
             let response = source.next_response(|permit| async move {
                 let origin = Arc::clone(permit.origin());
                 let listing = permit.aggregator().files(encoding, &id);
-                let index = in_time(&permit, pool.fetch(), listing).await?;
+                let index = in_time(&permit, timeouts, listing).await?;
                 Ok((index, origin))
             });
             let (index, origin) = match response.await {
@@ -172,7 +179,7 @@ impl Quilts {
         id: QuiltPatchId,
         account: &Account,
         timeout: Duration,
-    ) -> Result<File, QuiltServeError> {
+    ) -> Sourced<File> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let find_patch = || async {
             let Some(indexed) = self.index(layout, account, timeout).await? else {
@@ -188,17 +195,17 @@ impl Quilts {
         // Reject columns without a file before any memory is reserved for them, if that is possible.
         if max_bytes > self.small() || self.kept(&layout.id).is_some() {
             let Some(patch) = find_patch().await? else {
-                return self.cut_out(id, account, timeout).await.map(File::Entry);
+                return self.file_from_whole(id, account, timeout).await;
             };
             if max_bytes > fills.whole() {
                 let file = LargeFile::open(&self.context, layout, &patch, account).await?;
-                return Ok(File::Large(Box::new(file)));
+                return Ok((File::Large(Box::new(file)), ServedFrom::Walrus));
             }
         }
         let permit = self.single_flight.acquire(Load::File(id), timeout).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Lookup::Hit(entry) = cache.lookup(&key(id)) {
-            return Ok(File::Entry(entry));
+            return Ok((File::Entry(entry), ServedFrom::Walrus));
         }
         let charge = fills.charge(account)?;
         charge.spend();
@@ -206,30 +213,31 @@ impl Quilts {
         let reservation =
             cache.reserve_by_size(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
         let fits = layout.length <= fills.whole();
-        let mut source = OriginFailover::new(fills.pool(), cache, &layout.id);
+        let mut source = OriginFailover::new(fills.pool(), cache, layout);
         let download = async { Ok(self.download_file(&mut source, &id, max_bytes).await) };
         let (patch, response) = tokio::try_join!(Box::pin(find_patch()), download)?;
         let Some(patch) = patch else {
             drop((response, reservation, charge));
-            return self.cut_out(id, account, timeout).await.map(File::Entry);
+            return self.file_from_whole(id, account, timeout).await;
         };
         let (patch, level) =
             match self.verify_or_refetch(layout, &patch, max_bytes, source, response).await {
                 Ok(FetchedFile::File(patch, level)) => (patch, level),
                 Ok(FetchedFile::Mismatched(origin, digest)) => {
                     drop((reservation, charge));
-                    let authoritative = self.cut_out(id, account, timeout).await?;
-                    if authoritative.record().level.is_verified()
+                    let (file, source) = self.file_from_whole(id, account, timeout).await?;
+                    if let File::Entry(authoritative) = &file
+                        && authoritative.record().level.is_verified()
                         && authoritative.record().digest != digest
                     {
                         origin.lied(&id.quilt());
                     }
-                    return Ok(File::Entry(authoritative));
+                    return Ok((file, source));
                 }
                 // A peer or Redis may have the whole quilt.
                 Err(_) if fits => {
                     drop((reservation, charge));
-                    return self.cut_out(id, account, timeout).await.map(File::Entry);
+                    return self.file_from_whole(id, account, timeout).await;
                 }
                 Err(error) => return Err(error.into()),
             };
@@ -241,7 +249,7 @@ impl Quilts {
         let entry = Arc::new(file_entry::build_file_entry(patch, origin, etag, reservation));
         cache.admit(key(id), Arc::clone(&entry));
         cache.disk().inspect(|disk| disk.store(from_disk::object(id), 0, &entry));
-        Ok(File::Entry(entry))
+        Ok((File::Entry(entry), ServedFrom::Walrus))
     }
 
     /// Verifies the first response for a file, and tries other sources until one is valid.
@@ -312,9 +320,10 @@ impl Quilts {
         max_bytes: u64,
     ) -> Result<(Bytes, Arc<Origin>), FillError> {
         let pool = self.context.fills.pool();
+        let timeouts = &source.timeouts();
         loop {
-            let opened = source
-                .next_response(|permit| Download::open_file(permit, id, max_bytes, pool.fetch()));
+            let opened =
+                source.next_response(|permit| Download::open_file(permit, id, max_bytes, timeouts));
             let mut download = opened.await?;
             let origin = Arc::clone(download.origin());
             match read_download(&mut download).await {

@@ -1,13 +1,13 @@
 //! Quilt files and indexes in the disk cache.
 //!
 //! A quilt that is fetched whole is stored like any blob, by the edge that owns it, and its files are not stored again.
-//! A file that is fetched by column is stored by each edge that fetches it, because peers do not serve single files.
+//! A file that is fetched by column is stored by the edge that fetches it.
 
 use std::{ops::Range, sync::Arc, time::Duration, time::SystemTime};
 
 use bytes::Bytes;
 use futures_util::stream;
-use wcdn_types::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::QuiltIndex;
 
 use super::{
@@ -19,7 +19,7 @@ use super::{
 use crate::{
     cache::{
         Cache, Lookup,
-        disk::{Object, stream::DiskStream},
+        disk::{Object, Stored, stream::DiskStream},
         fill::error::FillError,
         payload::PayloadSource,
     },
@@ -29,16 +29,28 @@ use crate::{
     overload::ShedReason,
 };
 
-/// A verified quilt file of which the disk has some or all bytes.
+/// A verified quilt file of which the disk has some or all bytes, or which is streamed from a peer.
 #[derive(Debug)]
 pub(crate) struct StoredFile {
     pub(super) quilts: Quilts,
     pub(super) id: QuiltPatchId,
-    /// The quilt and the length of the file's header in it, unless the file is an object of its own.
-    pub(super) within: Option<(StoredQuilt, u64)>,
+    pub(super) location: Location,
     pub(crate) length: u64,
-    pub(crate) level: Level,
+    pub(super) provenance: Provenance,
     pub(crate) metadata: OwnerMetadata,
+}
+
+/// The location of a [`StoredFile`].
+#[derive(Debug)]
+pub(super) enum Location {
+    /// A disk object of its own.
+    Object,
+    /// A quilt on disk, in which a header of `head` bytes precedes the content.
+    Quilt {
+        quilt: StoredQuilt,
+        head: u64,
+    },
+    Peer,
 }
 
 /// Returns the disk object of a file. It does not depend on the end column.
@@ -76,16 +88,7 @@ impl Quilts {
 
     async fn describe_stored(&self, id: QuiltPatchId) -> Option<StoredFile> {
         let stored = self.cache().disk()?.describe(object(id)).await?;
-        let entry::Record { total: length, media, level, inserted, .. } = stored.record;
-        // The `ETag` is the patch ID, which includes the end column.
-        let etag = Some(stored.etag).filter(|etag| *etag == etag::etag(&id))?;
-        let metadata = OwnerMetadata {
-            etag,
-            media: Some(media),
-            owner_headers: Arc::new(stored.owner_headers),
-            age: inserted.elapsed().unwrap_or_default(),
-        };
-        Some(StoredFile { quilts: self.clone(), id, within: None, length, level, metadata })
+        StoredFile::new(self, id, Location::Object, stored)
     }
 
     /// Runs `read` and caches its entry, unless a concurrent request has done so.
@@ -106,19 +109,23 @@ impl Quilts {
 
     /// Queues the verified index of a quilt that is fetched by column.
     pub(super) fn store_index(&self, id: BlobId, index: &CachedQuiltIndex) {
-        let Some(disk) = self.cache().disk() else { return };
+        if let Some(disk) = self.cache().disk()
+            && let Some(entry) = self.index_entry(index)
+        {
+            disk.store(Object::quilt_index(id), 0, &Arc::new(entry));
+        }
+    }
+
+    /// Wraps the listing of a verified index in an entry, for the disk or a peer.
+    pub(super) fn index_entry(&self, index: &CachedQuiltIndex) -> Option<Entry> {
         let listing = index.listing();
         let length = listing.len() as u64;
-        let Some(memory) = self.cache().reserve(entry::cost(length)) else { return };
+        let memory = self.cache().reserve(entry::cost(length))?;
         let token = index.fetch_log_position();
         let provenance = Provenance { level: Level::Full, token, inserted: SystemTime::now() };
         let (record, slices) =
             file_entry::body(listing, length, MediaType::OCTET_STREAM, provenance);
-        disk.store(
-            Object::quilt_index(id),
-            0,
-            &Arc::new(Entry::new(record, etag::NONE, slices, memory)),
-        );
+        Some(Entry::new(record, etag::NONE, slices, memory))
     }
 
     /// Returns a quilt's index from memory or disk, unless that takes loading the whole quilt.
@@ -146,6 +153,16 @@ impl Quilts {
                 }
                 None => self.stored_quilt(id).await?.read_index(&self.context).await?,
             };
+        self.cache_index(id, index, token)
+    }
+
+    /// Keeps a verified index in memory.
+    pub(super) fn cache_index(
+        &self,
+        id: BlobId,
+        index: QuiltIndex,
+        token: Position,
+    ) -> Option<Arc<CachedQuiltIndex>> {
         let index = IndexWithoutReservation::new(index, id);
         let memory = self.cache().reserve(index.weight())?;
         let index = Arc::new(index.with_reservation(token, None, None, memory));
@@ -153,25 +170,49 @@ impl Quilts {
         Some(index)
     }
 
-    /// Returns whether a cache fill can load the whole quilt from disk.
-    pub(super) async fn can_load_whole(&self, id: BlobId) -> bool {
-        let Some(disk) = self.cache().disk() else { return false };
-        let Some(stored) = disk.describe(Object::blob(id)).await else { return false };
-        let length = stored.record.total;
-        length <= self.fills().whole() && disk.contains(Object::blob(id), 0..length)
+    /// Returns the length of a quilt that is completely on disk.
+    pub(super) async fn length_on_disk(&self, id: BlobId) -> Option<u64> {
+        let disk = self.cache().disk()?;
+        let length = disk.describe(Object::blob(id)).await?.record.total;
+        disk.contains(Object::blob(id), 0..length).then_some(length)
     }
 }
 
 impl StoredFile {
+    /// Returns `None` if `stored` describes another file.
+    pub(super) fn new(
+        quilts: &Quilts,
+        id: QuiltPatchId,
+        location: Location,
+        stored: Stored,
+    ) -> Option<Self> {
+        let entry::Record { total: length, media, level, token, inserted, .. } = stored.record;
+        // The `ETag` is the patch ID, which includes the end column.
+        let etag = Some(stored.etag).filter(|etag| *etag == etag::etag(&id))?;
+        let metadata = OwnerMetadata {
+            etag,
+            media: Some(media),
+            owner_headers: Arc::new(stored.owner_headers),
+            age: inserted.elapsed().unwrap_or_default(),
+        };
+        let provenance = Provenance { level, token, inserted };
+        Some(Self { quilts: quilts.clone(), id, location, length, provenance, metadata })
+    }
+
+    pub(crate) fn level(&self) -> Level {
+        self.provenance.level
+    }
+
     /// Returns whether the disk has all of `range`. Does no I/O.
     pub(crate) fn contains(&self, range: Range<u64>) -> bool {
         let disk = self.quilts.cache().disk();
-        self.within.is_some() || disk.is_some_and(|disk| disk.contains(object(self.id), range))
+        !matches!(self.location, Location::Object)
+            || disk.is_some_and(|disk| disk.contains(object(self.id), range))
     }
 
     /// Returns whether the file is small enough for the memory cache.
     pub(crate) fn fits_in_memory(&self) -> bool {
-        self.within.is_none() && self.length <= self.quilts.fills().whole()
+        matches!(self.location, Location::Object) && self.length <= self.quilts.fills().whole()
     }
 
     /// Loads the whole file and its compressed variants into memory.
@@ -196,20 +237,7 @@ impl StoredFile {
                 if rest.range.is_empty() {
                     return Ok(None);
                 }
-                let payload = match &file.within {
-                    None => rest.next(&file.quilts.context.cache, object(file.id)).await,
-                    Some((quilt, head)) => {
-                        quilt
-                            .read_next(
-                                &file.quilts.context,
-                                file.id.start(),
-                                *head,
-                                &mut rest.range,
-                            )
-                            .await
-                    }
-                };
-                let payload = match payload {
+                let payload = match file.read_next(&mut rest).await {
                     Some(payload) => payload,
                     None => {
                         Box::pin(file.refetch(std::mem::take(&mut rest.range), &account, timeout))
@@ -219,6 +247,18 @@ impl StoredFile {
                 Ok(Some((payload, (file, rest, account))))
             },
         ))
+    }
+
+    /// Reads the next bytes of `rest`, and advances it. Never contacts an origin.
+    pub(super) async fn read_next(&self, rest: &mut DiskRange) -> Option<PayloadSource> {
+        let context = &self.quilts.context;
+        match &self.location {
+            Location::Object => rest.next(&context.cache, object(self.id)).await,
+            Location::Quilt { quilt, head } => {
+                quilt.read_next(context, self.id.start(), *head, &mut rest.range).await
+            }
+            Location::Peer => self.quilts.range_from_peers(self.id, &mut rest.range).await,
+        }
     }
 
     /// Fetches `range` again. The response has already promised verified bytes.

@@ -94,7 +94,7 @@ impl LargeFile {
             patch: patch.clone(),
             head: Bytes::new(),
             length: 0,
-            source: OriginFailover::new(context.fills.pool(), &context.cache, &layout.id),
+            source: OriginFailover::new(context.fills.pool(), &context.cache, layout),
             open: None,
             ready: None,
             _charge: charge,
@@ -327,12 +327,11 @@ impl ColumnReader {
 
     /// Starts a download of the file from the next origin, which must report `length` if that is given.
     async fn open_download(&mut self, length: Option<u64>) -> Result<(), FillError> {
-        let pool = self.context.fills.pool().clone();
-        let id = self.patch.id(self.layout.id);
+        let timeouts = &self.source.timeouts();
+        let id = &self.patch.id(self.layout.id);
         let max_bytes = self.max_length();
         loop {
-            let (id, pool) = (&id, &pool);
-            let source = |permit| Download::open_file(permit, id, max_bytes, pool.fetch());
+            let source = |permit| Download::open_file(permit, id, max_bytes, timeouts);
             let download = self.source.next_response(source).await?;
             let says = download.total();
             if let Some(began) = length.filter(|began| *began != says) {

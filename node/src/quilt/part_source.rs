@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use tokio::time::{Instant, sleep};
-use wcdn_types::BlobId;
+use tokio::time::{Instant, sleep, sleep_until};
+use wcdn_types::Span;
 
 use crate::{
     cache::{
@@ -14,7 +14,9 @@ use crate::{
             failover::Failover,
         },
     },
-    origin::{Origin, Permit, Pool, attempt::AttemptError, quorum::Quorum},
+    config::Fetch,
+    entry::quilt_index::QuiltLayout,
+    origin::{Origin, Permit, Pool, attempt::AttemptError, quorum::Quorum, speed::Speed},
 };
 
 /// The origins to try for one part of a quilt.
@@ -25,15 +27,29 @@ use crate::{
 pub(super) struct OriginFailover {
     pool: Pool,
     origins: Failover,
+    quilt_length: u64,
     /// Digests of unverifiable responses, and the origins that returned each.
     unverified: Vec<(blake3::Hash, Quorum)>,
 }
 
 impl OriginFailover {
-    /// Starts failover for a part of the blob `id`.
-    pub(super) fn new(pool: &Pool, cache: &Cache, id: &BlobId) -> Self {
-        let origins = Failover::for_blob(pool, cache, id, None);
-        Self { pool: pool.clone(), origins, unverified: Vec::new() }
+    /// Starts failover for a part of a quilt.
+    pub(super) fn new(pool: &Pool, cache: &Cache, layout: &QuiltLayout) -> Self {
+        let origins = Failover::for_blob(pool, cache, &layout.id, None);
+        Self { pool: pool.clone(), origins, quilt_length: layout.length, unverified: Vec::new() }
+    }
+
+    /// Returns the timeouts for one request.
+    ///
+    /// If a column's storage node is silent, an aggregator waits as long as the default `fetch.head_timeout`, and then
+    /// decodes the whole quilt. The request must outlast both steps.
+    pub(super) fn timeouts(&self) -> Fetch {
+        let fetch = self.pool.fetch();
+        let usual = fetch.head_timeout.duration();
+        let with_fallback = usual * 2 + Speed::ASSUMED.transfer_time(self.quilt_length);
+        let limit = fetch.first_byte_timeout.duration().mul_f64(0.9).max(usual);
+        let millis = u64::try_from(with_fallback.min(limit).as_millis()).unwrap_or(u64::MAX);
+        Fetch { head_timeout: Span::millis(millis), ..fetch.clone() }
     }
 
     /// Returns the first successful response, and records each failure.
@@ -56,6 +72,7 @@ impl OriginFailover {
         let hedge_delay = self.pool.patience().unwrap_or(head_timeout).min(head_timeout);
         let (mut requests, mut in_flight, mut may_hedge) =
             (FuturesUnordered::new(), Vec::new(), true);
+        let mut failover_at = Instant::now() + head_timeout;
         loop {
             if requests.is_empty() {
                 let permit = self.origins.next()?;
@@ -79,6 +96,14 @@ impl OriginFailover {
                 () = sleep(hedge_delay), if may_hedge && is_only_request => {
                     may_hedge = false;
                     if self.pool.may_hedge() && let Some(permit) = self.origins.spare() {
+                        in_flight.push((Arc::clone(permit.origin()), Instant::now()));
+                        requests.push(begin(permit));
+                    }
+                }
+                // The longer timeout must not delay failover from a hung origin, so this needs no hedging budget.
+                () = sleep_until(failover_at), if self.origins.may_hedge() => {
+                    failover_at = Instant::now() + head_timeout;
+                    if let Some(permit) = self.origins.spare() {
                         in_flight.push((Arc::clone(permit.origin()), Instant::now()));
                         requests.push(begin(permit));
                     }

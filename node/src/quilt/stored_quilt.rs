@@ -13,7 +13,7 @@ use wcdn_walrus::quilt::{self, QuiltIndex, QuiltPatch, Shape};
 use super::{
     QuiltReadContext, Quilts,
     file_entry::{self, Provenance},
-    from_disk::StoredFile,
+    from_disk::{Location, StoredFile},
     whole,
 };
 use crate::{
@@ -88,10 +88,10 @@ impl Quilts {
         let end = usize::try_from(head as u64 + length).ok()?.min(first.len());
         let mut metadata =
             file_entry::streamed_metadata(&patch, &first[head..end], etag::etag(&id));
-        let Provenance { level, inserted, .. } = quilt.provenance;
-        metadata.age = inserted.elapsed().unwrap_or_default();
-        let within = Some((quilt, head as u64));
-        Some(StoredFile { quilts: self.clone(), id, within, length, level, metadata })
+        let provenance = quilt.provenance;
+        metadata.age = provenance.inserted.elapsed().unwrap_or_default();
+        let location = Location::Quilt { quilt, head: head as u64 };
+        Some(StoredFile { quilts: self.clone(), id, location, length, provenance, metadata })
     }
 }
 

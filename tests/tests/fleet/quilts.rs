@@ -1,5 +1,8 @@
 //! Files of quilts, served from the verified quilt.
 
+#[path = "quilts/sources.rs"]
+mod sources;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use wcdn_proto::QuiltPatchId;

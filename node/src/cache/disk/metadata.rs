@@ -86,8 +86,13 @@ pub(super) fn encode(offset: u64, entry: &Entry) -> Bytes {
 }
 
 impl Stored {
+    /// Encodes the metadata of a verified entry for a peer.
+    pub(crate) fn encode(entry: &Entry) -> Bytes {
+        encode(0, entry)
+    }
+
     /// Decodes the metadata of a record.
-    pub(super) fn decode(chunk: &Chunk) -> Option<Self> {
+    pub(crate) fn decode(chunk: &Chunk) -> Option<Self> {
         let metadata = Metadata::decode(&chunk.metadata[..]).ok()?;
         let record = Record {
             length: metadata.length,

@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, stream};
 
 use super::{
-    error::FillError, failover::Failover, request::FillSource, state::Head, task::Task,
+    Fills, error::FillError, failover::Failover, request::FillSource, state::Head, task::Task,
     upstream::Upstream,
 };
 use crate::{
@@ -20,6 +20,7 @@ use crate::{
         Origin,
         attempt::{AttemptError, ByteRange},
     },
+    peer::Peers,
     verify::Verdict,
 };
 
@@ -43,6 +44,23 @@ const RECHECK_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Slices that are asked for at once: a large blob takes fewer round trips.
 const SLICES_AHEAD: usize = 4;
+
+impl Fills {
+    /// Returns the region's other edges, once this edge knows which of their copies were purged.
+    pub(crate) fn trusted_peers(&self) -> Option<&Peers> {
+        self.shared.peers.as_ref().filter(|_| self.log().positions.trusts_caches())
+    }
+
+    /// Decides at random whether to verify content that another edge has attested.
+    pub(crate) fn should_recheck(&self) -> bool {
+        rand::random::<f64>() < self.shared.limits.recheck
+    }
+
+    /// Counts attested content that failed verification.
+    pub(crate) fn count_false_attestation(&self) {
+        self.shared.metrics.false_attestations.inc();
+    }
+}
 
 impl Task {
     /// Asks the region's Redis, if there is one and it may have the blob. A node that does not know

@@ -29,7 +29,7 @@ pub enum Renewal {
 }
 
 impl Redis {
-    /// Sees to it that a pinned blob stays.
+    /// Renews the TTL of a pinned or popular blob, or writes it again if it is missing.
     pub async fn keep(&self, id: &BlobId, entry: &Arc<Entry>) -> Renewal {
         if !self.shared.is_fit(id, entry) {
             return Renewal::Unfit;
@@ -48,7 +48,7 @@ impl Redis {
     }
 
     /// Begins its time anew; `false` if some of it is gone.
-    async fn renew(&self, id: &BlobId, length: u64) -> bool {
+    pub(super) async fn renew(&self, id: &BlobId, length: u64) -> bool {
         let (place, ttl) = (self.shared.place(id), self.shared.ttl(id));
         let slices = usize::try_from(length.div_ceil(SLICE as u64)).unwrap_or(usize::MAX);
         let mut commands = Pipeline::with_capacity(1 + slices);

@@ -15,13 +15,17 @@ const SPREAD: Duration = Duration::from_secs(2);
 /// Between two entries: at most a hundred are looked at in a second.
 const PACE: Duration = Duration::from_millis(10);
 
-/// Runs for ever: each time Redis is back, offers it the verified blobs in memory that it lacks.
+/// Keeps popular blobs in Redis, and restores all verified blobs from memory after an outage. Never returns.
 pub async fn run(redis: Redis, cache: Arc<Cache>) {
+    tokio::join!(Box::pin(redis.renew_memory_hits(&cache)), rewarm_after_outages(&redis, &cache));
+}
+
+async fn rewarm_after_outages(redis: &Redis, cache: &Cache) {
     loop {
         redis.shared.healed.notified().await;
         let wait = rand::rng().random_range(Duration::ZERO..SPREAD);
         sleep(wait).await;
-        let written = rewarm(&redis, &cache).await;
+        let written = rewarm(redis, cache).await;
         if written > 0 {
             tracing::info!(written, "rewarmed Redis with blobs from memory");
         }

@@ -196,3 +196,16 @@ fn threads_that_all_change_it_leave_it_whole() {
     let drained = map.evict(|_| true).count();
     assert_eq!((drained, map.len(), map.weight()), (count, 0, 0));
 }
+
+#[test]
+fn only_keys_used_since_the_last_scan_are_reported() {
+    let map = S3Fifo::<u8, u8>::new(|_| 1);
+    map.insert(1, 1);
+    map.insert(2, 2);
+    for uses in [10, 1] {
+        assert!((0..uses).all(|_| map.get(&1).is_some()));
+        assert!(map.peek(&2).is_some());
+        assert_eq!(map.take_used().collect::<Vec<_>>(), [1]);
+        assert_eq!(map.take_used().count(), 0);
+    }
+}

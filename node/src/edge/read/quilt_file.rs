@@ -1,6 +1,10 @@
 //! Files in quilts. A file streams if it is too large for memory, or if it is on disk and requested in part.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{
+    ops::Range,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures_util::stream;
 use wcdn_types::{ContentId, QuiltPatchId};
@@ -17,10 +21,10 @@ use crate::{
         error::ServeError,
         response::{About, CacheResult, Facts},
     },
-    quilt::{self, File, StoredFile},
+    quilt::{self, File, PeerFile, StoredFile},
 };
 
-/// Opens a file from memory, from disk or from its quilt.
+/// Opens a file from memory, from disk, from a peer or from its quilt.
 pub(super) async fn open(
     read: &ReadRequest<'_>,
     patch: QuiltPatchId,
@@ -35,14 +39,32 @@ pub(super) async fn open(
     {
         return Ok(content);
     }
-    match edge.quilts.patch(patch, account, edge.patience).await? {
-        File::Entry(entry) if entry.is_from_disk() => {
-            let result = CacheResult::Hit(entry.record().level);
-            Ok(Content::entry(id, entry, result, ServedFrom::Disk))
-        }
-        File::Entry(entry) => {
+    match Box::pin(edge.quilts.file_from_peers(patch, account)).await {
+        Some(PeerFile::Entry(entry)) => {
             let result = CacheResult::Miss(entry.record().level);
-            Ok(Content::entry(id, entry, result, Source::Walrus))
+            return Ok(Content::entry(id, entry, result, ServedFrom::Peer));
+        }
+        Some(PeerFile::Large(file)) => {
+            let result = CacheResult::Miss(file.level());
+            return Ok(stream_stored(read, id, *file, result, ServedFrom::Peer));
+        }
+        None => {}
+    }
+    let (file, mut source) = edge.quilts.fetch_file(patch, account, edge.patience).await?;
+    if source == ServedFrom::Memory {
+        // This request may have loaded the quilt to resolve the file's name.
+        source = read.index_source.and_then(OnceLock::get).copied().unwrap_or(source);
+    }
+    match file {
+        File::Entry(entry) => {
+            let level = entry.record().level;
+            let result = match source {
+                ServedFrom::Memory | ServedFrom::Disk | ServedFrom::Redis => {
+                    CacheResult::Hit(level)
+                }
+                _ => CacheResult::Miss(level),
+            };
+            Ok(Content::entry(id, entry, result, source))
         }
         File::Large(file) => {
             let about = About::Described(Box::new(file.file_metadata()));
@@ -66,7 +88,7 @@ async fn open_on_disk(read: &ReadRequest<'_>, patch: QuiltPatchId) -> Option<Con
     let file = edge.quilts.open_stored(patch, edge.patience).await?;
     let id = ContentId::Patch(patch);
     let length = file.length;
-    let result = CacheResult::Hit(file.level);
+    let result = CacheResult::Hit(file.level());
     let needed = read.bytes.span(length);
     let is_small = length <= if read.bytes.is_all() { LARGE_BLOB } else { SMALL_BLOB };
     let is_popular = |range: &Range<u64>| {
@@ -81,14 +103,25 @@ async fn open_on_disk(read: &ReadRequest<'_>, patch: QuiltPatchId) -> Option<Con
     if needed.is_some_and(|range| !file.contains(range)) {
         return None;
     }
+    Some(stream_stored(read, id, file, result, ServedFrom::Disk))
+}
+
+fn stream_stored(
+    read: &ReadRequest<'_>,
+    id: ContentId,
+    file: StoredFile,
+    result: CacheResult,
+    source: ServedFrom,
+) -> Content {
+    let length = file.length;
     let about = About::Described(Box::new(file.metadata.clone()));
-    let facts = Facts::of_id(about, result, ServedFrom::Disk);
+    let facts = Facts::of_id(about, result, source);
     let reader = StoredFileReader {
         file: Arc::new(file),
         account: read.account.clone(),
-        timeout: edge.patience,
+        timeout: read.edge.patience,
     };
-    Some(Content { id, facts, length, source: ByteSource::stream(reader) })
+    Content { id, facts, length, source: ByteSource::stream(reader) }
 }
 
 /// A reader that fetches a file column by column.
@@ -118,7 +151,7 @@ impl RangeReader for LargeFileReader {
     }
 }
 
-/// A reader of a file on disk. If a read fails, it continues from origins.
+/// A reader of a file on disk or on a peer. If a read fails, it continues from origins.
 struct StoredFileReader {
     file: Arc<StoredFile>,
     account: Account,

@@ -1,6 +1,10 @@
 //! The interface between byte sources and responses. Each source has its own module, which [`super::open`] selects.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{
+    ops::Range,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures_util::stream;
 use tokio::time::timeout;
@@ -30,6 +34,8 @@ pub(in crate::edge) struct ReadRequest<'a> {
     pub(in crate::edge) account: &'a Account,
     /// The bytes that the response is expected to need. They decide which source is used, and what it fetches first.
     pub(in crate::edge) bytes: ByteSelection<'a>,
+    /// The request's [`Request::index_source`].
+    pub(super) index_source: Option<&'a OnceLock<ServedFrom>>,
 }
 
 impl<'a> ReadRequest<'a> {
@@ -39,7 +45,7 @@ impl<'a> ReadRequest<'a> {
         request: &'a Request,
         bytes: ByteSelection<'a>,
     ) -> Self {
-        Self { edge, account: request.account(), bytes }
+        Self { edge, account: request.account(), bytes, index_source: Some(&request.index_source) }
     }
 
     /// Returns the same client's read of other bytes.

@@ -18,6 +18,7 @@ use crate::{
         resource::{Resource, ResourceKind},
     },
     names::{FormerFile, NameResolution},
+    quilt::QuiltServeError,
 };
 
 /// A URL of a file in a quilt.
@@ -140,10 +141,11 @@ impl Resolver for QuiltFileUrl<'_> {
             if self.follow_cached_move().is_continue()
                 && let Address::Identifier(quilt, identifier) = address
             {
-                let id = edge
-                    .quilts
-                    .resolve(quilt, identifier, request.account(), edge.patience)
-                    .await?;
+                let (index, source) =
+                    edge.quilts.list_with_source(quilt, request.account(), edge.patience).await?;
+                request.index_source.get_or_init(|| source);
+                let id =
+                    index.find_patch_id(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch)?;
                 self.location = Location::InPlace(id);
             }
             Ok(())

@@ -5,7 +5,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize, QuiltPatchId};
-use wcdn_tests::{bytes, client::Reply};
+use wcdn_tests::{bytes, client::Reply, region};
 use wcdn_walrus::quilt::{NewPatch, QuiltIndex};
 
 use super::{DiskFleet, sliceable_encoding};
@@ -45,9 +45,14 @@ async fn fault_origins(fleet: &DiskFleet, faults: Value) {
 
 #[track_caller]
 fn assert_same_from_disk(reply: &Reply, original: &Reply) {
+    assert_same_hit(reply, original, "disk");
+}
+
+#[track_caller]
+fn assert_same_hit(reply: &Reply, original: &Reply, source: &str) {
     assert_eq!(
         (reply.header("x-source"), reply.header("x-cache")),
-        ("disk", "HIT"),
+        (source, "HIT"),
         "{:?}",
         reply.headers
     );
@@ -95,7 +100,10 @@ async fn files_of_small_and_large_quilts_survive_a_restart_until_they_are_purged
         originals.push(fleet.get(path).await);
     }
     assert!(originals[4].body == bytes(2, FILM));
-    assert!(originals.iter().all(|reply| reply.header("x-source") == "walrus"));
+    // The first file brings the small quilt into memory.
+    let sources = |tier: &'static str| [tier, "memory", tier, tier, tier];
+    let seen: Vec<_> = originals.iter().map(|reply| reply.header("x-source")).collect();
+    assert_eq!(seen, sources("walrus"));
 
     fleet.restart(0, |_| {}).await;
     fault_origins(&fleet, json!({"status": 500})).await;
@@ -109,8 +117,8 @@ async fn files_of_small_and_large_quilts_survive_a_restart_until_they_are_purged
         let read = fleet.metric("wcdn_disk_read_bytes_total", "").await - before;
         assert!(read < 300_000.0, "{read} bytes were read for a short range of {name}");
     }
-    for (path, original) in paths.iter().zip(&originals) {
-        assert_same_from_disk(&fleet.get(path).await, original);
+    for ((path, original), source) in paths.iter().zip(&originals).zip(sources("disk")) {
+        assert_same_hit(&fleet.get(path).await, original, source);
     }
     assert_eq!(fleet.get(&paths[3]).await.header("x-source"), "memory");
     assert_eq!((fleet.fetches(&small).await, fleet.fetches(&large).await), fetches);
@@ -162,5 +170,43 @@ async fn files_are_read_out_of_a_large_quilt_that_is_on_disk() {
     }
     let part = fleet.client.range(&fleet.edge(0, &paths[1]), "bytes=2999990-3200000").await;
     assert!(part.complete && part.body == bytes(2, FILM).slice(2_999_990..=3_200_000));
+    fleet.stop().await;
+}
+
+#[tokio::test]
+async fn files_come_from_a_peers_disk_while_walrus_is_down() {
+    let mut fleet = DiskFleet::start(|topology| {
+        small_memory(topology);
+        region::reading_through_each_other(topology);
+        topology.regions.truncate(1);
+        topology.encoding = sliceable_encoding();
+    })
+    .await;
+    region::know_each_other(&fleet).await;
+    let (large, _) = large_quilt(&fleet).await;
+    let files = vec![file("a.bin", "image/png", bytes(4, 1_100_000))];
+    let (small, _) = fleet.store_built(files, |_, _| {}).await;
+    let operator = fleet.operator();
+    operator.hold(&[large]).await;
+    let owner = region::owners(&small)[0];
+    assert!(fleet.client.get(&fleet.edge(owner, &format!("/cdn/{small}"))).await.complete);
+    fleet.restart(owner, |_| {}).await;
+    region::know_each_other(&fleet).await;
+    fault_origins(&fleet, json!({"status": 500})).await;
+
+    for (quilt, name, content) in [
+        (large, "app.css", bytes(1, 2_000)),
+        (large, "film.mp4", bytes(2, FILM)),
+        (small, "a.bin", bytes(4, 1_100_000)),
+    ] {
+        let edge = region::owners(&quilt)[2];
+        let before = fleet.metric_of(edge, "wcdn_peer_bytes_total", "").await;
+        let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{quilt}/{name}"))).await;
+        assert!(reply.complete && reply.body == content, "{name}: {:?}", reply.headers);
+        assert_eq!(reply.header("x-source"), "peer", "{name}");
+        assert_eq!(reply.header("content-language"), "de", "{name}");
+        let moved = fleet.metric_of(edge, "wcdn_peer_bytes_total", "").await - before;
+        assert!(moved < (content.len() + 2_000) as f64, "{moved} bytes for {name}");
+    }
     fleet.stop().await;
 }

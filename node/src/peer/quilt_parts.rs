@@ -1,0 +1,120 @@
+//! Requests to peers for one file or the index of a quilt. A peer responds only from its memory or disk.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::{Bytes, BytesMut};
+use http::{Response, header::CONTENT_LENGTH};
+use http_body_util::BodyExt as _;
+use hyper::body::Incoming;
+use prost::Message;
+use tokio::time::{Instant, timeout_at};
+use wcdn_types::BlobId;
+
+use super::{
+    Peers,
+    client::Peer,
+    metadata::{MAX_PEERS, QUILT_PART_PREFIX, RESPONSE_TIMEOUT, encode_path},
+};
+use crate::entry::budget::Reservation;
+
+/// Maximum length of a requested range.
+pub(crate) const MAX_RANGE_BYTES: u64 = 8 << 20;
+
+/// Maximum size of a response, including its metadata.
+const MAX_RESPONSE_BYTES: u64 = MAX_RANGE_BYTES + (1 << 20);
+
+/// Timeout for a peer's first response about a part. An aggregator would take about as long.
+pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A request for a file or an index.
+#[derive(Clone, Message)]
+pub(crate) struct PartRequest {
+    #[prost(bytes = "vec", tag = "1")]
+    pub(crate) quilt: Vec<u8>,
+    #[prost(uint32, tag = "2")]
+    pub(crate) start_column: u32,
+    /// One past the file's last column, or 0 for the index as a JSON listing.
+    #[prost(uint32, tag = "3")]
+    pub(crate) end_column: u32,
+    #[prost(uint64, tag = "4")]
+    pub(crate) offset: u64,
+    /// The number of bytes, or 0 for a lookup. A lookup returns the first slice of a part that fits in memory, and no
+    /// bytes of a larger one.
+    #[prost(uint64, tag = "5")]
+    pub(crate) length: u64,
+}
+
+/// Bytes of a part that the peer has verified.
+#[derive(Message)]
+pub(crate) struct PartResponse {
+    /// The description of the part, in the format of the disk cache.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub(crate) metadata: Bytes,
+    #[prost(uint64, tag = "2")]
+    pub(crate) token_epoch: u64,
+    #[prost(uint64, tag = "3")]
+    pub(crate) token_seq: u64,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub(crate) bytes: Bytes,
+}
+
+impl Peers {
+    /// Returns the healthy peers in ring order, so the keepers of a quilt come first. The others may have single files.
+    pub(crate) fn quilt_holders(&self, quilt: &BlobId) -> Vec<Arc<Peer>> {
+        let known = self.shared.known.load();
+        let mut peers: Vec<Arc<Peer>> = self.shared.view.with_ring(|ring| {
+            let owners = ring.owners(quilt).into_iter();
+            owners.filter_map(|owner| known.get(&owner.node)).cloned().collect()
+        });
+        peers.retain(|peer| peer.is_well(Instant::now()));
+        peers.truncate(MAX_PEERS);
+        peers
+    }
+
+    /// Sends `request` to one peer. `reserve` provides the memory for the response, and can decline.
+    pub(crate) async fn read_quilt_part(
+        &self,
+        peer: &Peer,
+        request: &PartRequest,
+        reserve: impl FnOnce(u64) -> Option<Reservation>,
+    ) -> Option<(PartResponse, Reservation)> {
+        let max_wait = if request.length == 0 { LOOKUP_TIMEOUT } else { RESPONSE_TIMEOUT };
+        let deadline = Instant::now() + max_wait;
+        let path = encode_path(QUILT_PART_PREFIX, request);
+        let Ok(Some(response)) = timeout_at(deadline, peer.send_get(&path)).await else {
+            // Without an ejection, a dead peer would delay every cold file.
+            peer.suspected();
+            return None;
+        };
+        if !response.status().is_success() {
+            return None;
+        }
+        let (body, memory) = timeout_at(deadline, read_body(response, reserve)).await.ok()??;
+        let part = PartResponse::decode(body).ok()?;
+        peer.served();
+        self.metrics().request("found");
+        self.metrics().bytes.inc_by(part.bytes.len() as u64);
+        Some((part, memory))
+    }
+}
+
+/// Copies a body into a buffer of its own, so that a cached file does not retain the connection's buffers.
+async fn read_body(
+    response: Response<Incoming>,
+    reserve: impl FnOnce(u64) -> Option<Reservation>,
+) -> Option<(Bytes, Reservation)> {
+    // HTTP/2 fails a stream that exceeds this length.
+    let length: u64 = response.headers().get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()?;
+    if length > MAX_RESPONSE_BYTES {
+        return None;
+    }
+    let memory = reserve(length)?;
+    let mut bytes = BytesMut::with_capacity(usize::try_from(length).ok()?);
+    let mut body = response.into_body();
+    while let Some(frame) = body.frame().await {
+        if let Ok(data) = frame.ok()?.into_data() {
+            bytes.extend_from_slice(&data);
+        }
+    }
+    Some((bytes.freeze(), memory))
+}
