@@ -13,6 +13,7 @@ mod names;
 mod peer;
 mod place;
 mod redis;
+mod region_fills;
 mod sites;
 mod tls;
 mod traffic;
@@ -38,6 +39,7 @@ pub use self::{
     peer::Peer,
     place::{Identity, Listen},
     redis::{Cluster, Redis},
+    region_fills::RegionFills,
     sites::Sites,
     tls::{Acme, Hsts, Tls},
     traffic::Traffic,
@@ -84,6 +86,8 @@ pub struct Config {
     pub traffic: Traffic,
     /// How the nodes of a region read through each other.
     pub peer: Peer,
+    /// Cache fills between regions.
+    pub region_fills: RegionFills,
     /// How bytes are checked against their id.
     pub verify: Verify,
     /// How origins are asked.
@@ -134,6 +138,7 @@ impl Config {
         self.traffic.check(&self.proxy, &mut problems);
         self.gossip.check(&self.control, &self.cluster, &mut problems);
         self.peer.check(&self.listen, &self.gossip, &mut problems);
+        self.region_fills.check(&self.cluster, &mut problems);
         self.verify.check(&mut problems);
         self.fetch.check(&mut problems);
         if self.fetch.slice.bytes() > self.cache.memory.bytes() / 16 {

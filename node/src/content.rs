@@ -60,11 +60,13 @@ pub(crate) enum ServedFrom {
     Ipfs,
     Disk,
     ControlPlane,
+    /// The cache of another region.
+    Region,
 }
 
 impl ServedFrom {
     /// All values, in discriminant order.
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Memory,
         Self::Redis,
         Self::Peer,
@@ -73,6 +75,7 @@ impl ServedFrom {
         Self::Ipfs,
         Self::Disk,
         Self::ControlPlane,
+        Self::Region,
     ];
 
     /// Converts the source of a cache fill. Fills start after a memory miss, so a local source is the disk.
@@ -84,7 +87,7 @@ impl ServedFrom {
     pub(crate) const fn source(self) -> Source {
         match self {
             Self::Disk => Source::Memory,
-            Self::ControlPlane => Source::Peer,
+            Self::ControlPlane | Self::Region => Source::Peer,
             other => Source::ALL[other as usize],
         }
     }
@@ -94,6 +97,7 @@ impl ServedFrom {
         match self {
             Self::Disk => "disk",
             Self::ControlPlane => "control-plane",
+            Self::Region => "region",
             other => other.source().as_str(),
         }
     }

@@ -4,6 +4,7 @@ mod checkpoint;
 mod follow;
 mod gossip;
 mod peering;
+mod region_fills;
 mod reload;
 mod startup;
 mod tls;
@@ -41,6 +42,7 @@ use crate::{
     origin::{self, Pool},
     passwords::PasswordChecker,
     peer::view::View,
+    peer_server,
     pending::PendingFiles,
     pins,
     quilt::{self, Quilts},
@@ -138,6 +140,8 @@ pub fn start(
     let edge = Arc::new_cyclic(|this| Edge { this: this.clone(), ..edge });
     let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
     let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
+    let region_server = region_fills::start(&config, &secrets, &edge, &mut registry, &work)
+        .map_err(system("fills between regions"))?;
     let following = follow::start(
         &config,
         &secrets,
@@ -198,6 +202,10 @@ pub fn start(
         accept(listener, transport);
     }
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
+    if let Some((server, listener)) = region_server {
+        let tasks = (connections.clone(), edge.viewers.streams.clone());
+        accepting.spawn(peer_server::serve(server, listener, tasks, refuse.clone(), cut.clone()));
+    }
     let (starting, redis) = (health.clone(), edge.fills.redis().cloned());
     let grace = config.control.start_grace.duration();
     if let Some(following) = &following

@@ -10,6 +10,7 @@
 //! than it need be. And a node that is asked never asks another in turn, so that there are no loops.
 
 pub mod attestation;
+pub(crate) mod cached;
 pub mod client;
 mod connection;
 pub mod error;
@@ -19,6 +20,7 @@ pub(crate) mod metadata;
 pub mod metrics;
 pub mod notes;
 pub(crate) mod quilt_parts;
+pub(crate) mod regions;
 pub mod ring;
 pub(crate) mod state;
 pub(crate) mod tls;
@@ -37,7 +39,7 @@ use wcdn_types::{BlobId, NodeId};
 use self::{
     attestation::Voucher,
     client::{Context, Peer},
-    connection::Dialer,
+    connection::{Dialer, Windows},
     view::View,
 };
 use crate::{
@@ -65,6 +67,9 @@ struct Shared {
 /// Peers asked for one fill before origins are.
 const MAX_ASKED: usize = 2;
 
+/// Edges that may store a blob: its two keepers, and a former one during a handover.
+const MAX_HOLDERS: usize = 3;
+
 /// Requests to one peer under way up to which it is not passed over for being busier than others: below,
 /// who is asked is to depend on the blob alone.
 const LEAST_LOAD: u64 = 32;
@@ -91,7 +96,15 @@ impl Peers {
         let connect_timeout = config.peer.connect_timeout.duration();
         let context = Context {
             me: config.node.id.clone(),
-            dialer: Dialer { tls, connect_timeout, liveness: config.liveness, tasks, shutdown },
+            dialer: Dialer {
+                tls,
+                connect_timeout,
+                windows: Windows::LOCAL,
+                liveness: config.liveness,
+                tasks,
+                shutdown,
+            },
+            is_remote: false,
             max_requests: config.peer.max_requests,
             fetch: config.fetch.clone(),
             hedging: Mutex::new(Hedging::new(config.fetch.hedge)),
@@ -139,6 +152,20 @@ impl Peers {
         route.sort_by_key(|peer| peer.in_flight() as u64 > most);
         route.truncate(MAX_ASKED);
         route
+    }
+
+    /// Returns the healthy peers that may store `key`: the owner of that part, then the first owners of its blob.
+    pub(crate) fn likely_holders(&self, key: &Key) -> Vec<Arc<Peer>> {
+        let Shared { view, known, .. } = &*self.shared;
+        let mut owners = view.owners(&key.id);
+        owners.truncate(MAX_HOLDERS);
+        if let Some(first) = view.owners(&place(key)).into_iter().next() {
+            owners.retain(|owner| owner.node != first.node);
+            owners.insert(0, first);
+        }
+        let known = known.load();
+        let peers = owners.iter().filter_map(|owner| known.get(&owner.node));
+        peers.filter(|peer| peer.is_well(Instant::now())).cloned().collect()
     }
 
     /// How long to wait for a head before another is asked too; `None` where that is never done.

@@ -6,7 +6,9 @@
 
 mod accounts;
 mod body;
+mod cached;
 mod connection;
+mod egress;
 mod metadata;
 mod state;
 
@@ -22,11 +24,13 @@ use self::{
     body::Body,
     state::StateServer,
 };
-pub(crate) use self::{connection::serve, metadata::SharedMetadata, state::LocalState};
+pub(crate) use self::{
+    connection::serve, egress::EgressLimit, metadata::SharedMetadata, state::LocalState,
+};
 use crate::{
     cache::{
         Cache, Lookup,
-        fill::{self, Fills, Reader, Ready, error::FillError},
+        fill::{self, Fills, Reader, Ready, StoredBody, error::FillError},
         negative,
     },
     config::Config,
@@ -53,6 +57,8 @@ pub(crate) struct Server {
     accounts: Accounts,
     metadata: Option<SharedMetadata>,
     state: Option<StateServer>,
+    /// Set if the clients are other regions.
+    region_egress: Option<EgressLimit>,
     tls: Arc<ServerConfig>,
     /// Requests of one peer at once.
     max_requests: usize,
@@ -73,6 +79,7 @@ struct Answer {
 enum Held {
     Entry(Arc<Entry>),
     Fill(Reader),
+    Stored(Box<StoredBody>),
 }
 
 /// What is said of bytes, they themselves, and where in the blob they begin.
@@ -97,6 +104,7 @@ impl Server {
             accounts: Accounts::new(config, &metrics.serving),
             metadata: None,
             state: None,
+            region_egress: None,
             tls,
             max_requests: config.peer.max_requests,
             patience: config.fetch.first_byte_timeout.duration(),
@@ -116,6 +124,9 @@ impl Server {
     /// Answers a request.
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         let (head, _) = request.into_parts();
+        if let Some(response) = self.respond_from_cache(&head).await {
+            return response;
+        }
         if let Some((metadata, query)) =
             self.metadata.as_ref().zip(MetadataQuery::parse(head.uri.path()))
         {

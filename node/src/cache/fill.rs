@@ -19,6 +19,7 @@ mod from_disk;
 mod from_ipfs;
 mod from_peers;
 mod from_redis;
+mod from_regions;
 mod handover;
 mod hedge;
 mod limits;
@@ -36,6 +37,7 @@ mod request;
 mod row_proofs;
 mod slicing;
 mod state;
+mod stored;
 mod task;
 mod upstream;
 mod verification;
@@ -44,7 +46,7 @@ use std::{
     collections::{HashMap, HashSet},
     ops::Range,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
     },
 };
@@ -70,7 +72,7 @@ pub use self::{
     request::Want,
     state::Head,
 };
-pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource};
+pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource, stored::StoredBody};
 use super::{Cache, redis::Redis};
 use crate::{
     clients::{Account, Charge, ReadAheadShare},
@@ -83,7 +85,7 @@ use crate::{
     event_log::Log,
     origin::Pool,
     overload::ShedReason,
-    peer::{Peers, notes::Notes},
+    peer::{Peers, notes::Notes, regions::Regions},
     storage_nodes::{PendingHashes, StorageNodes},
     verify::Verifier,
 };
@@ -125,6 +127,7 @@ struct Shared {
     pool: Pool,
     redis: Option<Redis>,
     peers: Option<Peers>,
+    regions: OnceLock<Regions>,
     notes: Option<Notes>,
     verifier: Verifier,
     limits: Limits,
@@ -185,6 +188,7 @@ impl Fills {
             pool,
             redis,
             peers,
+            regions: OnceLock::new(),
             notes,
             verifier,
             limits,

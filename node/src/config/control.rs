@@ -181,7 +181,7 @@ impl Gossip {
     }
 }
 
-fn is_host_and_port(text: &str) -> bool {
+pub(super) fn is_host_and_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
     !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0)
 }

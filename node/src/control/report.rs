@@ -72,6 +72,7 @@ impl Sources {
             redis_hits: totals.responses_from_sources(&[ServedFrom::Redis]),
             misses: totals.responses_from_sources(&[
                 ServedFrom::Peer,
+                ServedFrom::Region,
                 ServedFrom::Walrus,
                 ServedFrom::Ipfs,
             ]),

@@ -21,6 +21,7 @@ use wcdn_types::{BlobId, NodeId};
 
 use super::{
     attestation::LENGTH,
+    cached::{self, Cached},
     connection::{Connection, Dialer},
     error::PeerError,
     wire::{self, Ask, Found},
@@ -41,6 +42,8 @@ use crate::{
 pub(super) struct Context {
     pub(super) me: NodeId,
     pub(super) dialer: Dialer,
+    /// Whether the peers are in other regions.
+    pub(super) is_remote: bool,
     pub(super) max_requests: usize,
     pub(super) fetch: Fetch,
     pub(super) hedging: Mutex<Hedging>,
@@ -76,6 +79,7 @@ pub struct Download {
     left: u64,
     meter: MinRate,
     attestation: Option<[u8; LENGTH]>,
+    is_cached_only: bool,
 }
 
 /// What the head may take to come back beyond the time that the peer was given for it.
@@ -160,6 +164,25 @@ impl Peer {
         opened
     }
 
+    /// Requests content only if it is already cached. Any failure is a miss.
+    pub(crate) async fn open_cached(self: Arc<Self>, ask: &Ask, max_body: u64) -> Cached {
+        match Box::pin(self.cached_head(ask, max_body)).await {
+            Ok(response) => {
+                self.context.metrics.request(response.outcome());
+                response
+            }
+            Err(error) => {
+                self.failed(&error);
+                Cached::Missing
+            }
+        }
+    }
+
+    /// Returns whether the peer is in another region.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.context.is_remote
+    }
+
     /// Returns the body of a successful GET. It has no timeout, and does not affect the peer's health.
     pub(super) async fn get(self: Arc<Self>, path: String, max_bytes: usize) -> Option<Bytes> {
         let response = self.send_get(&path).await.filter(|it| it.status().is_success())?;
@@ -176,19 +199,35 @@ impl Peer {
 
     async fn head(self: Arc<Self>, ask: &Ask) -> Result<Download, PeerError> {
         let request = self.take()?;
+        let response = self.send(ask.to_request(&self.context.me), ask.patience).await?;
+        Download::new(request, ask, response)
+    }
+
+    async fn cached_head(self: &Arc<Self>, ask: &Ask, max_body: u64) -> Result<Cached, PeerError> {
+        let request = self.take()?;
+        let message = cached::to_request(ask, &self.context.me, max_body);
+        let response = self.send(message, ask.patience).await?;
+        if response.status() == http::StatusCode::NO_CONTENT {
+            self.served();
+            return Ok(Cached::read(response.headers()));
+        }
+        let download = Download::new(request, ask, response)?;
+        Ok(Cached::Body(Box::new(Download { is_cached_only: true, ..download })))
+    }
+
+    async fn send(
+        &self,
+        request: http::Request<Empty<Bytes>>,
+        patience: Duration,
+    ) -> Result<http::Response<Incoming>, PeerError> {
         let mut sender = self.connection.sender(&self.context.dialer).await?;
-        let patience = ask.patience.saturating_add(ON_THE_WAY);
-        let sending = sender.send_request(ask.to_request(&self.context.me));
+        let patience = patience.saturating_add(ON_THE_WAY);
+        let sending = sender.send_request(request);
         let Ok(answered) = timeout(patience, sending).await else {
             self.connection.forget();
             return Err(PeerError::Silent(patience));
         };
-        let (head, body) = answered.map_err(PeerError::Lost)?.into_parts();
-        let found = wire::answer(head.status, &head.headers)??;
-        let part = ask.key.part.range(found.total, ask.slice);
-        let left = (part.end - part.start).checked_sub(ask.start).ok_or(PeerError::Length)?;
-        let meter = MinRate::new(&self.context.fetch);
-        Ok(Download { request, body, found, left, meter, attestation: None })
+        answered.map_err(PeerError::Lost)
     }
 
     fn take(self: &Arc<Self>) -> Result<Request, PeerError> {
@@ -227,6 +266,24 @@ impl Drop for Request {
 }
 
 impl Download {
+    fn new(
+        request: Request,
+        ask: &Ask,
+        response: http::Response<Incoming>,
+    ) -> Result<Self, PeerError> {
+        let (head, body) = response.into_parts();
+        let found = wire::answer(head.status, &head.headers)??;
+        let part = ask.key.part.range(found.total, ask.slice);
+        let left = (part.end - part.start).checked_sub(ask.start).ok_or(PeerError::Length)?;
+        let meter = MinRate::new(&request.peer.context.fetch);
+        Ok(Self { request, body, found, left, meter, attestation: None, is_cached_only: false })
+    }
+
+    /// Returns whether the body depends on no fill, so that waiting for it cannot form a loop.
+    pub(crate) fn is_cached_only(&self) -> bool {
+        self.is_cached_only
+    }
+
     /// Who gives it.
     pub fn peer(&self) -> &Arc<Peer> {
         &self.request.peer
@@ -251,7 +308,8 @@ impl Download {
     /// Cancel safe: no byte is lost.
     pub async fn next(&mut self) -> Result<Option<Bytes>, PeerError> {
         let context = &self.request.peer.context;
-        let idle = context.fetch.idle_timeout.duration() * IDLE;
+        let timeouts = if self.is_cached_only { 1 } else { IDLE };
+        let idle = context.fetch.idle_timeout.duration() * timeouts;
         loop {
             let frame = timeout(idle, self.body.frame()).await;
             let frame = match frame.map_err(|_| PeerError::Stalled(idle))? {

@@ -28,6 +28,7 @@ pub(super) type Sender = http2::SendRequest<Empty<Bytes>>;
 pub(super) struct Dialer {
     pub(super) tls: Arc<ClientConfig>,
     pub(super) connect_timeout: Duration,
+    pub(super) windows: Windows,
     pub(super) liveness: Liveness,
     pub(super) tasks: TaskTracker,
     pub(super) shutdown: CancellationToken,
@@ -57,8 +58,23 @@ pub(super) enum ConnectionError {
 
 /// Bytes of one body, and of all, that may come before they are asked for. Those of a body lie in room
 /// that its fill has reserved.
-const STREAM_WINDOW: u32 = 512 << 10;
-const CONNECTION_WINDOW: u32 = 8 << 20;
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Windows {
+    stream: u32,
+    connection: u32,
+}
+
+impl Windows {
+    pub(super) const LOCAL: Self = Self { stream: 512 << 10, connection: 8 << 20 };
+
+    /// Returns the windows for a long link, which carries one window per round trip. They are a small share of
+    /// `cache_memory`, because a body can arrive before its fill has reserved memory.
+    pub(super) fn between_regions(cache_memory: u64) -> Self {
+        let share = u32::try_from(cache_memory / 32).unwrap_or(u32::MAX);
+        let connection = share.clamp(1 << 20, 32 << 20);
+        Self { stream: connection / 2, connection }
+    }
+}
 
 /// How long a peer may be silent before it is asked whether it is there, and how long it may take to
 /// answer that: a hung process, or a network that swallows packets, holds nobody up for longer.
@@ -137,8 +153,8 @@ fn builder(dialer: &Dialer) -> http2::Builder<TrackedExecutor> {
     let mut builder = http2::Builder::new(TrackedExecutor::new(&dialer.tasks));
     builder
         .timer(TokioTimer::new())
-        .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(CONNECTION_WINDOW)
+        .initial_stream_window_size(dialer.windows.stream)
+        .initial_connection_window_size(dialer.windows.connection)
         .keep_alive_interval(PING_AFTER)
         .keep_alive_timeout(dialer.liveness.scale(PING_TIMEOUT));
     builder

@@ -102,6 +102,35 @@ impl PeerMetrics {
         );
     }
 
+    /// Registers an instance whose peers are other regions.
+    pub(crate) fn register_for_regions(&self, to: &mut Registry) {
+        to.register(
+            "region_fill_lookups",
+            "Requests to other regions, by outcome",
+            self.requests.clone(),
+        );
+        to.register(
+            "region_fill_received_bytes",
+            "Body bytes received from other regions",
+            self.bytes.clone(),
+        );
+        to.register(
+            "region_fill_regions",
+            "Other regions that this edge is connected to",
+            self.nodes.clone(),
+        );
+        to.register(
+            "region_fill_rejected_connections",
+            "Connections to the region fill port that failed to authenticate",
+            self.strangers.clone(),
+        );
+        to.register(
+            "region_fill_served",
+            "Requests received from other regions, by outcome",
+            self.served.clone(),
+        );
+    }
+
     /// Counts a request to a peer.
     pub fn request(&self, outcome: &'static str) {
         self.requests.get_or_create(&Outcome { outcome }).inc();

@@ -64,6 +64,12 @@ impl Body {
                 record.get_or_init(|| entry.record().clone());
                 PayloadSource::Entry(entry, range)
             }
+            Held::Stored(stored) => {
+                if let Some(whole) = stored.record {
+                    record.get_or_init(|| whole);
+                }
+                stored.payload
+            }
             Held::Fill(reader) => read(reader, range, Arc::clone(&record)),
         };
         let end = Some(End { id, voucher, log, guard, _place: place });

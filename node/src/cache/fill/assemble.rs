@@ -127,6 +127,9 @@ impl Task {
         failover: &mut Failover,
         wanted: Wanted,
     ) -> Result<Opened, Stop> {
+        if let Some(download) = self.wait_for_regions().await {
+            return Ok(Ok(download));
+        }
         self.asked.get_or_init(|| self.shared.cache.log().positions.known());
         let pending_hashes = (self.fill.key.part != Part::Beginning).then(|| self.coming());
         let pending_hashes = pending_hashes.flatten().filter(|_| wanted.may_split);

@@ -181,7 +181,10 @@ impl Task {
         };
         match Arc::clone(&peer).open(ask).await {
             Ok(download) => {
-                if download.found().source == Source::Walrus {
+                let source = download.found().source;
+                // An owner reports another region as a peer.
+                let is_from_region = source == Source::Peer && self.shared.regions.get().is_some();
+                if source == Source::Walrus || is_from_region {
                     self.charge.spend();
                 }
                 Ok(Download::Peer(download))
@@ -228,7 +231,7 @@ impl Task {
     /// Limits a peer's token to the known position, so that a stolen cluster key cannot create entries that no purge removes.
     ///
     /// Returns `None` for a higher epoch, whose log may lack purges that this edge has confirmed.
-    fn local_token(&self, token: Position) -> Option<Position> {
+    pub(super) fn local_token(&self, token: Position) -> Option<Position> {
         let known = self.shared.cache.log().positions.known();
         (token.epoch <= known.epoch).then_some(token.min(known))
     }

@@ -140,7 +140,11 @@ impl Prefetcher {
             {
                 sleep(PAUSE).await;
             }
+            let turn = Box::pin(self.fills.wait_for_turn(key, total)).await;
             let had = self.fills.obtain(key, total, &self.account, Want::Whole, PATIENCE).await;
+            if let Some(turn) = turn.filter(|_| had.is_ok()) {
+                self.fills.finish_turn(turn);
+            }
             return match had {
                 Ok(Obtained::Hit(entry)) => Ok(Fetched::Whole(entry, Source::Memory)),
                 Ok(Obtained::Filled { ready: Ready::Entry(entry, source), .. }) => {

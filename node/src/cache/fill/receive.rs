@@ -121,7 +121,8 @@ impl Task {
         };
         partial.begin_part(download.upstream());
         // Seeks get their own streams only from a peer, and only until an origin has been tried.
-        self.set_sequential(partial.rows.is_none() || self.asked.get().is_some());
+        let has_left_region = self.asked.get().is_some() || self.is_from_region();
+        self.set_sequential(partial.rows.is_none() || has_left_region);
         download.hurry(self.idle());
         let mut skip = if partial.takes_whole { partial.got } else { 0 };
         if partial.streams && partial.length == 0 {
@@ -164,6 +165,7 @@ impl Task {
                 self.shared.metrics.origin.bytes.inc_by(length as u64);
                 Ok(piece)
             }
+            Download::Peer(download) if download.is_cached_only() => Ok(download.next().await?),
             Download::Peer(download) => {
                 let piece = self.fill.by_itself.run_until_cancelled(download.next()).await;
                 Ok(piece.ok_or(Trouble::Alone)??)
@@ -179,7 +181,8 @@ impl Task {
             }
             Download::Peer(download) => {
                 let found = download.found();
-                if !self.adopt(found.token) {
+                // Another region's token was checked when its offer was accepted.
+                if !download.peer().is_remote() && !self.adopt(found.token) {
                     return Err(PeerError::Older.into());
                 }
                 let left = SystemTime::now().checked_sub(found.age);

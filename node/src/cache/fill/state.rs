@@ -29,6 +29,8 @@ pub(super) struct State {
     pub(super) ahead: BTreeMap<u64, Bytes>,
     /// Whether the body can only arrive in order, so that a seek would wait for all bytes before it.
     pub(super) is_sequential: bool,
+    /// Whether the body starts with bytes from another region.
+    pub(super) is_from_region: bool,
     pub(super) tried: Tried,
     pub(super) outcome: Option<Outcome>,
 }

@@ -21,6 +21,7 @@ use super::{
     error::FillError,
     failover::Failover,
     from_redis::FromRedis,
+    from_regions::RegionLookup,
     handover::Handover,
     hedge::PendingRequest,
     ranges::MIN_SEEK_BYTES,
@@ -65,6 +66,7 @@ pub(super) struct Task {
     pub(super) share: Mutex<Option<Reservation>>,
     /// A request that the fill of the whole blob sent before it knew that the blob is too large.
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
+    pub(super) region_lookup: RegionLookup,
 }
 
 /// How long a fill waits for the hashes of a blob that is served in slices.
@@ -99,13 +101,15 @@ impl Task {
             stalls: AtomicU32::new(0),
             share: Mutex::default(),
             handed_over: Mutex::new(handover.map(|it| it.request)),
+            region_lookup: RegionLookup::default(),
         }
     }
 
     /// How new the bytes are at least. For those of origins it is taken before the first one is asked:
     /// whatever is known by then was committed before. Nobody asked means that nothing is known of them.
     pub(super) fn token(&self) -> Position {
-        self.adopted.get().or(self.asked.get()).copied().unwrap_or(Position::ORIGIN)
+        let adopted = self.region_lookup.token.get().or(self.adopted.get());
+        adopted.or(self.asked.get()).copied().unwrap_or(Position::ORIGIN)
     }
 
     /// Runs the fill, leaves the table, and tells its readers the outcome.
@@ -266,7 +270,7 @@ impl Task {
                 Box::pin(self.fetch_ipfs_body(body)).await?
             }
         };
-        if source != Source::Peer {
+        if source != Source::Peer || self.is_from_region() {
             self.shared.offer_to_redis(self.fill.key, &entry);
         }
         match source {
@@ -296,7 +300,7 @@ impl Task {
             };
             let assembly = tokio::select! {
                 biased;
-                assembly = self.assemble(&mut route, &mut failover) => assembly?,
+                assembly = self.assemble_with_regions(&mut route, &mut failover) => assembly?,
                 never = seeks => match never {},
             };
             match self.verify_body(assembly, &mut failover).await? {

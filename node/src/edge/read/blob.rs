@@ -141,11 +141,12 @@ impl BlobMiss<'_> {
         match ready {
             Ready::Entry(entry, source) => {
                 let result = cache_result(entry.record().level, source);
-                Ok(Content::entry(id, entry, result, ServedFrom::of_fill(source)))
+                Ok(Content::entry(id, entry, result, reader.served_from(source)))
             }
             Ready::Streaming(head) => {
                 let about = About::Arriving { etag: head.etag, media: Some(head.media) };
-                let facts = Facts::of_id(about, cache_result(head.level, head.source), head.source);
+                let result = cache_result(head.level, head.source);
+                let facts = Facts::of_id(about, result, reader.served_from(head.source));
                 Ok(Content { id, facts, length: head.total, source: ByteSource::stream(reader) })
             }
             Ready::Large { total, .. } => {
@@ -241,7 +242,7 @@ impl BlobMiss<'_> {
         let layout = SliceLayout { id: self.id, total, is_verified, is_sliced: true };
         let mut reader = SliceReader::new(self.read, self.fills, layout);
         reader.start(self.read.bytes.first_range(total).unwrap_or_default());
-        let media = self.detect_media_type(layout).await;
+        let (media, first_source) = self.detect_media_type(layout).await.unzip();
         // Without the first bytes, a later response may have another type, so this one must not be cached for long.
         let is_final = media.is_some();
         let about = About::Arriving {
@@ -249,14 +250,16 @@ impl BlobMiss<'_> {
             // Browsers would guess a missing type.
             media: Some(media.unwrap_or(MediaType::OCTET_STREAM)),
         };
-        let mut facts = Facts::of_id(about, result, self.fills.source());
+        // A local copy of the first slice says little about the others.
+        let source = first_source.filter(|source| *source == ServedFrom::Region);
+        let mut facts = Facts::of_id(about, result, source.unwrap_or(self.fills.source().into()));
         facts.name_is_immutable = is_final;
         let id = ContentId::Blob(self.id);
         Content { id, facts, length: total, source: ByteSource::stream(reader) }
     }
 
-    /// Returns the type of a sliced blob from its first bytes. These must be verified if the other slices are.
-    async fn detect_media_type(&self, layout: SliceLayout) -> Option<MediaType> {
+    /// Returns the type of a sliced blob from its first bytes, and their source. They must be verified if the other slices are.
+    async fn detect_media_type(&self, layout: SliceLayout) -> Option<(MediaType, ServedFrom)> {
         let SliceLayout { id, total, is_verified, .. } = layout;
         let ReadRequest { edge, account, .. } = *self.read;
         let part = if is_verified { Part::Slice(0) } else { Part::Beginning };
@@ -264,15 +267,18 @@ impl BlobMiss<'_> {
             if let Lookup::Hit(entry) = edge.cache.lookup(&Key { id, part })
                 && (!is_verified || entry.record().level.is_verified())
             {
-                return Some(entry.record().media.clone());
+                return Some((entry.record().media.clone(), ServedFrom::Memory));
             }
         }
         let key = Key { id, part };
         match self.fills.obtain_range(key, Some(total), account, 0..1, edge.patience).await.ok()? {
-            Obtained::Hit(entry) | Obtained::Filled { ready: Ready::Entry(entry, _), .. } => {
-                Some(entry.record().media.clone())
+            Obtained::Hit(entry) => Some((entry.record().media.clone(), ServedFrom::Memory)),
+            Obtained::Filled { ready: Ready::Entry(entry, source), reader, .. } => {
+                Some((entry.record().media.clone(), reader.served_from(source)))
             }
-            Obtained::Filled { ready: Ready::Streaming(head), .. } => Some(head.media),
+            Obtained::Filled { ready: Ready::Streaming(head), reader, .. } => {
+                Some((head.media, reader.served_from(head.source)))
+            }
             Obtained::Filled { ready: Ready::Large { .. }, .. } => None,
         }
     }

@@ -196,7 +196,7 @@ fn parse_traffic_counters(
             "memory" => tally.memory_hits += total,
             "disk" => tally.disk_hits += total,
             "redis" => tally.redis_hits += total,
-            "peer" | "walrus" | "ipfs" | "control-plane" => tally.misses += total,
+            "peer" | "region" | "walrus" | "ipfs" | "control-plane" => tally.misses += total,
             // No lookup was needed, or the source was added in a later version.
             _ => {}
         }

@@ -1,0 +1,252 @@
+//! Cache fills from other regions.
+//!
+//! The lookup starts when a fill is about to send its first aggregator request, and delays that request briefly. If a
+//! region responds later, it still replaces aggregators that have not sent any bytes.
+
+use std::{
+    pin::pin,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use wcdn_types::Position;
+
+use super::{
+    Fills, Reader, Shared,
+    assemble::{Assembly, Stop},
+    error::FillError,
+    failover::Failover,
+    from_peers::Route,
+    task::Task,
+    upstream::Download,
+};
+use crate::{
+    content::{ServedFrom, Source},
+    entry::{Entry, Key, Part},
+    event_log::metrics::Tier,
+    peer::{
+        client,
+        regions::{Offer, Regions, Turn},
+        wire::Ask,
+    },
+    verify::Verdict,
+};
+
+/// The state of one fill's lookup.
+#[derive(Default)]
+pub(super) struct RegionLookup {
+    /// Cancelled when the sources in this region have missed.
+    needed: CancellationToken,
+    /// Cancelled when aggregator requests may start.
+    released: CancellationToken,
+    /// The response that the fill reads next.
+    opened: Mutex<Option<Box<client::Download>>>,
+    /// The purge token of that response. It replaces the token of an earlier aggregator request.
+    pub(super) token: OnceLock<Position>,
+}
+
+/// The result of a successful lookup.
+enum RegionCopy {
+    Body(Box<client::Download>, Position),
+    /// The blob must be read in slices. Its length is verified.
+    Large {
+        total: u64,
+    },
+}
+
+/// How many more head starts a region gets after it has offered the blob.
+const OFFER_HEAD_STARTS: u32 = 5;
+
+/// How long a turn outlasts its fetch, so that other regions wait until the content is on disk.
+const TURN_LINGER: Duration = Duration::from_secs(1);
+
+impl Fills {
+    /// Enables fills from other regions.
+    pub(crate) fn set_regions(&self, regions: Regions) {
+        self.shared.regions.get_or_init(|| regions);
+    }
+
+    pub(crate) fn regions(&self) -> Option<&Regions> {
+        self.shared.regions.get()
+    }
+
+    /// Delays a background fetch while another region fetches the same content. No fill exists during the wait, so
+    /// viewers cannot join it.
+    pub(super) async fn wait_for_turn(&self, key: Key, total: Option<u64>) -> Option<Turn> {
+        let regions = self.regions()?;
+        let ask = self.shared.region_request(regions, key, total);
+        if self.find_in_region(&ask, 0).await.is_found() {
+            return None;
+        }
+        regions.wait_for_turn(&ask).await
+    }
+
+    /// Releases the turn of a successful fetch.
+    pub(super) fn finish_turn(&self, turn: Turn) {
+        self.spawn(async move {
+            sleep(TURN_LINGER).await;
+            drop(turn);
+        });
+    }
+}
+
+impl Shared {
+    fn region_request(&self, regions: &Regions, key: Key, total: Option<u64>) -> Ask {
+        Ask {
+            key,
+            total,
+            slice: self.limits.slice_of(total),
+            start: 0,
+            least: self.cache.log().removed.least(&key.id),
+            patience: regions.timeout,
+        }
+    }
+}
+
+impl Reader {
+    /// Converts the source that this fill reported. [`Source::Peer`] includes other regions.
+    pub(crate) fn served_from(&self, source: Source) -> ServedFrom {
+        match source {
+            Source::Peer if self.fill.state.borrow().is_from_region => ServedFrom::Region,
+            other => ServedFrom::of_fill(other),
+        }
+    }
+}
+
+impl Task {
+    /// Runs [`Self::assemble`], and restarts it with another region's copy if one is found in time.
+    pub(super) async fn assemble_with_regions(
+        &self,
+        route: &mut Route,
+        failover: &mut Failover,
+    ) -> Result<Assembly, Stop> {
+        let lookup = &self.region_lookup;
+        let mut assembling = Box::pin(self.assemble(route, failover));
+        let regions = self.shared.regions.get().filter(|_| !lookup.released.is_cancelled());
+        let Some(regions) = regions else { return assembling.await };
+        let mut searching = Box::pin(self.search_regions(regions));
+        let copy = tokio::select! {
+            biased;
+            assembled = assembling.as_mut() => match assembled {
+                // In an outage, aggregators can fail sooner than a distant region responds.
+                Err(Stop::Failed(error @ FillError::Exhausted { .. }))
+                    if lookup.needed.is_cancelled() => searching.await.ok_or(error)?,
+                assembled => return assembled,
+            },
+            copy = searching.as_mut() => match copy {
+                Some(copy) => copy,
+                None => return assembling.await,
+            },
+        };
+        drop(assembling);
+        let (download, token) = match copy {
+            RegionCopy::Body(download, token) => (download, token),
+            RegionCopy::Large { total } => return Err(Stop::Large { total }),
+        };
+        lookup.token.get_or_init(|| token);
+        *lookup.opened.lock() = Some(download);
+        self.fill.state.send_modify(|state| {
+            state.restart();
+            state.is_from_region = true;
+        });
+        route.clear();
+        Box::pin(self.assemble(route, failover)).await
+    }
+
+    /// Waits until an aggregator request may start. Returns another region's response, if that replaces the request.
+    pub(super) async fn wait_for_regions(&self) -> Option<Download> {
+        self.shared.regions.get()?;
+        let lookup = &self.region_lookup;
+        lookup.needed.cancel();
+        lookup.released.cancelled().await;
+        lookup.opened.lock().take().map(|download| Download::Peer(*download))
+    }
+
+    /// Returns whether the body starts with bytes from another region.
+    pub(super) fn is_from_region(&self) -> bool {
+        self.fill.state.borrow().is_from_region
+    }
+
+    /// Verifies a whole blob without attestations, because its sender could have made them.
+    pub(super) async fn verify_locally(&self, entry: &Arc<Entry>) -> Verdict {
+        let hashes = match self.coming() {
+            Some(pending) => pending.wait_until_overdue(self.shared.limits.hash_wait).await,
+            None => None,
+        };
+        self.shared.verifier.prove(self.fill.key.id, Arc::clone(entry), hashes).await
+    }
+
+    async fn search_regions(&self, regions: &Regions) -> Option<RegionCopy> {
+        let _release = self.region_lookup.released.clone().drop_guard();
+        self.region_lookup.needed.cancelled().await;
+        if !self.may_use_regions() {
+            return None;
+        }
+        let key = self.fill.key;
+        let mut ask = self.shared.region_request(regions, key, self.total);
+        ask.least = ask.least.max(self.least);
+        self.charge.spend();
+        // The hashes take about as long as the lookup, so both start now.
+        self.coming();
+        let is_handed_over = self.handed_over.lock().is_some();
+        if is_handed_over || regions.has_missed_other_part(key) {
+            self.region_lookup.released.cancel();
+        }
+        let offer = self.release_after(regions.head_start, Box::pin(regions.find(&ask))).await?;
+        let delay = regions.head_start.saturating_mul(OFFER_HEAD_STARTS);
+        let copy = self.release_after(delay, Box::pin(self.accept_offer(offer, &ask))).await;
+        copy.filter(|_| self.has_no_bytes())
+    }
+
+    fn may_use_regions(&self) -> bool {
+        let limits = &self.shared.limits;
+        let is_verifiable = match self.fill.key.part {
+            Part::Whole | Part::Probe => true,
+            Part::Slice(_) => limits.proves_rows,
+            Part::Beginning | Part::Patch { .. } => false,
+        };
+        (is_verifiable || !limits.checks)
+            && self.shared.cache.log().positions.trusts_caches()
+            && self.has_no_bytes()
+    }
+
+    fn has_no_bytes(&self) -> bool {
+        let state = self.fill.state.borrow();
+        state.got == 0 && state.head.is_none() && state.ahead.is_empty()
+    }
+
+    /// Runs `step` to its end, and lets aggregator requests start if it takes longer than `delay`.
+    async fn release_after<T>(&self, delay: Duration, step: impl Future<Output = T>) -> T {
+        let mut step = pin!(step);
+        if let Ok(output) = timeout(delay, step.as_mut()).await {
+            return output;
+        }
+        self.region_lookup.released.cancel();
+        step.await
+    }
+
+    async fn accept_offer(&self, offer: Offer, ask: &Ask) -> Option<RegionCopy> {
+        let limits = &self.shared.limits;
+        let log = self.shared.cache.log();
+        let total = offer.total();
+        // Anything less than a whole blob can be verified only with the hashes from storage nodes.
+        let is_whole = ask.key.part == Part::Whole && total <= limits.whole;
+        if !is_whole && limits.checks && !self.is_long(total).await {
+            return None;
+        }
+        if matches!(ask.key.part, Part::Whole | Part::Probe) && total > limits.whole {
+            self.asked.get_or_init(|| log.positions.known());
+            return Some(RegionCopy::Large { total });
+        }
+        if !self.has_no_bytes() {
+            return None;
+        }
+        let download = offer.open(ask).await?;
+        let token = self.local_token(download.found().token)?;
+        let is_current = token >= ask.least && log.admits(&ask.key.id, token, Tier::Peer);
+        is_current.then_some(RegionCopy::Body(download, token))
+    }
+}

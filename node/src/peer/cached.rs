@@ -1,0 +1,86 @@
+//! Requests for content that is already cached. They start no fill and wait for none, so they cannot loop.
+//!
+//! ```text
+//! GET /cached/v1/{id}/{part}    with the headers of an ordinary request
+//!     wcdn-max-body: 32768      a longer body is only announced
+//!
+//! 200 as for an ordinary request
+//! 204 wcdn-cached: {length of the blob} | fetching | missing
+//! ```
+//!
+//! Older edges return 400.
+
+use bytes::Bytes;
+use http::{HeaderMap, HeaderValue, Request, request};
+use http_body_util::Empty;
+use wcdn_types::NodeId;
+
+use super::{client::Download, wire::Ask};
+
+/// The result of a lookup in a cache.
+#[derive(Debug)]
+pub(crate) enum Cached<B = Box<Download>> {
+    /// The requested bytes.
+    Body(B),
+    /// The body exceeds the request's limit, or the blob can only be read in slices.
+    Held { total: u64 },
+    /// The content is not cached, but a fetch is running or about to start.
+    Fetching,
+    /// The content is not available from this cache. It may exist on Walrus.
+    Missing,
+}
+
+const PREFIX: &str = "/cached";
+const MAX_BODY: &str = "wcdn-max-body";
+const CACHED: &str = "wcdn-cached";
+
+impl<B> Cached<B> {
+    pub(crate) fn is_found(&self) -> bool {
+        matches!(self, Self::Body(_) | Self::Held { .. })
+    }
+
+    /// Returns the metric label.
+    pub(crate) fn outcome(&self) -> &'static str {
+        match self {
+            Self::Body(_) => "found",
+            Self::Held { .. } => "held",
+            Self::Fetching => "fetching",
+            Self::Missing => "missing",
+        }
+    }
+
+    /// Writes the headers of a 204 response.
+    pub(crate) fn write(&self, headers: &mut HeaderMap) {
+        let value = match self {
+            Self::Held { total } => HeaderValue::from(*total),
+            other => HeaderValue::from_static(other.outcome()),
+        };
+        headers.insert(CACHED, value);
+    }
+
+    /// Parses the headers of a 204 response.
+    pub(super) fn read(headers: &HeaderMap) -> Self {
+        match headers.get(CACHED).and_then(|value| value.to_str().ok()).unwrap_or_default() {
+            "fetching" => Self::Fetching,
+            other => other.parse().map_or(Self::Missing, |total| Self::Held { total }),
+        }
+    }
+}
+
+pub(super) fn to_request(ask: &Ask, node: &NodeId, max_body: u64) -> Request<Empty<Bytes>> {
+    let mut request = ask.to_request(node);
+    let uri = format!("https://{}{PREFIX}{}", super::tls::NAME, request.uri().path());
+    *request.uri_mut() = uri.parse().expect("the prefix keeps the path valid");
+    request.headers_mut().insert(MAX_BODY, HeaderValue::from(max_body));
+    request
+}
+
+/// Returns the request, its sender and its body limit, or `None` for any other kind of request.
+pub(crate) fn parse_request(head: &request::Parts) -> Option<(Ask, NodeId, u64)> {
+    let path = head.uri.path().strip_prefix(PREFIX)?;
+    let max_body = head.headers.get(MAX_BODY)?.to_str().ok()?.parse().ok()?;
+    let mut ordinary = head.clone();
+    ordinary.uri = path.parse().ok()?;
+    let (ask, node) = Ask::of_request(&ordinary).ok()?;
+    Some((ask, node, max_body))
+}

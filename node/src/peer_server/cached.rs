@@ -1,0 +1,78 @@
+//! Responses to requests for cached content. They are the only content that other regions can request.
+
+use std::sync::Arc;
+
+use http::{Response, StatusCode, request};
+use wcdn_types::{ContentId, NodeId};
+
+use super::{Answer, Held, Server, body::Body, egress::EgressLimit};
+use crate::{
+    event_log::{LogFreshness, guard::BlocklistGuard},
+    peer::{
+        cached::{self, Cached},
+        regions::PING_PATH,
+        wire::{Ask, Refusal},
+    },
+};
+
+impl Server {
+    /// Makes this the server for other regions. It responds for the whole region, and only from caches.
+    pub(crate) fn for_regions(self, egress: EgressLimit) -> Arc<Self> {
+        Arc::new(Self { region_egress: Some(egress), ..self })
+    }
+
+    /// Responds to a request for cached content, and to every request from another region. Otherwise returns `None`.
+    pub(super) async fn respond_from_cache(&self, head: &request::Parts) -> Option<Response<Body>> {
+        if let Some((ask, node, max_body)) = cached::parse_request(head) {
+            let response = Box::pin(self.send_cached(ask, &node, max_body)).await;
+            return Some(response.unwrap_or_else(|refusal| self.refuse(&refusal)));
+        }
+        self.region_egress.as_ref()?;
+        Some(match head.uri.path() {
+            PING_PATH => Response::new(Body::empty()),
+            _ => self.refuse(&Refusal::Malformed),
+        })
+    }
+
+    async fn send_cached(
+        &self,
+        mut ask: Ask,
+        node: &NodeId,
+        max_body: u64,
+    ) -> Result<Response<Body>, Refusal> {
+        let guard = BlocklistGuard::new(&self.log, ContentId::Blob(ask.key.id));
+        let guard = guard.map_err(|_| Refusal::Withheld)?;
+        if self.log.confirmation() == LogFreshness::Fenced {
+            return Err(Refusal::Busy(None));
+        }
+        let place = self.accounts.enter(node).ok_or(Refusal::Busy(None))?;
+        let copy = match &self.region_egress {
+            Some(egress) => {
+                egress.check().map_err(|wait| Refusal::Busy(Some(wait)))?;
+                // The peer that has the copy may lag behind this edge.
+                ask.least = ask.least.max(self.log.removed.least(&ask.key.id));
+                // A hung peer must time out before the requester ejects this region.
+                ask.patience = ask.patience.min(self.patience) / 2;
+                self.fills.find_in_region(&ask, max_body).await
+            }
+            None => self.fills.find_on_edge(&ask, max_body).await,
+        };
+        let body = match copy {
+            Cached::Body(body) => body,
+            other => {
+                self.metrics.answered(other.outcome());
+                let mut response = Response::new(Body::empty());
+                *response.status_mut() = StatusCode::NO_CONTENT;
+                other.write(response.headers_mut());
+                return Ok(response);
+            }
+        };
+        let found = body.found;
+        let part = ask.key.part.range(found.total, ask.slice);
+        let range = part.start + ask.start..part.end;
+        if let Some(egress) = &self.region_egress {
+            egress.take(range.end - range.start).map_err(|wait| Refusal::Busy(Some(wait)))?;
+        }
+        Ok(self.give(ask.key, Answer { found, range, held: Held::Stored(body), guard, place }))
+    }
+}
