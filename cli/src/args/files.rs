@@ -296,7 +296,7 @@ pub(crate) struct UploadArgs {
     /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
-    /// Wait until every file is stored on Walrus and cached in every region
+    /// Wait until every file is stored on Walrus and available in every region
     #[arg(long)]
     pub(crate) wait: bool,
     /// Maximum time to wait for the files to be stored and served

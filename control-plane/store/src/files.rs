@@ -74,6 +74,7 @@ from_row! {
         cost_frost: i64,
         estimated_cost_frost: i64,
         served: String,
+        preload_skipped: String,
 key_id: Option<String>,
 master_key_id: Option<String>,
 wrapped_key: Option<Vec<u8>>,
@@ -115,7 +116,9 @@ macro_rules! select {
              THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 AND ",
             $is_live,
             " AND f.trashed_at_ms = 0 AND b.state = {blob.expired} \
-             THEN b.recoverable ELSE 0 END AS is_recovering, b.served FROM files f JOIN vaults v ON v.id = f.vault \
+             THEN b.recoverable ELSE 0 END AS is_recovering, b.served, \
+             CASE WHEN b.served = '' THEN '' ELSE b.preload_skipped END AS preload_skipped \
+             FROM files f JOIN vaults v ON v.id = f.vault \
              JOIN versions r ON r.file = f.id ",
             $rest
         ))
@@ -175,6 +178,7 @@ impl Row {
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),
                 estimated_cost_frost: number(self.estimated_cost_frost),
+                preload_skipped: self.preload_skipped.lines().map(str::to_owned).collect(),
                 served_regions: self.served.lines().map(str::to_owned).collect(),
             },
         })

@@ -120,8 +120,13 @@ pub struct Version {
     pub needs_pin: bool,
     /// URL that serves this exact version by its blob ID, for each region.
     pub urls: BTreeMap<String, String>,
-    /// Regions that have fetched this version.
+    /// Regions that can serve this version. They have fetched it, unless they are in `preloadSkipped`.
     pub served: Vec<String>,
+    /// Regions in `served` that did not preload this version, because it exceeded a preload limit or preloading is off.
+    /// Omitted if empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub preload_skipped: Vec<String>,
     /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
     /// start of epoch `endEpoch`, not at the end.
     pub end_epoch: Option<u32>,
@@ -299,6 +304,7 @@ impl From<admin::Version> for Version {
             needs_pin: version.needs_pin,
             urls: version.urls.into_iter().collect(),
             served: version.served,
+            preload_skipped: version.preload_skipped,
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
             ends_at: time(version.ends_at_ms),
             cost_frost: version.cost_frost,

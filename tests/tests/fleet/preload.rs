@@ -117,13 +117,14 @@ async fn what_a_killed_node_leaves_undone_another_of_its_region_does() {
 async fn preloaded_edges(fleet: &Fleet, uploader: &Uploader, vault: &str, seed: u64) -> usize {
     let content = bytes(seed, 60_000);
     let file = uploader.upload_to(vault, &seed.to_string(), &content).await;
-    uploader.sees(&file, "certified", 3).await;
+    let status = uploader.sees(&file, "certified", 3).await;
     let (path, mut hits) = (format!("/cdn/{}", id_of(fleet.encoding, &content)), 0);
     for edge in 0..3 {
         let reply = fleet.client.get(&fleet.edge(edge, &path)).await;
         assert_eq!((reply.status, &reply.body), (StatusCode::OK, &content));
         hits += usize::from(reply.header("x-cache") == "HIT");
     }
+    assert_eq!(status["preloadSkipped"].as_array().map_or(0, Vec::len), 3 - hits, "{status}");
     hits
 }
 

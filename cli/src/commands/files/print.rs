@@ -163,7 +163,14 @@ fn print_fields(
         false if matches!(version.status.as_str(), "received" | "storing") => String::new(),
         // Their reports date from the certification.
         false if version.status == "expired" => String::new(),
-        false => format!("{} of {regions}", version.served.len()),
+        false if version.preload_skipped.is_empty() => {
+            format!("{} of {regions}", version.served.len())
+        }
+        false => format!(
+            "{} of {regions}; not preloaded in {}",
+            version.served.len(),
+            version.preload_skipped.join(", ")
+        ),
     };
     let metadata = file.metadata.iter().map(|(name, value)| format!("{name}={value}"));
     let metadata: Vec<String> = metadata.collect();

@@ -220,7 +220,7 @@ impl TrackedFiles<'_> {
         let status = match current.state() {
             VersionState::Certified => {
                 let regions = count(current.urls.len() as u64, "region");
-                format!("stored on Walrus, and preloaded in {} of {regions}", current.served.len())
+                format!("stored on Walrus, and available in {} of {regions}", current.served.len())
             }
             _ if current.problem.is_empty() => "waiting to be stored on Walrus".to_owned(),
             _ => current.problem,

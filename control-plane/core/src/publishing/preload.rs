@@ -185,7 +185,9 @@ impl PublishingLeader {
                 let failed = failed_blobs(&status, region, blobs);
                 let fetched: Vec<BlobId> =
                     blobs.iter().filter(|blob| !failed.contains(blob)).copied().collect();
-                let record = || self.store().mark_served_in_region(self.fence, name, &fetched);
+                let skipped = oversized_blobs(&status, name);
+                let record =
+                    || self.store().mark_served_with_skipped(self.fence, name, &fetched, &skipped);
                 self.store().retry_forever("record regions", record).await;
                 missing.failed.extend(failed);
             }
@@ -216,7 +218,7 @@ impl PublishingLeader {
         for region in &ready {
             self.store()
                 .retry_forever("record regions", || {
-                    self.store().mark_served_in_region(self.fence, region, blobs)
+                    self.store().mark_served_with_skipped(self.fence, region, blobs, blobs)
                 })
                 .await;
         }
@@ -287,6 +289,12 @@ fn failed_blobs(job: &PreloadJob, region: &PreloadedRegion, blobs: &[BlobId]) ->
     failed.filter_map(|failure| failure.id.parse().ok()).collect()
 }
 
+/// Returns the blobs that were too large for a region to preload.
+fn oversized_blobs(job: &PreloadJob, region: &str) -> Vec<BlobId> {
+    let oversized = job.failures.iter().filter(|it| it.too_large && it.region == region);
+    oversized.filter_map(|failure| failure.id.parse().ok()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use wcdn_proto::pb::admin::v1::PreloadFailure;
@@ -313,6 +321,7 @@ mod tests {
         };
         assert_eq!(failed_blobs(&job, &region(2), &blobs), [blobs[0]]);
         assert_eq!(failed_blobs(&job, &region(3), &blobs), blobs);
+        assert_eq!(oversized_blobs(&job, "here"), [blobs[1]]);
     }
 
     #[test]

@@ -184,6 +184,7 @@ table_rows! {
         cost_frost: i64,
         certified_at_ms: i64,
         served: String,
+        preload_skipped: String,
         remote: String,
         cid: String,
         needs_operator: i64,

@@ -69,6 +69,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0053_validators"
     "0054_spool_leases"
     "0055_region_drains"
+    "0057_skipped_preloads"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -143,8 +143,10 @@ pub struct BlobStorageStatus {
     pub cost_frost: u64,
     /// The part of `cost_frost` that is an estimate.
     pub estimated_cost_frost: u64,
-    /// Regions that have fetched the content.
+    /// Regions that can serve the content.
     pub served_regions: Vec<String>,
+    /// Those of them that did not preload it.
+    pub preload_skipped: Vec<String>,
 }
 
 /// The renewal problems of stored bytes. The default value means that there are none.

@@ -171,7 +171,7 @@ async fn assign_blob_row_to_vault(
         "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, \
          retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
          publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
-         chunk_hashes, walrus_length, recoverable) \
+         preload_skipped, chunk_hashes, walrus_length, recoverable) \
          SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
          CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
          problem, CASE WHEN NOT ",
@@ -179,7 +179,8 @@ async fn assign_blob_row_to_vault(
         " AND LENGTH(content) > 32 THEN $4 \
          ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
          ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
-         served, chunk_hashes, walrus_length, recoverable FROM blobs b WHERE id = $5"
+         served, preload_skipped, chunk_hashes, walrus_length, recoverable \
+         FROM blobs b WHERE id = $5"
     )))
     .bind(copy.to_vec())
     .bind(vault.id.as_str())

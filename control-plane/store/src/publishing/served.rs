@@ -100,11 +100,23 @@ impl Store {
         region: &str,
         blobs: &[BlobId],
     ) -> Result<(), StoreError> {
+        self.mark_served_with_skipped(fence, region, blobs, &[]).await
+    }
+
+    /// Records that a region can serve `blobs`. It has fetched all of them except the `skipped` ones.
+    pub async fn mark_served_with_skipped(
+        &self,
+        fence: FencingToken,
+        region: &str,
+        blobs: &[BlobId],
+        skipped: &[BlobId],
+    ) -> Result<(), StoreError> {
         self.transaction(fence, |mut tx| async {
             for blob in blobs {
                 // One region per line, without duplicates.
                 sqlx::query(with_states!(
-                    "UPDATE blobs SET served = served || $1 \
+                    "UPDATE blobs SET served = served || $1, preload_skipped = \
+                     CASE WHEN served = '' THEN '' ELSE preload_skipped END || $6 \
                      WHERE state = {blob.certified} AND content >= $2 AND content < $3 \
                      AND REPLACE($4 || served, $5, '') = $4 || served"
                 ))
@@ -113,6 +125,7 @@ impl Store {
                 .bind(content_id_upper_bound(blob))
                 .bind("\n")
                 .bind(format!("\n{region}\n"))
+                .bind(if skipped.contains(blob) { format!("{region}\n") } else { String::new() })
                 .execute(&mut *tx)
                 .await?;
             }

@@ -356,6 +356,11 @@ async fn served_region_is_recorded_once_per_blob(on: Backend) {
     }
     assert_eq!(scene.version("1").await.stored.served_regions, ["us-west", "west"]);
     assert!(scene.version("2").await.stored.served_regions.is_empty());
+    let blobs = [blob(1)];
+    for region in ["west", "east", "east"] {
+        scene.store.mark_served_with_skipped(scene.fence, region, &blobs, &blobs).await.unwrap();
+    }
+    assert_eq!(scene.version("1").await.stored.preload_skipped, ["east"]);
     let there = scene.store.referenced_blobs(&[blob(1), blob(9)]).await.unwrap();
     assert_eq!(there, [blob(1)]);
     let recent = scene.store.blobs_certified_since(now_ms() - DAY_MS, 10).await.unwrap();

@@ -89,6 +89,9 @@ function FileDetails({ file }: { file: File }) {
         <UrlRow name={words.byName} url={namedUrl(file, region)} />
         <UrlRow name={words.byId} url={byId} />
         {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
+        {file.status === "certified" && file.preloadSkipped && (
+          <p className="text-muted-foreground">{words.notPreloaded(file.preloadSkipped)}</p>
+        )}
         <DescriptionList
           items={[
             [

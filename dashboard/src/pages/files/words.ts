@@ -153,6 +153,8 @@ export const words = selectTranslation({
     cancel: "Cancel",
     contentType: "Content type",
     served: "Status",
+    notPreloaded: (regions: string[]) =>
+      `Not preloaded in ${regions.join(", ")}. The first request there can be slower.`,
     inRegions: (servedRegions: number, all: number) =>
       `Served in ${servedRegions} of ${plural(all, "1 region", "# regions")}`,
     expires: "Expires",

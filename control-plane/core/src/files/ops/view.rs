@@ -176,6 +176,7 @@ impl FileView {
             names_only,
             needs_pin,
             served: stored.served_regions.clone(),
+            preload_skipped: stored.preload_skipped.clone(),
             cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
             content_id,
             n_shards: self.n_shards.into(),
@@ -256,6 +257,7 @@ mod tests {
             cost_frost: 0,
             estimated_cost_frost: 0,
             served_regions: Vec::new(),
+            preload_skipped: Vec::new(),
         };
         let current = Version {
             number: 1,
