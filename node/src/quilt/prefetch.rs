@@ -41,7 +41,8 @@ impl Quilts {
         let (cache, fills) = (self.cache(), self.fills());
         let is_on_disk = cache.disk().is_some_and(|disk| disk.contains_any(Object::blob(id)));
         let is_missing = !is_on_disk && matches!(cache.lookup(&whole(id)), Lookup::Miss);
-        if !is_missing || !fills.may_fetch_ahead(account) {
+        // The files of a warm quilt come from its keepers, without a request to storage nodes.
+        if !is_missing || cache.log().warm.contains(&id) || !fills.may_fetch_ahead(account) {
             return None;
         }
         let length = match self.column_layout(id, account, timeout).await.ok()? {

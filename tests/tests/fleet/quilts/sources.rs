@@ -25,7 +25,7 @@ async fn source_of(fleet: &Fleet, edge: usize, quilt: BlobId, name: &str) -> Str
 async fn a_quilt_in_redis_is_preferred_to_columns_from_walrus() {
     let redis = Redis::start().await;
     let fleet = Fleet::with(|topology| {
-        topology.regions.truncate(1);
+        topology.regions = 1;
         topology.edges_per_region = 2;
         topology.edge.fetch.hedge = 0.0;
         redis.serve(topology);
@@ -43,7 +43,7 @@ async fn a_quilt_in_redis_is_preferred_to_columns_from_walrus() {
 
 #[tokio::test]
 async fn a_file_that_any_peer_fetched_is_shared_until_it_is_purged() {
-    let fleet = region::peered(|topology| topology.regions.truncate(1)).await;
+    let fleet = region::peered(|topology| topology.regions = 1).await;
     let quilt = large_quilt(&fleet).await;
     let edges = region::owners(&quilt);
     assert_eq!(source_of(&fleet, edges[2], quilt, "a").await, "walrus");
