@@ -178,6 +178,8 @@ pub(super) fn check_log_freshness(log: &Log) -> Result<(), ServeError> {
 
 fn request_policy(edge: &Edge, request: &Request, blob: Option<&BlobId>) -> ContentPolicy {
     let is_internal = || api_key::is_internal_read(edge, &request.headers);
-    let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&blob_key(*id)));
+    // A warm blob is on the disks of its keepers, from which any edge of the region can read it for a renewal.
+    let is_cached =
+        || blob.is_some_and(|id| edge.log.warm.contains(id) || edge.cache.may_hold(&blob_key(*id)));
     ContentPolicy::new(edge.content_only).for_request(is_internal, is_cached)
 }

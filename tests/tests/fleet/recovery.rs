@@ -1,5 +1,8 @@
 //! Expired content of renewing vaults is served from the caches, survives purges, and is stored again.
 
+#[path = "recovery/keep_warm.rs"]
+mod keep_warm;
+
 use http::{Method, StatusCode};
 use serde_json::json;
 use wcdn_dev::Topology;

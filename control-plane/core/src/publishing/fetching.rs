@@ -106,7 +106,10 @@ impl PublishingLeader {
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Option<FetchedBlob> {
-        for source in self.shared.publishers.download_sources(&self.shared.nodes) {
+        let store = self.store();
+        // The settings only order the sources, so a database error does not stop the download.
+        let warm = store.in_time(store.warm_settings_of_blob(blob)).await.unwrap_or_default();
+        for source in self.shared.publishers.download_sources(&self.shared.nodes, &warm) {
             if let Ok(fetched) = self.fetch_from(&source, blob, digest).await {
                 return Some(fetched);
             }

@@ -12,6 +12,7 @@ use wcdn_config::Config;
 use wcdn_proto::{Backoff, Breaker, BreakerPolicy, OriginName};
 use wcdn_store::{
     audit::model::{AuditAction, AuditDraft},
+    keep_warm::model::KeepWarm,
     origins::model::{
         record::State,
         standing::Level,
@@ -23,7 +24,7 @@ use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, HttpOptions, Publisher, Token
 use super::{
     classify::{REASON_BUSY, REASON_INTERNAL, REASON_QUOTA},
     metrics::PublishingMetrics,
-    sources::{AllEdges, all_edges, pick_aggregators, pick_edges},
+    sources::{AllEdges, all_edges, pick_aggregators, pick_warm_edges},
 };
 use crate::{fleet::Nodes, origins::Monitor, records::Records};
 
@@ -180,8 +181,9 @@ impl Publishers {
     }
 
     /// Returns the sources for downloading a stored blob: edges, whose caches are free to read, and then aggregators.
-    pub(super) fn download_sources(&self, nodes: &Nodes) -> Vec<Aggregator> {
-        [pick_edges(nodes, &self.trusted_client), pick_aggregators(&self.health)].concat()
+    pub(super) fn download_sources(&self, nodes: &Nodes, warm: &[KeepWarm]) -> Vec<Aggregator> {
+        [pick_warm_edges(nodes, &self.trusted_client, warm), pick_aggregators(&self.health)]
+            .concat()
     }
 
     /// Returns the sources for a blob whose storage has ended: every edge, and aggregators in case another user has extended it.

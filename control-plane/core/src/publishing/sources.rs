@@ -9,7 +9,10 @@ use http::HeaderName;
 use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
 use wcdn_proto::billing::INTERNAL_READ_HEADER;
-use wcdn_store::origins::model::target::{Kind, Target};
+use wcdn_store::{
+    keep_warm::model::KeepWarm,
+    origins::model::target::{Kind, Target},
+};
 use wcdn_walrus::{Aggregator, HttpClient};
 
 use crate::{
@@ -37,7 +40,19 @@ pub(crate) struct AllEdges {
 /// Picks live edges of different regions, starting with the control plane's own. `http` must be allowed to reach private
 /// addresses. The edges bill these reads to no tenant.
 pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
-    let edges = edges_local_first(nodes);
+    pick_warm_edges(nodes, http, &[])
+}
+
+/// Like [`pick_edges`], but starts with the regions that keep the content warm, which need not read it from Walrus. `warm` has
+/// the settings of the warm vaults that contain it.
+pub(super) fn pick_warm_edges(
+    nodes: &Nodes,
+    http: &HttpClient,
+    warm: &[KeepWarm],
+) -> Vec<Aggregator> {
+    let mut edges = edges_local_first(nodes);
+    edges
+        .sort_by_key(|edge| !warm.iter().any(|setting| setting.includes(edge.who.region.as_str())));
     let mut regions = BTreeSet::new();
     let clients = edges
         .iter()
