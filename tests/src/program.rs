@@ -144,14 +144,15 @@ impl EdgeProcess {
     }
 
     /// Starts one with this configuration, but on free ports; its file and its log lie in `home`.
-    /// It is ready when this returns.
+    /// A configured `gossip.listen` is kept. It is ready when this returns.
     ///
     /// # Panics
     /// When it does not come up.
     async fn start(mut config: Config, home: &Path) -> Self {
         let any = ([127, 0, 0, 1], 0).into();
         (config.listen.edge, config.listen.admin) = (any, any);
-        config.gossip.listen = config.control.is_given().then_some(any);
+        let gossip = config.gossip.listen.unwrap_or(any);
+        config.gossip.listen = config.control.is_given().then_some(gossip);
         let file = home.join(format!("{}.toml", config.node.id));
         let text = toml::to_string(&config).expect("a configuration can be written");
         fs::write(&file, text).expect("its file can be written");

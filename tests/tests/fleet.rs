@@ -71,6 +71,8 @@ mod health;
 mod ipfs;
 #[path = "fleet/ipfs_removal.rs"]
 mod ipfs_removal;
+#[path = "fleet/keep_warm.rs"]
+mod keep_warm;
 #[path = "fleet/keys.rs"]
 mod keys;
 #[path = "fleet/large.rs"]
