@@ -8,6 +8,7 @@ const FILES: &[&str] = &[
     "wcdn/edge/v1/disk_cache.proto",
     "wcdn/edge/v1/edge.proto",
     "wcdn/edge/v1/hosting.proto",
+    "wcdn/edge/v1/keep_warm.proto",
     "wcdn/edge/v1/pending.proto",
     "wcdn/edge/v1/routes.proto",
     "wcdn/edge/v1/self_test.proto",

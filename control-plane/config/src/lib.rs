@@ -7,6 +7,7 @@ mod cdn;
 mod encryption;
 mod healing;
 mod health;
+mod keep_warm;
 mod limits;
 mod outgoing;
 mod parts;
@@ -30,6 +31,7 @@ pub use self::{
     encryption::Encryption,
     healing::Healing,
     health::Health,
+    keep_warm::KeepWarm,
     limits::Limits,
     outgoing::Outgoing,
     parts::{Audit, Cluster, Cors, Gossip, Keys, Listen, Log, Receipts, Tls},
@@ -103,6 +105,8 @@ pub struct Config {
     pub outgoing: Outgoing,
     /// When somebody is told that something is wrong.
     pub alerts: Alerts,
+    /// Vaults and sites that edges keep on disk.
+    pub keep_warm: KeepWarm,
     /// What mends itself.
     pub healing: Healing,
     /// What operators and edges may take.

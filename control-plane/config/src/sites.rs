@@ -18,6 +18,8 @@ pub struct Sites {
     pub url_port: u16,
     /// Number of deploys kept per site.
     pub retained_deploys: u32,
+    /// Whether live sites are kept warm in all regions, unless a site has its own setting.
+    pub keep_warm: bool,
     /// Maximum number of custom domains per site.
     pub max_domains: u32,
     /// Host names that cannot be custom domains. Each entry includes its subdomains.
@@ -61,6 +63,7 @@ impl Default for Sites {
             url_scheme: "https".to_owned(),
             url_port: 0,
             retained_deploys: 20,
+            keep_warm: false,
             max_domains: 20,
             reserved_hosts: Vec::new(),
             park_pending_domains: false,

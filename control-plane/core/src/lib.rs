@@ -25,6 +25,7 @@
 //! - `renewal`: the renewal plan, its cost and the publishers' wallets
 //! - `origins`: probing and ejection of origins
 //! - `fleet`: edge sessions, receipts, pins, preloads and self-healing
+//! - `keep_warm`: updates and status of the files that edges keep on disk
 //! - `walrus_sites`: reading Walrus Sites from Sui, and keeping them current
 //! - `doctor`: the checks of `wcdn doctor`
 //! - `alerts`: rule evaluation and notification
@@ -62,6 +63,7 @@ pub mod files;
 pub mod fleet;
 pub mod imports;
 pub mod jobs;
+pub mod keep_warm;
 pub mod keys;
 pub mod lifecycle;
 pub mod limits;

@@ -2,6 +2,7 @@
 
 mod access;
 mod hosting;
+mod keep_warm;
 mod pending;
 mod session;
 mod snapshot;

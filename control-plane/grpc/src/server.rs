@@ -36,6 +36,7 @@ use wcdn_proto::{
             edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
             pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
             vault_replica_service_server::VaultReplicaServiceServer,
+            warm_feed_service_server::WarmFeedServiceServer,
         },
     },
 };
@@ -87,6 +88,7 @@ pub async fn serve(
     let pending = PendingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let routes = RouteServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let vaults = VaultReplicaServiceServer::new(GrpcHandlers(Arc::clone(&services)));
+    let warm_feed = WarmFeedServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
     let server = Server::builder()
@@ -103,6 +105,7 @@ pub async fn serve(
         .add_service(pending.max_decoding_message_size(MAX_EDGE))
         .add_service(routes.max_decoding_message_size(MAX_EDGE).send_compressed(Gzip))
         .add_service(vaults.max_decoding_message_size(MAX_EDGE))
+        .add_service(warm_feed.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip));
     services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
     let Port { listener, tls, clients, .. } = port;

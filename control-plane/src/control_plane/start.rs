@@ -26,6 +26,7 @@ use wcdn_core::{
     imports,
     imports::Importer,
     jobs::Jobs,
+    keep_warm,
     keys::bootstrap,
     lifecycle::Lifecycle,
     limits::Limiter,
@@ -56,7 +57,7 @@ use wcdn_daemon::{
     listen::{self, BindError},
     proxy::Proxies,
 };
-use wcdn_store::{Location, Store, StoreError, log::Most};
+use wcdn_store::{Location, Store, StoreError, keep_warm::model::WarmDefaults, log::Most};
 
 use super::{
     Addresses, ControlPlane, hosting, monitoring, open_store::open_with_retry,
@@ -154,6 +155,11 @@ async fn start_components(
     let Limits { max_blocks, max_pins, max_keys, max_sessions, .. } = config.limits;
     let max_counts = Most { blocks: max_blocks, pins: max_pins, keys: max_keys };
     store.set_serves_pending(config.uploads.serve_pending).await?;
+    let warm_defaults = WarmDefaults {
+        warms_sites: config.sites.keep_warm,
+        allowance_bytes: config.keep_warm.default_allowance.bytes(),
+    };
+    store.set_warm_defaults(warm_defaults).await?;
     let log = Log::start(
         store.clone(),
         Arc::clone(&secrets.signing),
@@ -170,6 +176,7 @@ async fn start_components(
     let jobs =
         Jobs::new(store.clone(), &config.gossip.node, background.clone(), stop_background.clone());
     jobs.spawn(log.clone().run_background(store.clone()));
+    jobs.spawn(keep_warm::maintain(store.clone(), log.clone()));
     jobs.spawn(store.clone().build_indexes());
     let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");

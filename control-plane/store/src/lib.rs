@@ -28,6 +28,7 @@ pub mod files;
 pub mod fleet;
 pub mod imports;
 pub mod jobs;
+pub mod keep_warm;
 pub mod keys;
 pub mod log;
 pub mod members;

@@ -24,6 +24,7 @@ use wcdn_proto::pb::{
         edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
         pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
         vault_replica_service_server::VaultReplicaServiceServer,
+        warm_feed_service_server::WarmFeedServiceServer,
     },
 };
 
@@ -119,6 +120,7 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
         || service == PendingServiceServer::<GrpcHandlers>::NAME
         || service == RouteServiceServer::<GrpcHandlers>::NAME
         || service == VaultReplicaServiceServer::<GrpcHandlers>::NAME
+        || service == WarmFeedServiceServer::<GrpcHandlers>::NAME
         || service == HostingServiceServer::<GrpcHandlers>::NAME
     {
         let member = admit::recognise_edge(&services.access, head)?;

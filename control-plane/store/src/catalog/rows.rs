@@ -76,6 +76,7 @@ table_rows! {
         lifecycle_cursor: String,
         server_side_encryption: i64,
         repacks: i64,
+        keep_warm: String,
     }
 
     struct MemberRow in "members" {

@@ -69,6 +69,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0053_validators"
     "0054_spool_leases"
     "0055_region_drains"
+    "0056_keep_warm"
     "0057_skipped_preloads"
 };
 

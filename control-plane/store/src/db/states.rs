@@ -33,6 +33,9 @@ const STATES: &[(&str, i64)] = &[
     ("s3.none", 0),
     ("s3.created", 1),
     ("s3.deleted", 2),
+    ("warm.removed", 0),
+    ("warm.admitted", 1),
+    ("warm.rejected", 2),
 ];
 
 /// Replaces each `{name}` in constant SQL text with its value, at compile time. An unknown name is a compile error.

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{statement::Statement, states::with_states},
+    keep_warm::changes::{queue_vaults, update_files},
     number,
     sites::{invalidate, routes},
     vaults::model::VaultId,
@@ -188,19 +189,23 @@ pub(crate) async fn dequeue_names_up_to(
     let (vaults, files): (Vec<VaultAndName>, Vec<VaultAndName>) =
         dequeued.into_iter().partition(|(_, name)| name.is_empty());
     let vaults: Vec<String> = vaults.into_iter().map(|(text, _)| text).collect();
+    queue_vaults(tx, &vaults).await?;
     let mut names = routes::events_for_vaults(tx, vaults).await?;
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
     names.extend(resolve_name_targets(tx, files, cause == NameChangeCause::Caller).await?);
     Ok(names)
 }
 
-/// Returns the current target of each file name. `is_modified` is false if the files were only stored, repacked or purged.
+/// Returns the current target of each file name, and updates the warm set.
+///
+/// `is_modified` is false if the files were only stored, repacked or purged.
 pub(crate) async fn resolve_name_targets(
     tx: &mut Tx,
     files: Vec<VaultAndName>,
     is_modified: bool,
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
+    update_files(tx, &files).await?;
     let mut found = find_name_targets(tx, &files).await?;
     let mut names = invalidate::for_changed_files(tx, &files, is_modified).await?;
     for key in files {
@@ -222,7 +227,7 @@ fn belongs_in_event(headers: &str) -> bool {
 }
 
 /// Looks up the targets of file names. Names without a target are omitted.
-async fn find_name_targets(
+pub(crate) async fn find_name_targets(
     connection: &mut AnyConnection,
     keys: &[VaultAndName],
 ) -> Result<BTreeMap<VaultAndName, NameTarget>, StoreError> {

@@ -23,6 +23,7 @@ use crate::{
         names::{NAME_BATCH_SIZE, NameChangeCause},
     },
     fleet::{pins, pins::Spared},
+    keep_warm::changes::update_files,
     keys,
     publishing::former_patches::FormerPatches,
     purge::{
@@ -237,6 +238,7 @@ impl Batch {
                 effect.names = deleted.names.iter().map(unresolved).collect();
                 let paths = deleted.names.into_iter().map(|(vault, name)| (vault, name.into()));
                 let paths: Vec<_> = paths.collect();
+                update_files(tx, &paths).await?;
                 effect.names.extend(invalidate::for_changed_files(tx, &paths, true).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;

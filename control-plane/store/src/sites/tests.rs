@@ -1,3 +1,5 @@
+mod keep_warm;
+
 use std::{sync::Arc, time::Duration};
 
 use wcdn_gossip::frame::SigningKey;

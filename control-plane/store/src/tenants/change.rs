@@ -104,7 +104,8 @@ async fn write(
 ) -> Result<admin::Limits, StoreError> {
     after.cap_percent = after.threshold(rows::monthly_traffic(tx, &[&after], now_ms).await?[0]);
     rows::save(tx, &after).await?;
-    if after.restriction() != before.restriction() {
+    if after.restriction() != before.restriction() || after.warm_allowance != before.warm_allowance
+    {
         let select =
             sqlx::query_as("SELECT id, name FROM vaults WHERE id = $1 OR (owner = $2 AND $1 = '')");
         let covered: Vec<(String, String)> =
@@ -118,6 +119,7 @@ async fn write(
         "kind": limits.kind, "name": limits.name, "owner": limits.owner, "reason": limits.reason,
         "operatorCapBytes": after.operator_cap, "tenantCapBytes": after.tenant_cap,
         "trafficBytes": limits.traffic_bytes, "maxFrostPerDay": after.max_frost_per_day,
+        "warmAllowanceBytes": after.warm_allowance.bytes(),
     });
     let crossed = match after.cap_percent {
         percent if percent <= before.cap_percent => None,

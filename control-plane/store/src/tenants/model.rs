@@ -20,12 +20,31 @@ pub enum LimitChange {
         reason: String,
     },
     Resume,
-    /// `None` keeps a value, and 0 removes it.
+    /// `None` keeps a value, and 0 removes a cap or a budget.
     ByOperator {
         cap: Option<u64>,
         max_frost_per_day: Option<u64>,
+        warm_allowance: Option<WarmAllowance>,
     },
     TenantCap(u64),
+}
+
+/// The bytes that an owner may keep warm.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WarmAllowance {
+    /// `keep_warm.default_allowance` applies.
+    #[default]
+    Default,
+    Bytes(u64),
+}
+
+impl WarmAllowance {
+    pub(super) fn bytes(self) -> Option<u64> {
+        match self {
+            Self::Default => None,
+            Self::Bytes(bytes) => Some(bytes),
+        }
+    }
 }
 
 /// A tenant asked for a cap above the operator's, which is this many bytes.
@@ -46,6 +65,7 @@ pub(super) struct Limits {
     pub(super) inherited_month_ms: u64,
     pub(super) inherited_bytes: u64,
     pub(super) max_frost_per_day: u64,
+    pub(super) warm_allowance: WarmAllowance,
 }
 
 impl Limits {
@@ -100,7 +120,8 @@ impl Limits {
                 }
             }
             LimitChange::Resume => (self.suspended_at_ms, self.reason) = (0, String::new()),
-            LimitChange::ByOperator { cap, max_frost_per_day } => {
+            LimitChange::ByOperator { cap, max_frost_per_day, warm_allowance } => {
+                self.warm_allowance = warm_allowance.unwrap_or(self.warm_allowance);
                 self.operator_cap = cap.unwrap_or(self.operator_cap);
                 self.max_frost_per_day = max_frost_per_day.unwrap_or(self.max_frost_per_day);
             }

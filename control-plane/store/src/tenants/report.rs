@@ -37,7 +37,7 @@ impl Store {
         now_ms: u64,
     ) -> Result<Vec<admin::Limits>, StoreError> {
         select(&mut *self.readers.acquire().await?, now_ms, |select| {
-            select.push("(l.suspended_at_ms > 0 OR l.operator_cap > 0");
+            select.push("(l.suspended_at_ms > 0 OR l.operator_cap > 0 OR l.warm_allowance >= 0");
             select.push(" OR l.tenant_cap > 0 OR l.max_frost_per_day > 0)");
             if !owner.is_empty() {
                 select.push(" AND COALESCE(v.owner, s.owner, l.owner) = ").bind(owner.to_owned());
@@ -136,6 +136,7 @@ async fn select(
             budget,
             restriction: restriction.code().to_owned(),
             vaults: number(labels.vaults),
+            warm_allowance_bytes: limits.warm_allowance.bytes(),
         });
     }
     Ok(described)

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use sqlx::{AnyConnection, FromRow, Row as _, any::AnyRow};
 
-use super::model::{Limits, Subject};
+use super::model::{Limits, Subject, WarmAllowance};
 use crate::{
     ROWS, Store, StoreError, Tx,
     analytics::{BucketSize, usage::recorded_usage},
@@ -17,7 +17,7 @@ macro_rules! select_limits {
     ($rest:expr) => {
         concat!(
             "SELECT l.vault, l.owner, l.site, l.suspended_at_ms, l.reason, l.operator_cap, l.tenant_cap, \
-             l.cap_percent, l.inherited_month_ms, l.inherited_bytes, l.max_frost_per_day", $rest
+             l.cap_percent, l.inherited_month_ms, l.inherited_bytes, l.max_frost_per_day, l.warm_allowance", $rest
         )
     };
 }
@@ -26,6 +26,7 @@ pub(super) use select_limits;
 impl FromRow<'_, AnyRow> for Limits {
     fn from_row(row: &AnyRow) -> Result<Self, sqlx::Error> {
         let count = |column| row.try_get(column).map(number);
+        let warm_allowance: i64 = row.try_get("warm_allowance")?;
         Ok(Self {
             vault: row.try_get("vault")?,
             owner: row.try_get("owner")?,
@@ -38,6 +39,8 @@ impl FromRow<'_, AnyRow> for Limits {
             inherited_month_ms: count("inherited_month_ms")?,
             inherited_bytes: count("inherited_bytes")?,
             max_frost_per_day: count("max_frost_per_day")?,
+            warm_allowance: u64::try_from(warm_allowance)
+                .map_or(WarmAllowance::Default, WarmAllowance::Bytes),
         })
     }
 }
@@ -75,7 +78,8 @@ pub(super) async fn save(tx: &mut Tx, limits: &Limits) -> Result<(), StoreError>
     sqlx::query(
         "UPDATE tenant_limits SET suspended_at_ms = $3, reason = $4, operator_cap = $5, \
          tenant_cap = $6, cap_percent = $7, inherited_month_ms = $8, inherited_bytes = $9, \
-         max_frost_per_day = $10, restriction = $11 WHERE vault = $1 AND owner = $2",
+         max_frost_per_day = $10, restriction = $11, warm_allowance = $12 \
+         WHERE vault = $1 AND owner = $2",
     )
     .bind(&limits.vault)
     .bind(&limits.owner)
@@ -88,6 +92,7 @@ pub(super) async fn save(tx: &mut Tx, limits: &Limits) -> Result<(), StoreError>
     .bind(sql(limits.inherited_bytes))
     .bind(sql(limits.max_frost_per_day))
     .bind(limits.restriction() as i64)
+    .bind(limits.warm_allowance.bytes().map_or(-1, sql))
     .execute(&mut **tx)
     .await?;
     Ok(())

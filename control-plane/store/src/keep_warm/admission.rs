@@ -1,0 +1,120 @@
+//! Which files fit an owner's allowance. A file that is warm keeps its place while the owner is within the allowance.
+
+use std::collections::BTreeMap;
+
+/// The charge for each file, which bounds the number of names on every edge.
+pub(super) const NAME_BYTES: i64 = 1 << 10;
+
+/// The version that a name serves.
+pub(super) struct ServedFile {
+    pub(super) length: i64,
+    /// The ID of the blob or quilt. Empty for a pending or empty file.
+    pub(super) blob: Vec<u8>,
+    pub(super) blob_size: i64,
+    pub(super) is_quilt: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum FileState {
+    #[default]
+    Removed,
+    Admitted,
+    /// The file needs `cost` bytes of free allowance.
+    Rejected {
+        cost: i64,
+    },
+}
+
+/// A row of `warm_files`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct FileEntry {
+    pub(super) state: FileState,
+    pub(super) blob: Vec<u8>,
+    pub(super) length: i64,
+    pub(super) seq: i64,
+}
+
+/// A row of `warm_blobs`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct BlobEntry {
+    pub(super) size: i64,
+    pub(super) is_quilt: bool,
+    pub(super) files: i64,
+    pub(super) seq: i64,
+}
+
+/// The counters of `warm_vaults`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Totals {
+    pub(super) used_bytes: i64,
+    pub(super) blob_bytes: i64,
+    pub(super) pending_bytes: i64,
+    pub(super) rejected_bytes: i64,
+}
+
+/// The accounts of one vault during a batch of changes.
+pub(super) struct Ledger {
+    /// The allowance, less the charge for the owner's other vaults.
+    pub(super) limit: i64,
+    pub(super) totals: Totals,
+    /// The blobs of the batch's old and new versions.
+    pub(super) blobs: BTreeMap<Vec<u8>, BlobEntry>,
+}
+
+impl BlobEntry {
+    pub(super) fn charged_bytes(self) -> i64 {
+        if self.files > 0 { self.size } else { 0 }
+    }
+}
+
+impl Ledger {
+    /// Replaces a name's entry with one for the version that it now serves.
+    pub(super) fn replace(&mut self, old: &FileEntry, file: Option<&ServedFile>) -> FileEntry {
+        self.release(old);
+        let Some(file) = file else { return FileEntry { seq: old.seq, ..FileEntry::default() } };
+        let state = self.admit(file);
+        FileEntry { state, blob: file.blob.clone(), length: file.length, seq: old.seq }
+    }
+
+    fn release(&mut self, old: &FileEntry) {
+        match old.state {
+            FileState::Removed => {}
+            FileState::Rejected { .. } => self.totals.rejected_bytes -= old.length.max(1),
+            FileState::Admitted => {
+                self.totals.used_bytes -= NAME_BYTES;
+                let Some(blob) = self.blobs.get_mut(&old.blob) else {
+                    self.totals.pending_bytes -= old.length;
+                    return;
+                };
+                blob.files -= 1;
+                if blob.files == 0 {
+                    self.totals.used_bytes -= blob.size;
+                    self.totals.blob_bytes -= blob.size;
+                }
+            }
+        }
+    }
+
+    fn admit(&mut self, file: &ServedFile) -> FileState {
+        let blob = self.blobs.get(&file.blob).copied().unwrap_or_default();
+        // Each file of a quilt of unknown length gives a lower bound for it.
+        let size = file.blob_size.max(blob.charged_bytes());
+        let added_bytes = size - blob.charged_bytes();
+        let cost = NAME_BYTES + added_bytes;
+        if cost > self.limit - self.totals.used_bytes {
+            // An empty file counts too, so that the total shows whether any file is rejected.
+            self.totals.rejected_bytes += file.length.max(1);
+            return FileState::Rejected { cost };
+        }
+        self.totals.used_bytes += cost;
+        self.totals.blob_bytes += added_bytes;
+        if file.blob.is_empty() {
+            self.totals.pending_bytes += file.length;
+        } else {
+            let is_quilt = blob.is_quilt || file.is_quilt;
+            let entry = BlobEntry { size, is_quilt, files: blob.files + 1, seq: blob.seq };
+            self.blobs.insert(file.blob.clone(), entry);
+        }
+        FileState::Admitted
+    }
+}

@@ -1,0 +1,172 @@
+//! Background work on the warm set, in steps that are short enough to hold the log head. Any control plane can run the next step.
+
+use std::collections::BTreeSet;
+
+use super::{
+    changes::{self, Resend},
+    model::{KeepWarm, WarmDefaults},
+    vault::{Scan, WarmVault},
+};
+use crate::{Commit, Store, StoreError, Tx, db::states::with_states, sql};
+
+/// Maximum number of files in one step.
+const STEP_FILES: u16 = 250;
+
+/// How long removals stay in the feed. An edge that is away for longer lists the whole set again.
+const REMOVAL_RETENTION_MS: u64 = 24 * 3_600_000;
+
+impl Store {
+    /// Saves the configured defaults, for every control plane. Call it at startup, before the log is written.
+    pub async fn set_warm_defaults(&self, defaults: WarmDefaults) -> Result<(), StoreError> {
+        self.log_transaction(None, |mut tx, _| async move {
+            let saved = sqlx::query(
+                "INSERT INTO warm_head (one, warms_sites, default_allowance) VALUES (1, $1, $2) \
+                 ON CONFLICT (one) DO UPDATE SET warms_sites = $1, default_allowance = $2 \
+                 WHERE warm_head.warms_sites <> $1 OR warm_head.default_allowance <> $2",
+            )
+            .bind(i64::from(defaults.warms_sites))
+            .bind(sql(defaults.allowance_bytes))
+            .execute(&mut *tx)
+            .await?;
+            if saved.rows_affected() > 0 {
+                changes::queue(&mut tx, None).await?;
+            }
+            restart_feed_after_gap(&mut tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+
+    /// Returns whether [`Self::run_warm_step`] has anything to do.
+    pub async fn has_warm_work(&self, now_ms: u64) -> Result<bool, StoreError> {
+        let select = sqlx::query(with_states!(
+            "SELECT w.one FROM warm_head w CROSS JOIN head h WHERE w.one = 1 AND h.one = 1 \
+             AND (w.log_epoch <> h.epoch OR h.warm_seq <> h.seq \
+             OR (SELECT MIN(due_ms) FROM warm_vaults WHERE due_ms > 0) > 0 \
+             OR (SELECT MIN(changed_ms) FROM warm_files WHERE state = {warm.removed}) < $1 \
+             OR (SELECT MIN(changed_ms) FROM warm_blobs WHERE files = 0) < $1)"
+        ));
+        let select = select.bind(sql(now_ms.saturating_sub(REMOVAL_RETENTION_MS)));
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
+    }
+
+    /// Updates one batch of the vault that has waited longest, and prunes old removals.
+    pub async fn run_warm_step(&self, now_ms: u64) -> Result<(), StoreError> {
+        self.log_transaction(None, |mut tx, _| async move {
+            restart_feed_after_gap(&mut tx).await?;
+            let select = "SELECT vault FROM warm_vaults WHERE due_ms > 0 ORDER BY due_ms LIMIT 1";
+            let next: Option<String> = sqlx::query_scalar(select).fetch_optional(&mut *tx).await?;
+            if let Some(id) = next {
+                let has_more = Box::pin(advance_vault(&mut tx, &id)).await?;
+                let due_ms = if has_more { sql(now_ms) } else { 0 };
+                let update = sqlx::query("UPDATE warm_vaults SET due_ms = $1 WHERE vault = $2");
+                update.bind(due_ms).bind(id).execute(&mut *tx).await?;
+            }
+            prune_removals(&mut tx, now_ms.saturating_sub(REMOVAL_RETENTION_MS)).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+}
+
+/// Invalidates all cursors and rescans all vaults if the log has a new epoch, or has events that bypassed the warm set.
+///
+/// The entries stay, so that edges keep their copies. A new listing is correct before the scans end, because the feed resolves each
+/// name when it sends it.
+async fn restart_feed_after_gap(tx: &mut Tx) -> Result<(), StoreError> {
+    let restart = sqlx::query(
+        "UPDATE warm_head SET feed_id = $1, log_epoch = (SELECT epoch FROM head) \
+         WHERE one = 1 AND EXISTS (SELECT 1 FROM head h WHERE h.one = 1 \
+         AND (h.epoch <> warm_head.log_epoch OR h.warm_seq <> h.seq))",
+    );
+    if restart.bind(rand::random::<i64>()).execute(&mut **tx).await?.rows_affected() == 0 {
+        return Ok(());
+    }
+    sqlx::query("UPDATE head SET warm_seq = seq").execute(&mut **tx).await?;
+    let rescan = sqlx::query(
+        "UPDATE warm_vaults SET scan = CASE WHEN scan < $1 THEN $1 ELSE scan END, scan_after = NULL",
+    );
+    rescan.bind(Scan::Changes as i64).execute(&mut **tx).await?;
+    changes::queue(tx, None).await
+}
+
+/// Runs one step for a vault, and returns whether it may need another.
+async fn advance_vault(tx: &mut Tx, id: &str) -> Result<bool, StoreError> {
+    let vault = WarmVault::load(tx, id).await?;
+    let vault = vault.adopt_settings(tx).await?;
+    if vault.scan != Scan::Idle {
+        scan_batch(tx, &vault).await?;
+        return Ok(true);
+    }
+    if vault.regions == KeepWarm::Off {
+        sqlx::query("DELETE FROM warm_vaults WHERE vault = $1").bind(id).execute(&mut **tx).await?;
+        return Ok(false);
+    }
+    let names = names_to_rebalance(tx, &vault).await?;
+    changes::refresh(tx, &vault, &names, Resend::Nothing).await?;
+    Ok(!names.is_empty())
+}
+
+/// Refreshes the next names that are in the vault or in the set.
+async fn scan_batch(tx: &mut Tx, vault: &WarmVault) -> Result<(), StoreError> {
+    let mut names = BTreeSet::new();
+    for select in [
+        "SELECT name FROM files WHERE vault = $1 AND name > $2 AND trashed_at_ms = 0 \
+         ORDER BY name LIMIT $3",
+        "SELECT name FROM warm_files WHERE vault = $1 AND name > $2 ORDER BY name LIMIT $3",
+    ] {
+        let select = sqlx::query_scalar(select).bind(&vault.id).bind(vault.scan_after.clone());
+        let page: Vec<Vec<u8>> = select.bind(i64::from(STEP_FILES)).fetch_all(&mut **tx).await?;
+        names.extend(page);
+    }
+    let names = Vec::from_iter(names.into_iter().take(STEP_FILES.into()));
+    let resend = if vault.scan == Scan::Resend { Resend::Everything } else { Resend::Nothing };
+    changes::refresh(tx, vault, &names, resend).await?;
+    let resume_after = names.get(usize::from(STEP_FILES) - 1);
+    let scan = if resume_after.is_some() { vault.scan } else { Scan::Idle };
+    sqlx::query("UPDATE warm_vaults SET scan = $1, scan_after = $2 WHERE vault = $3")
+        .bind(scan as i64)
+        .bind(resume_after.cloned().unwrap_or_default())
+        .bind(&vault.id)
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}
+
+/// Returns files to evict if the owner exceeds the allowance, or else rejected files that now fit.
+async fn names_to_rebalance(tx: &mut Tx, vault: &WarmVault) -> Result<Vec<Vec<u8>>, StoreError> {
+    let free_bytes = vault.limit - vault.totals.used_bytes;
+    let select = if free_bytes < 0 {
+        // A quilt is freed only with its last file, so its files leave together.
+        sqlx::query_scalar(with_states!(
+            "SELECT name FROM warm_files WHERE vault = $1 AND state = {warm.admitted} \
+             ORDER BY blob DESC LIMIT $2"
+        ))
+    } else {
+        sqlx::query_scalar(
+            with_states!("SELECT name FROM warm_files WHERE cost <= $1 AND vault = $2 AND state = {warm.rejected} \
+             ORDER BY cost LIMIT $3"),
+        )
+        .bind(free_bytes)
+    };
+    Ok(select.bind(&vault.id).bind(i64::from(STEP_FILES)).fetch_all(&mut **tx).await?)
+}
+
+async fn prune_removals(tx: &mut Tx, before_ms: u64) -> Result<(), StoreError> {
+    for delete in [
+        with_states!(
+            "DELETE FROM warm_files WHERE (vault, name) IN (SELECT vault, name FROM warm_files \
+         WHERE state = {warm.removed} AND changed_ms < $1 ORDER BY changed_ms LIMIT $2) RETURNING seq"
+        ),
+        "DELETE FROM warm_blobs WHERE (vault, blob) IN (SELECT vault, blob FROM warm_blobs \
+         WHERE files = 0 AND changed_ms < $1 ORDER BY changed_ms LIMIT $2) RETURNING seq",
+    ] {
+        let delete = sqlx::query_scalar(delete).bind(sql(before_ms)).bind(i64::from(STEP_FILES));
+        let pruned: Vec<i64> = delete.fetch_all(&mut **tx).await?;
+        if let Some(seq) = pruned.into_iter().max() {
+            let update = sqlx::query("UPDATE warm_head SET pruned_seq = $1 WHERE pruned_seq < $1");
+            update.bind(seq).execute(&mut **tx).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,39 @@
+use super::{Scene, author};
+use crate::{
+    keep_warm::{
+        model::{KeepWarm, WarmDefaults},
+        tests::{Follower, settle},
+    },
+    testing::{Backend, on_both},
+};
+
+on_both!(a_site_keeps_its_live_deploy_and_fallback_assets_warm);
+
+async fn a_site_keeps_its_live_deploy_and_fallback_assets_warm(on: Backend) {
+    let scene = Scene::new(on).await;
+    let defaults = WarmDefaults { warms_sites: true, allowance_bytes: 1 << 30 };
+    scene.store.set_warm_defaults(defaults).await.unwrap();
+    let mut edge = Follower::default();
+
+    let (first, _) = scene.upload(&[("index.html", 1), ("a.js", 2)]).await;
+    assert!(warm_blobs(&scene, &mut edge).await.is_empty());
+    scene.publish(&first).await;
+    assert_eq!(warm_blobs(&scene, &mut edge).await, [1, 2]);
+    let (second, _) = scene.upload(&[("index.html", 3), ("b.js", 4)]).await;
+    scene.publish(&second).await;
+    assert_eq!(warm_blobs(&scene, &mut edge).await, [2, 3, 4]);
+    scene.prune(30).await;
+    assert_eq!(warm_blobs(&scene, &mut edge).await, [3, 4]);
+
+    let vault = &scene.template.vault;
+    scene.store.set_keep_warm(vault, &KeepWarm::Off, &author()).await.unwrap().unwrap();
+    assert!(warm_blobs(&scene, &mut edge).await.is_empty());
+}
+
+/// Returns the first byte of each warm blob's ID.
+async fn warm_blobs(scene: &Scene, edge: &mut Follower) -> Vec<u8> {
+    settle(&scene.store).await;
+    edge.sync(&scene.store).await;
+    assert!(edge.names.is_empty());
+    edge.blobs.iter().map(|id| id[0]).collect()
+}
