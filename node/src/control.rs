@@ -16,6 +16,7 @@
 //! - [`origin_report`]: what is told of origins
 //! - `traffic`: what is told of viewers
 //! - `vault_replica`: loading all vaults and API keys in advance
+//! - `warm_feed`: updating the index of warm files
 //!
 //! Every control plane so knows all nodes, and answers for them without asking another. Viewers never
 //! wait for any of this.
@@ -40,6 +41,7 @@ pub mod session;
 pub mod sessions;
 pub(crate) mod traffic;
 pub(crate) mod vault_replica;
+pub(crate) mod warm_feed;
 
 use tonic::{service::interceptor::InterceptedService, transport::Channel};
 use wcdn_types::pb::edge::v1::edge_service_client::EdgeServiceClient;

@@ -21,6 +21,7 @@
 //! - `traffic`: what viewers ask for, counted for control planes
 //! - `clients`: viewers told apart, and what each may take
 //! - `passwords`: password checks for protected sites
+//! - `warm_index`: the names and blobs that the region keeps warm, on disk
 //! - [`names`]: what names in vaults lead to
 //! - `hosting`: host names, certificates and manifests of sites
 //! - [`entry`]: a blob, or a part of it, as it is kept in memory
@@ -88,6 +89,7 @@ mod state_file;
 pub mod storage_nodes;
 mod traffic;
 pub mod verify;
+mod warm_index;
 
 #[doc(hidden)]
 pub use crate::listeners::Listeners as Doors;

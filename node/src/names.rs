@@ -6,12 +6,14 @@
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
+//! - `caching`: checking and caching their results
+//! - `warm`: local lookups in warm vaults
 //! - `recheck`: lookups that confirm a cached 404
 //! - `content_keys`: the keys of encrypted versions
 //! - `problems`: the reasons that host names serve no Walrus Site
 //! - `repacked`: the current patch IDs of repacked files
 //! - `routes`: the routes of all sites, which are never evicted
-//! - `replica`: all vaults and API key permissions, for use during an outage
+//! - `replica`: all vaults and API key permissions, for warm vaults and outages
 //! - `connectivity`: waiting for a control plane that restarts
 //! - `peers`: lookups between edges while no control plane responds
 //! - `view`: the state that one request sees
@@ -28,6 +30,7 @@
 //! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale, and are
 //! never used again.
 
+mod caching;
 mod certifications;
 mod clock;
 mod connectivity;
@@ -49,6 +52,7 @@ mod tests;
 mod vault;
 mod version;
 mod view;
+mod warm;
 
 use std::{
     collections::HashSet,
@@ -63,9 +67,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 use wcdn_crypto::content::KeyTransport;
 use wcdn_types::{
-    KeyId, Liveness, Name, NameKey, NameTarget, Position,
-    pb::edge::v1::KeyReads,
-    site::{HOSTS_LOOKUP_NAME, is_replicated},
+    Liveness, Name, NameKey, NameTarget, Position, pb::edge::v1::KeyReads, site::HOSTS_LOOKUP_NAME,
 };
 
 use self::{
@@ -94,7 +96,7 @@ pub(crate) use self::{
     version::{FileVersion, StoredHeaders, Upload},
     view::{NameCacheView, NameResolution},
 };
-use crate::{config, event_log::Log};
+use crate::{config, event_log::Log, warm_index::WarmIndex};
 
 /// Cache of file names, vaults and API key permissions.
 #[derive(Debug)]
@@ -126,6 +128,7 @@ pub struct NameCache {
     pub(crate) liveness: Liveness,
     routes: RouteTable,
     replica: VaultReplica,
+    warm_index: Option<Arc<WarmIndex>>,
     pub(crate) connectivity: Connectivity,
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
@@ -217,6 +220,7 @@ impl NameCache {
             liveness: Liveness::default(),
             routes: RouteTable::default(),
             replica: VaultReplica::new(config.vault_memory.bytes()),
+            warm_index: None,
             connectivity: Connectivity::new(Duration::ZERO),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
@@ -239,6 +243,9 @@ impl NameCache {
 
     /// Applies the name changes of an event. Must be called before the event is marked as applied.
     pub fn apply_event(&self, names: &[Name], at: Position) {
+        if let Some(index) = &self.warm_index {
+            index.apply_event(names, at);
+        }
         let mut changed = HashSet::new();
         for Name { key, leads_to } in names {
             let leads_to = match leads_to {
@@ -295,6 +302,9 @@ impl NameCache {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         self.routes.remove_before(at);
         self.replica.remove_before(at);
+        if let Some(index) = &self.warm_index {
+            index.mark_stale_before(at);
+        }
         self.discard_all_content_keys();
         self.site_hosts_changed.notify_one();
     }
@@ -356,123 +366,6 @@ impl NameCache {
     /// Returns whether an entry that was valid up to `at` may be used.
     fn is_fresh(&self, at: Position) -> bool {
         at >= self.fresh_from() && self.log.positions.trusts_caches()
-    }
-
-    /// Returns whether no known event supersedes a lookup result.
-    fn is_response_current(&self, response: &LookupResponse) -> bool {
-        self.is_response_current_except(response, |_| false)
-    }
-
-    /// Like [`Self::is_response_current`], but ignores the file names that match `is_exempt`.
-    fn is_response_current_except(
-        &self,
-        response: &LookupResponse,
-        is_exempt: impl Fn(&NameKey) -> bool,
-    ) -> bool {
-        let LookupResponse { request, at, vault, .. } = response;
-        let key = request.key_id.parse::<KeyId>().ok();
-        let keys_of_vault =
-            vault.iter().flat_map(|vault| vault_invalidation_keys(&request.vault, vault));
-        let key_of_problem = response.problem.map(|_| NameKey::of_vault(&request.vault));
-        let mut keys = response
-            .entries()
-            .map(|(key, _)| key)
-            .filter(|key| !is_exempt(key))
-            .chain(keys_of_vault)
-            .chain(key_of_problem)
-            .chain(request.content_keys.iter().map(|id| NameKey::of_content_key(id)));
-        *at >= self.fresh_from()
-            && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
-            && keys.all(|key| self.files.is_unchanged_since(&key, *at))
-    }
-
-    /// Returns whether a lookup result contains a file that was not cached.
-    fn contains_uncached_file(&self, response: &LookupResponse) -> bool {
-        let is_cached = |key: &NameKey| {
-            let cached = self.files.find(key);
-            cached.is_some_and(|cached| cached.leads_to.is_some() && self.is_fresh(cached.at))
-        };
-        response.entries().any(|(key, entry)| entry.leads_to.is_some() && !is_cached(&key))
-    }
-
-    /// Returns the cached settings of a vault or a site's host name, unless they are stale.
-    fn cached_vault(&self, name: &str) -> Option<Arc<VaultSettings>> {
-        let cached = self.routes.find(name).or_else(|| self.vaults.find(name));
-        cached.filter(|cached| cached.at >= self.fresh_from()).map(|cached| cached.vault)
-    }
-
-    /// Caches a vault or a route, unless an event or a newer entry supersedes it.
-    fn insert_vault(
-        &self,
-        name: &str,
-        vault: Arc<VaultSettings>,
-        at: Position,
-        source: VaultSource,
-    ) {
-        let keys = vault_invalidation_keys(name, &vault);
-        // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
-        let is_current = |existing: Option<&CachedVault>| {
-            existing.is_none_or(|existing| existing.at <= at)
-                && at >= self.fresh_from()
-                && keys.iter().all(|key| self.files.is_unchanged_since(key, at))
-        };
-        let cached = CachedVault { at, keys, vault };
-        if is_replicated(name) && self.routes.has_capacity_for(name) {
-            self.routes.insert_if(name, cached, source, is_current);
-        } else if source == VaultSource::Request {
-            self.vaults.insert_if(name.into(), cached, is_current);
-        }
-    }
-
-    /// Caches a name that did not come from an event, and its headers.
-    fn insert_file(&self, key: NameKey, entry: NameEntry) {
-        if let Some(file) = &entry.leads_to {
-            self.certifications.notify(file);
-        }
-        if let Some(headers) = entry.leads_to.as_ref().and_then(|file| file.headers.as_ref()) {
-            self.headers
-                .insert_if(headers.digest.clone(), Arc::clone(headers), |cached| cached.is_none());
-        }
-        self.files.insert_if_current(key, entry);
-    }
-
-    /// Removes a vault or a route that did not exist at `at`.
-    fn remove_vault(&self, name: &str, at: Position) {
-        self.routes.remove(name, at);
-        if self.vaults.find(name).is_some_and(|cached| cached.at <= at) {
-            self.vaults.remove(name);
-            self.is_dirty.store(true, Relaxed);
-        }
-    }
-
-    /// Caches a lookup result, except where newer entries exist.
-    pub(crate) fn cache_response(&self, response: &LookupResponse) {
-        let LookupResponse { request, at, vault, .. } = response;
-        if !request.former_patch.is_empty() {
-            return self.cache_current_patch(response);
-        }
-        if let Some(problem) = response.problem {
-            return self.cache_problem(&request.vault, problem, *at);
-        }
-        self.is_dirty.store(true, Relaxed);
-        self.cache_content_keys(response);
-        // No event announces that a version now exists, so missing versions are not cached.
-        let version = NameKey::of_version(&request.file, request.version);
-        for (key, entry) in response.entries() {
-            if entry.leads_to.is_some() || key != version {
-                self.insert_file(key, entry);
-            }
-        }
-        let Some(vault) = vault else {
-            return self.remove_vault(&request.vault, *at);
-        };
-        self.insert_vault(&request.vault, Arc::clone(vault), *at, VaultSource::Request);
-        if let Some(permission) = response.read_permission() {
-            let key = read_permission_key(vault, &request.key_id);
-            self.read_permissions.insert_if(key, permission, |existing| {
-                existing.is_none_or(|existing| existing.at <= *at)
-            });
-        }
     }
 }
 

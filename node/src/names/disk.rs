@@ -5,6 +5,7 @@
 //!          | records | BLAKE3 of all preceding bytes (32)
 //! routes   = "wcdn routes 1\n" | position at which all sites were loaded | records | BLAKE3 (32)
 //! vaults   = "wcdn vaults 1\n" | message wcdn.edge.v1.ReplicaCheckpoint | BLAKE3 (32)
+//! overlay  = "wcdn warm overlay 1\n" | position | message `SavedOverlay` of the warm index | BLAKE3 (32)
 //! record   = position | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
 //!          | position | 0 u16                        | length u32, message wcdn.event.v1.Name
 //! position = epoch | seq
@@ -36,6 +37,7 @@ use super::{FileVersion, NameCache, NameEntry, VaultSettings, VaultSource};
 use crate::{
     event_log::disk::{Disk, History},
     state_file,
+    warm_index::SavedOverlay,
 };
 
 const NAMES_FILE: &str = "names";
@@ -44,6 +46,8 @@ const ROUTES_FILE: &str = "routes";
 const ROUTES_MAGIC: &[u8] = b"wcdn routes 1\n";
 const VAULTS_FILE: &str = "vaults";
 const VAULTS_MAGIC: &[u8] = b"wcdn vaults 1\n";
+const OVERLAY_FILE: &str = "warm-overlay";
+const OVERLAY_MAGIC: &[u8] = b"wcdn warm overlay 1\n";
 
 impl NameCache {
     /// Loads the checkpoints in `dir`, and applies the journaled events.
@@ -68,6 +72,7 @@ impl NameCache {
             self.load_checkpoint(checkpoint, |at| self.is_restorable(at).then_some(at));
             Some(())
         });
+        self.restore_warm_overlay(dir);
         for (at, change) in &history.changes {
             self.log.positions.hear(*at);
             match change {
@@ -108,7 +113,8 @@ impl NameCache {
 
     /// Saves all files. Returns the number of bytes written.
     pub(crate) fn save_all(&self, dir: &Path) -> io::Result<u64> {
-        Ok(self.save_routes(dir)? + self.save_names(dir)? + self.save_vaults(dir)?)
+        let bytes = self.save_routes(dir)? + self.save_names(dir)? + self.save_vaults(dir)?;
+        Ok(bytes + self.save_warm_overlay(dir)?)
     }
 
     /// Like [`Self::save_all`], and then drops the journal's events that the files include.
@@ -160,6 +166,28 @@ impl NameCache {
         let mut file = Encoder::new(self, VAULTS_MAGIC);
         file.bytes.extend(checkpoint);
         file.save(dir, VAULTS_FILE)
+    }
+
+    fn save_warm_overlay(&self, dir: &Path) -> io::Result<u64> {
+        let mut file = Encoder::new(self, OVERLAY_MAGIC);
+        let Some(overlay) = self.warm_index().and_then(|index| index.save_overlay()) else {
+            return Ok(0);
+        };
+        file.put_position(file.applied);
+        file.bytes.extend(overlay.encode_to_vec());
+        file.save(dir, OVERLAY_FILE)
+    }
+
+    fn restore_warm_overlay(&self, dir: &Path) {
+        let Some(index) = self.warm_index() else { return };
+        let mut saved = None;
+        load(dir, OVERLAY_FILE, OVERLAY_MAGIC, |mut rest| {
+            if self.is_restorable(take_position(&mut rest)?) {
+                saved = Some(SavedOverlay::decode(rest).ok()?);
+            }
+            Some(())
+        });
+        index.restore_overlay(saved, self.fresh_from());
     }
 
     /// Returns whether the journal has every confirmed event after `at`.

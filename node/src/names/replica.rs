@@ -4,7 +4,7 @@
 //! `control::vault_replica`. Every record is therefore valid at least up to the applied position.
 //!
 //! While a control plane responds, requests use lookups instead. A lookup also sees a write whose event has not arrived
-//! yet, so the first request after creating a member or a bucket policy succeeds.
+//! yet, so the first request after creating a member or a bucket policy succeeds. Warm vaults are the exception (`warm`).
 
 mod checkpoint;
 mod record;
@@ -19,7 +19,9 @@ use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::Notify;
 use wcdn_types::{
     KeyId, Name, NameKey, NameTarget, Position,
-    pb::edge::v1::{ListReplicaRecordsRequest, ListReplicaRecordsResponse, ReplicaRecord},
+    pb::edge::v1::{
+        KeyReads, ListReplicaRecordsRequest, ListReplicaRecordsResponse, NamedVault, ReplicaRecord,
+    },
     vault_replica::MAX_RECORD_IDS,
 };
 
@@ -35,6 +37,15 @@ pub(super) struct VaultReplica {
     has_work: Notify,
     /// Whether there are records or API keys that are not saved to disk yet.
     pub(super) is_dirty: AtomicBool,
+}
+
+/// The part of a lookup result that the replica knows.
+#[derive(Debug)]
+pub(super) struct VaultAccess {
+    pub(super) vault: NamedVault,
+    pub(super) absent_rule_files: Vec<String>,
+    /// `None` if the API key is unknown.
+    pub(super) reads: Option<KeyReads>,
 }
 
 impl VaultReplica {
@@ -161,11 +172,20 @@ impl NameCache {
     ) -> Option<ReadPermission> {
         let at = self.log.positions.applied();
         let table = self.table_in_outage()?;
-        let vault = table.get(vault_id)?.vault()?;
-        let key = table.get(key_id.as_str())?.key()?;
-        let member = vault.readers.iter().find(|reader| reader.key_id == key.id);
-        let access = key.read_access(vault_id, &vault.owner, member.map(|it| it.until_ms));
+        let access = read_access(&table, vault_id, key_id.as_str())?;
         Some(ReadPermission::new(&access, at))
+    }
+
+    /// Returns a vault by ID or name, and an API key's access to it, even while a control plane responds.
+    pub(super) fn replicated_access(&self, name: &str, key_id: &str) -> Option<VaultAccess> {
+        let table = self.replica.table.read();
+        let record = table.find_vault(name)?;
+        let vault = record.vault()?;
+        Some(VaultAccess {
+            vault: vault.settings.clone()?,
+            absent_rule_files: vault.absent_rule_files.clone(),
+            reads: read_access(&table, &record.id, key_id),
+        })
     }
 
     /// Returns whether `path` is a rule file that the vault is known not to have, during an outage.
@@ -191,4 +211,11 @@ impl NameCache {
             self.replica.is_dirty.store(true, Relaxed);
         }
     }
+}
+
+fn read_access(table: &Table, vault_id: &str, key_id: &str) -> Option<KeyReads> {
+    let vault = table.get(vault_id)?.vault()?;
+    let key = table.get(key_id)?.key()?;
+    let member = vault.readers.iter().find(|reader| reader.key_id == key.id);
+    Some(key.read_access(vault_id, &vault.owner, member.map(|it| it.until_ms)))
 }

@@ -7,7 +7,7 @@ use std::{
 use proptest::prelude::*;
 use tokio::time::{Instant, advance};
 use wcdn_types::{
-    BlobId, ContentId, KeyState, NamedFile,
+    BlobId, ContentId, KeyId, KeyState, NamedFile,
     pb::{
         edge::v1::{
             FindNamesRequest, FindNamesResponse, KeyReads, LinkKey, NamedVault, WalrusSiteProblem,
@@ -31,6 +31,7 @@ mod rechecks;
 mod validators;
 mod vault_replica;
 mod walrus_sites;
+mod warm;
 
 const VAULT: &str = "vlt_1";
 

@@ -34,6 +34,7 @@ use crate::{
         session::Context,
         traffic::{self, TrafficMeters, TrafficRecorder},
         vault_replica::replicate_vaults,
+        warm_feed::WarmFeed,
     },
     edge::Edge,
     event_log::{
@@ -112,7 +113,7 @@ pub(super) fn names(
     names.key_transport = secrets.cluster_key.as_ref().map(|key| {
         KeyTransport::new([key].into_iter().chain(&secrets.previous_key).map(Key::expose))
     });
-    Arc::new(names.with_site_routes(&config.sites))
+    Arc::new(names.with_site_routes(&config.sites).with_warm_index(&config.cache.disk))
 }
 
 /// Begins to follow, if there is a control plane.
@@ -156,6 +157,7 @@ pub(super) fn start(
     let sink = Arc::new(sink.with_names(Arc::clone(&edge.names)));
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
+    follow_warm_feed(config, edge, open_sessions.clone(), peers.clone(), tasks, shutdown);
     hosting::start(edge, open_sessions.clone(), peers, tasks, shutdown);
     let sessions = open_sessions.clone();
     edge.pending
@@ -273,6 +275,26 @@ fn tell_names(
         names.serve_lookups(find, query_peers).await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
+}
+
+/// Starts updating the index of warm files, if the edge has one.
+fn follow_warm_feed(
+    config: &Config,
+    edge: &Edge,
+    sessions: OpenSessions,
+    peers: Option<Peers>,
+    tasks: &TaskTracker,
+    shutdown: &CancellationToken,
+) {
+    let Some(index) = edge.names.warm_index() else { return };
+    let feed = WarmFeed {
+        index: Arc::clone(index),
+        region: config.node.region.to_string(),
+        log: Arc::clone(&edge.log),
+        sessions,
+        peers: peers.filter(|_| config.shares_state()),
+    };
+    tasks.spawn(shutdown.clone().run_until_cancelled_owned(feed.run()));
 }
 
 /// Begins to have requests told what else the same bytes are called.

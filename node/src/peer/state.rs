@@ -2,6 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use bytes::{Bytes, BytesMut};
 use http::StatusCode;
 use http_body_util::BodyExt as _;
@@ -10,19 +11,22 @@ use tokio::time::timeout;
 use wcdn_types::{
     NodeId, Position,
     pb::{
-        edge::v1::{HostCertificate, ListHostsResponse, RegionDrain},
+        edge::v1::{HostCertificate, ListHostsResponse, ListWarmChangesResponse, RegionDrain},
         event::v1 as event,
     },
 };
 
-use super::{Peers, client::Peer};
+use super::{Peers, client::Peer, metadata::MAX_PEERS};
 use crate::event_log::proof::PositionProof;
 
 /// Returns an [`EdgeStatus`].
 pub(crate) const STATUS_PATH: &str = "/v1/state/status";
 /// Returns an [`EdgeState`], or 503.
 pub(crate) const STATE_PATH: &str = "/v1/state";
+/// Returns the page of the warm index after the key that follows in base64url, or 503.
+const WARM_INDEX_PREFIX: &str = "/v1/state/warm/";
 
+const MAX_WARM_PAGE_BYTES: usize = 4 << 20;
 const MAX_STATUS_BYTES: usize = 4 << 10;
 const MAX_STATE_BYTES: usize = 256 << 20;
 
@@ -101,6 +105,24 @@ impl Peers {
         self.shared.known.load().get(node).cloned()
     }
 
+    /// Returns a page of the warm index from the first peer that has applied the log up to `at`.
+    pub(crate) async fn warm_index_page(
+        &self,
+        after: Bytes,
+        at: Position,
+    ) -> Option<ListWarmChangesResponse> {
+        let path = format!("{WARM_INDEX_PREFIX}{}", URL_SAFE_NO_PAD.encode(after));
+        for peer in self.healthy_first().into_iter().take(MAX_PEERS) {
+            let page = read_message::<ListWarmChangesResponse>(&peer, &path, MAX_WARM_PAGE_BYTES);
+            if let Ok(page) = page.await
+                && Position::from(page.position) >= at
+            {
+                return Some(page);
+            }
+        }
+        None
+    }
+
     /// Requests the status of a member. It need not be live, because gossip takes several rounds to establish that.
     pub(crate) async fn status(
         &self,
@@ -119,6 +141,11 @@ impl Peer {
     pub(crate) async fn state(&self) -> Result<EdgeState, StateError> {
         read_message(self, STATE_PATH, MAX_STATE_BYTES).await
     }
+}
+
+/// Returns the key in a request for a page of the warm index, or `None` for any other request.
+pub(crate) fn parse_warm_index_path(path: &str) -> Option<Bytes> {
+    URL_SAFE_NO_PAD.decode(path.strip_prefix(WARM_INDEX_PREFIX)?).ok().map(Bytes::from)
 }
 
 async fn read_message<M: Message + Default>(

@@ -15,7 +15,7 @@ use crate::{
     event_log::{Log, disk::Disk},
     hosting::Hosting,
     names::NameCache,
-    peer::state::{EdgeState, EdgeStatus, STATE_PATH, STATUS_PATH},
+    peer::state::{EdgeState, EdgeStatus, STATE_PATH, STATUS_PATH, parse_warm_index_path},
     region_drain::RegionDrain,
 };
 
@@ -101,12 +101,22 @@ impl StateServer {
             STATUS_PATH => Some(Bytes::from(self.local.status().encode_to_vec())),
             STATE_PATH if self.may_export => self.export().await,
             STATE_PATH => None,
-            _ => return None,
+            _ => {
+                let after = parse_warm_index_path(path)?;
+                Box::pin(self.export_warm_page(after)).await
+            }
         };
         let status = if body.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
         let mut response = Response::new(Body::from_bytes(body.unwrap_or_default()));
         *response.status_mut() = status;
         Some(response)
+    }
+
+    async fn export_warm_page(&self, after: Bytes) -> Option<Bytes> {
+        if !self.may_export {
+            return None;
+        }
+        Some(self.local.names.export_warm_index(after).await?.encode_to_vec().into())
     }
 
     async fn export(&self) -> Option<Bytes> {

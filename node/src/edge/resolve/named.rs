@@ -151,6 +151,9 @@ impl<'a> NamedUrl<'a> {
     }
 
     async fn look_up(&mut self, query: FindNamesRequest) -> Result<(), ServeError> {
+        if self.look_up_warm(&query).await? {
+            return Ok(());
+        }
         let VaultRequest { edge, request, .. } = self.named.url;
         let charge = || {
             // Only file names get the larger budget. The lookup of a host name can cost a read from Sui.
@@ -163,6 +166,10 @@ impl<'a> NamedUrl<'a> {
         let response = match edge.names.lookup_until_loaded(query.clone(), charge).await {
             Ok(response) => response,
             Err(error) => {
+                // A restarted edge may have loaded its index in the meantime.
+                if self.look_up_warm(&query).await? {
+                    return Ok(());
+                }
                 if self.still_needs(&query)?
                     && error.code() == Code::NameUnresolved
                     && edge.names.connectivity.wait_for_restart(request.began).await
@@ -178,6 +185,16 @@ impl<'a> NamedUrl<'a> {
         }
         self.named.url.view.add_response(response);
         Ok(())
+    }
+
+    /// Returns whether the index of warm files has made a lookup unnecessary.
+    async fn look_up_warm(&mut self, query: &FindNamesRequest) -> Result<bool, ServeError> {
+        let edge = self.named.url.edge;
+        let Some(response) = Box::pin(edge.names.lookup_warm(query)).await else {
+            return Ok(false);
+        };
+        self.named.url.view.add_response(response);
+        Ok(!self.still_needs(query)?)
     }
 
     fn still_needs(&self, query: &FindNamesRequest) -> Result<bool, ServeError> {
