@@ -218,7 +218,7 @@ pub fn start(
     }
     let knowing =
         startup::wait_for_control_plane(Arc::clone(&log), Arc::clone(&edge.hosting), grace);
-    let loading = startup::wait_for_disk(Arc::clone(&edge.cache));
+    let loading = startup::wait_for_disk(Arc::clone(&edge.cache), edge.names.warm_index().cloned());
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {
             redis.settled().await;

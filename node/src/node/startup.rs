@@ -9,6 +9,7 @@ use crate::{
     control::join_status::JoinStatus,
     event_log::{Log, LogFreshness, disk::Disk},
     hosting::Hosting,
+    warm_index::WarmIndex,
 };
 
 /// The longest wait of an edge that has saved state. It is short because such an edge must also start
@@ -59,11 +60,17 @@ pub(super) async fn release_startup_lock(log: Arc<Log>, disk: Arc<Disk>) {
     disk.finish_startup();
 }
 
-/// Waits briefly for the disk cache's index. A very large one continues to load while the edge serves.
-pub(super) async fn wait_for_disk(cache: Arc<Cache>) {
-    if let Some(disk) = cache.disk()
-        && timeout(DISK_LOAD_TIMEOUT, disk.loaded()).await.is_err()
-    {
+/// Waits briefly for the disk cache's index and the warm index. Very large ones continue to load while the edge serves.
+pub(super) async fn wait_for_disk(cache: Arc<Cache>, warm_index: Option<Arc<WarmIndex>>) {
+    let Some(disk) = cache.disk() else { return };
+    let loading = async {
+        disk.loaded().await;
+        // During a handover, the previous process holds both files until this one is ready.
+        if let Some(index) = warm_index.filter(|_| disk.state() == wcdn_disk::State::Ready) {
+            index.loaded().await;
+        }
+    };
+    if timeout(DISK_LOAD_TIMEOUT, loading).await.is_err() {
         tracing::info!("the disk cache is still loading; serving without it for now");
     }
 }

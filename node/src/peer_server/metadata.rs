@@ -25,6 +25,8 @@ impl SharedMetadata {
     pub(super) async fn respond(&self, query: MetadataQuery) -> Response<Body> {
         let found = match query {
             MetadataQuery::Names(request) => {
+                // This loads warm names into the cache, for a peer that has no index.
+                Box::pin(self.names.lookup_warm(&request)).await;
                 self.names.respond_to_peer(&request).map(|it| it.encode_to_vec().into())
             }
             MetadataQuery::Manifest(request) => {
