@@ -4,6 +4,7 @@
 //! - [`blocked`]: content that is answered with 451
 //! - [`guard`]: block checks for responses in progress
 //! - [`pins`]: blobs to keep cached
+//! - `warm`: blobs of warm vaults and sites
 //! - [`keys`]: API keys
 //! - [`words`]: the latest event for each ID
 //! - [`positions`]: the known log position, and when the head was last confirmed
@@ -24,6 +25,7 @@ pub mod pins;
 pub mod positions;
 pub(crate) mod proof;
 pub mod removed;
+pub(crate) mod warm;
 pub mod words;
 
 use std::{
@@ -50,6 +52,7 @@ use self::{
     pins::Pins,
     positions::Positions,
     removed::Removed,
+    warm::WarmSet,
 };
 
 /// This node's view of the event log.
@@ -68,6 +71,7 @@ pub struct Log {
     /// Metrics for events and their effects.
     pub metrics: Arc<EventMetrics>,
     pub(crate) lineage: Lineage,
+    pub(crate) warm: WarmSet,
     lease: Option<Lease>,
     /// Whether the node has enough state to serve requests.
     is_serving: AtomicBool,
@@ -146,6 +150,7 @@ impl Log {
             positions,
             metrics,
             lineage: Lineage::default(),
+            warm: WarmSet::default(),
             lease,
             is_serving: AtomicBool::new(lease.is_none() || position > Position::ORIGIN),
             generation: AtomicU64::new(0),

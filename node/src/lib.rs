@@ -37,6 +37,7 @@
 //! - `compression`: Brotli and gzip variants of cached entries, computed on background threads
 //! - [`quilt`], [`object`]: names that lead to a blob
 //! - [`pins`], [`preload`]: what is pinned is kept ready, and what is to be asked for soon is fetched
+//! - `keep_warm`: copies of warm vaults and sites on disk
 //! - [`events`]: what the log says becomes true in caches
 //! - `peer_server`: what other nodes of the region are answered
 //! - [`edge`]: connections, what a request must pass, the response it gets
@@ -65,6 +66,7 @@ pub mod events;
 pub mod histogram;
 mod hosting;
 mod ipfs;
+mod keep_warm;
 mod listeners;
 mod machine;
 pub mod metrics;

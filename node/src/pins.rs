@@ -19,3 +19,4 @@ mod table;
 #[doc(hidden)]
 pub use self::old_names::*;
 pub use reconciler::Reconciler;
+pub(crate) use storage::DiskHealth;

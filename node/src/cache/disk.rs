@@ -239,8 +239,9 @@ impl DiskTier {
         self.recheck_pins(ids);
     }
 
-    /// Notifies the pin reconciler, which fetches deleted pins again.
+    /// Notifies the reconcilers, which fetch deleted pins and warm blobs again.
     fn recheck_pins(&self, ids: &[BlobId]) {
+        self.log.warm.recheck(ids);
         for id in ids.iter().filter(|id| self.log.pins.contains(id)) {
             self.log.pins.doubt([*id]);
         }
@@ -256,6 +257,7 @@ impl DiskTier {
     /// Deletes everything, because of the event at `at`.
     pub(crate) fn remove_all(&self, at: Position) {
         self.store.remove_all(at);
+        self.log.warm.recheck_all();
         self.log.pins.doubt_all();
     }
 
@@ -270,6 +272,7 @@ impl DiskTier {
         if floor > 0 {
             self.store.remove_all(Position { epoch, seq: floor });
         }
+        self.log.warm.recheck_all();
         self.log.pins.doubt_all();
     }
 

@@ -17,6 +17,7 @@ pub mod error;
 pub(crate) mod failover;
 mod from_disk;
 mod from_ipfs;
+mod from_keepers;
 mod from_peers;
 mod from_redis;
 mod from_regions;

@@ -16,6 +16,7 @@ use crate::{
     content::etag::etag,
     edge::{Edge, dry_run, fetch_rule_file},
     entry::{Key, Part, Record, item::ItemKey},
+    keep_warm::reports::WarmReports,
     quilt,
     self_test::SelfTest,
 };
@@ -37,13 +38,14 @@ pub struct Inspector {
     self_test: Option<Arc<SelfTest>>,
     edge: Option<Arc<Edge>>,
     dry_runs: Arc<Semaphore>,
+    warm: WarmReports,
 }
 
 impl Inspector {
     /// What there is to look into.
     pub fn new(cache: Arc<Cache>, fills: Fills) -> Self {
         let dry_runs = Arc::new(Semaphore::new(MAX_DRY_RUNS));
-        Self { cache, fills, self_test: None, edge: None, dry_runs }
+        Self { cache, fills, self_test: None, edge: None, dry_runs, warm: WarmReports::default() }
     }
 
     /// Enables responses to self-test requests.
@@ -56,9 +58,25 @@ impl Inspector {
         Self { edge: Some(edge), ..self }
     }
 
+    /// Sets the source of reports on warm vaults.
+    pub(crate) fn with_warm_reports(self, warm: WarmReports) -> Self {
+        Self { warm, ..self }
+    }
+
     /// The answer to a question.
     pub async fn answer(&self, ask: Ask) -> Answer {
-        let Ask { id, content, self_test, read_rules, load_manifests, dry_run: to_route } = ask;
+        let Ask {
+            id,
+            content,
+            self_test,
+            read_rules,
+            load_manifests,
+            dry_run: to_route,
+            warm_vault,
+        } = ask;
+        if !warm_vault.is_empty() {
+            return Answer { id, warm: Some(self.warm.report(&warm_vault)), ..Answer::default() };
+        }
         if let Some((edge, request)) = self.edge.as_ref().zip(to_route) {
             let Ok(_permit) = self.dry_runs.try_acquire() else {
                 return Answer { id, ..Answer::default() };

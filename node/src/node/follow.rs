@@ -43,6 +43,7 @@ use crate::{
     },
     events::{apply::Applier, outcome::Outcomes, redis::RedisRemovals},
     ipfs::IpfsClient,
+    keep_warm::{copies::Copies, reconciler::WarmReconciler, reports::WarmReports},
     machine::ResourceSampler,
     metrics::Metrics,
     names::{Connectivity, NameCache},
@@ -158,6 +159,7 @@ pub(super) fn start(
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
     follow_warm_feed(config, edge, open_sessions.clone(), peers.clone(), tasks, shutdown);
+    let warm_reports = keep_warm(edge, metrics, peers.clone(), tasks, shutdown);
     hosting::start(edge, open_sessions.clone(), peers, tasks, shutdown);
     let sessions = open_sessions.clone();
     edge.pending
@@ -206,6 +208,7 @@ pub(super) fn start(
         },
         inspector: Inspector::new(cache, edge.fills.clone())
             .with_self_test(self_test)
+            .with_warm_reports(warm_reports)
             .with_edge(Arc::clone(shared)),
         origins,
         committees,
@@ -361,6 +364,26 @@ fn keep_pins(
     };
     let keeping = Reconciler::new(context).run();
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(keeping));
+}
+
+/// Starts keeping warm blobs on disk, if this edge has a disk cache.
+fn keep_warm(
+    edge: &Edge,
+    metrics: &Metrics,
+    peers: Option<Peers>,
+    tasks: &TaskTracker,
+    shutdown: &CancellationToken,
+) -> WarmReports {
+    let reports = WarmReports::default();
+    if let Some(index) = edge.names.warm_index() {
+        let account = edge.viewers.clients.own_account();
+        let cache = Arc::clone(&edge.cache);
+        let copies = Copies::new(cache, edge.fills.clone(), account, edge.view.clone(), peers);
+        let metrics = Arc::clone(&metrics.pins);
+        let reconciler = WarmReconciler::new(Arc::clone(index), copies, reports.clone(), metrics);
+        tasks.spawn(shutdown.clone().run_until_cancelled_owned(reconciler.run()));
+    }
+    reports
 }
 
 /// Starts renewing the leases on the pending files that responses are reading.

@@ -2,6 +2,7 @@
 
 mod answering;
 mod asking;
+mod keepers;
 mod lying;
 mod origin;
 mod scene;

@@ -69,6 +69,11 @@ impl Ledger {
         true
     }
 
+    /// Returns the disk space of all pins.
+    pub(super) fn allocated(&self) -> u64 {
+        self.allocated
+    }
+
     /// Frees a pin's space.
     pub(super) fn free(&mut self, id: &BlobId) {
         if let Some(row) = self.rows.get_mut(id) {

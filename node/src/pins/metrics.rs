@@ -5,7 +5,12 @@ use std::sync::Arc;
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetric},
-    metrics::{MetricType, counter::Counter, family::Family, gauge::ConstGauge},
+    metrics::{
+        MetricType,
+        counter::Counter,
+        family::Family,
+        gauge::{ConstGauge, Gauge},
+    },
     registry::Registry,
 };
 
@@ -14,11 +19,13 @@ use crate::{
     pins::{reports::Reports, retry::Attempt},
 };
 
-/// The numbers of pins.
+/// Metrics of pins and warm blobs.
 #[derive(Debug, Default)]
 pub struct PinMetrics {
     fills: Family<Labels, Counter>,
     renewals: Family<Labels, Counter>,
+    warm_fills: Family<Labels, Counter>,
+    warm_bytes: Family<ByState, Gauge>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -31,9 +38,8 @@ struct ByState {
     state: &'static str,
 }
 
-impl PinMetrics {
-    /// Counts an attempt to fetch a pinned blob.
-    pub fn fetched(&self, attempt: &Attempt) {
+impl Labels {
+    fn of(attempt: &Attempt) -> Self {
         let result = match attempt {
             Attempt::Held => "held",
             Attempt::OverBudget => "over_budget",
@@ -41,7 +47,26 @@ impl PinMetrics {
             Attempt::Busy(_) => "busy",
             Attempt::Failed(_) | Attempt::Hopeless(_) => "failed",
         };
-        self.fills.get_or_create(&Labels { result }).inc();
+        Self { result }
+    }
+}
+
+impl PinMetrics {
+    /// Counts an attempt to fetch a pinned blob.
+    pub fn fetched(&self, attempt: &Attempt) {
+        self.fills.get_or_create(&Labels::of(attempt)).inc();
+    }
+
+    /// Counts an attempt to fetch a warm blob.
+    pub(crate) fn fetched_warm(&self, attempt: &Attempt) {
+        self.warm_fills.get_or_create(&Labels::of(attempt)).inc();
+    }
+
+    /// Sets the size of the warm blobs in one state.
+    pub(crate) fn set_warm_bytes(&self, state: &'static str, bytes: u64) {
+        self.warm_bytes
+            .get_or_create(&ByState { state })
+            .set(i64::try_from(bytes).unwrap_or(i64::MAX));
     }
 
     /// Counts a look at Redis.
@@ -57,6 +82,16 @@ impl PinMetrics {
 
     /// Registers all of them.
     pub fn register(&self, to: &mut Registry) {
+        to.register(
+            "keep_warm_fills",
+            "Attempts to fetch warm blobs, by result",
+            self.warm_fills.clone(),
+        );
+        to.register(
+            "keep_warm_bytes",
+            "Size of the warm blobs assigned to this edge, by state",
+            self.warm_bytes.clone(),
+        );
         to.register("pin_fills", "Attempts to fetch pinned blobs, by result", self.fills.clone());
         to.register(
             "pin_renewals",

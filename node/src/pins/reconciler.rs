@@ -35,7 +35,7 @@ use crate::{
     },
     entry::{Key, Part},
     event_log::{Log, pins::Look},
-    peer::view::View,
+    peer::{keepers::KEEPERS, view::View},
     pins::metrics::PinMetrics,
 };
 
@@ -76,11 +76,8 @@ pub struct Reconciler {
 
 type Work<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// Nodes of a region that keep a pinned blob.
-const KEEPERS: usize = 2;
-
 /// From the start until a node knows of the others, so that it does not take all blobs for its own.
-const SETTLE: Duration = Duration::from_secs(3);
+pub(crate) const SETTLE: Duration = Duration::from_secs(3);
 
 /// How long a node that is no longer one of the keepers of a blob goes on holding it: longer than the
 /// next one needs to learn of it and to fetch it, mostly.
@@ -194,7 +191,7 @@ impl Reconciler {
 
     /// Rechecks all pins after a disk error or a change of state, and resumes those that can be written now.
     fn poll_disk(&mut self, log: &Log) {
-        let health = self.storage.disk_health();
+        let health = DiskHealth::of(&self.context.prefetcher);
         let previous = std::mem::replace(&mut self.disk_health, health);
         if health != previous {
             log.pins.doubt_all();

@@ -2,13 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
+use wcdn_disk::WriteError;
 use wcdn_types::{Backoff, ByteSize, Jitter, pb::edge::v1::Keeping};
 
 use crate::cache::{
     Pinning,
     fill::{
         error::{Exhaustion, FillError},
-        prefetch::Fetched,
+        prefetch::{Fetched, SliceError},
     },
 };
 
@@ -36,7 +37,7 @@ const PATIENT_TRIES: u32 = 3;
 const SOON: Duration = Duration::from_secs(2);
 
 /// Backoff after a failure.
-const BACKOFF: Backoff =
+pub(crate) const BACKOFF: Backoff =
     Backoff::new(Duration::from_secs(1), Duration::from_secs(5 * 60)).with_factor(3);
 
 /// Until what will never be had is tried all the same: a limit may have been raised.
@@ -68,7 +69,22 @@ impl Attempt {
         }
     }
 
-    pub(super) fn failed(error: &FillError) -> Self {
+    pub(crate) fn slice_failed(error: &SliceError) -> Self {
+        match error {
+            SliceError::Fill(error) => Self::failed(error),
+            SliceError::Unverified => Self::Failed(error.to_string()),
+            SliceError::Unverifiable => Self::Hopeless(error.to_string()),
+        }
+    }
+
+    pub(crate) fn write_failed(error: WriteError) -> Self {
+        Self::Again(match error {
+            WriteError::Removed => "the blob was purged or blocked while it was being stored",
+            WriteError::Full | WriteError::Unavailable => "the disk cache rejected the write",
+        })
+    }
+
+    pub(crate) fn failed(error: &FillError) -> Self {
         let why = error.to_string();
         match error {
             FillError::Shed(_)

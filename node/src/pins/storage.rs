@@ -17,7 +17,7 @@ use crate::{
     cache::{
         Cache, Pinning,
         disk::{DiskTier, Object},
-        fill::prefetch::{Fetched, Prefetcher, SliceError},
+        fill::prefetch::{Fetched, Prefetcher},
     },
     entry::{Entry, Key, Part, cost},
 };
@@ -48,8 +48,8 @@ pub(super) enum Step {
 
 /// The state of the disk, for detecting that pins may have been lost or can be written again.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct DiskHealth {
-    pub(super) is_usable: bool,
+pub(crate) struct DiskHealth {
+    pub(crate) is_usable: bool,
     errors: u64,
 }
 
@@ -60,6 +60,16 @@ const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Delay before a write that the disk rejected is retried.
 const WRITE_RETRY_DELAY: Duration = Duration::from_secs(30);
+
+impl DiskHealth {
+    /// Returns the current state of the prefetcher's disk.
+    pub(crate) fn of(prefetcher: &Prefetcher) -> Self {
+        prefetcher.disk().map_or_else(Self::default, |disk| {
+            let stats = disk.stats();
+            Self { is_usable: true, errors: stats.corrupt_records + stats.io_errors }
+        })
+    }
+}
 
 impl PinStorage {
     pub(super) fn new(cache: Arc<Cache>, prefetcher: Prefetcher) -> Self {
@@ -96,14 +106,10 @@ impl PinStorage {
     /// Returns the pins that were waiting for disk space and now have it.
     pub(super) fn resume_deferred(&self) -> Vec<BlobId> {
         let Some(disk) = self.prefetcher.disk() else { return Vec::new() };
-        self.ledger.lock().resume(Instant::now(), disk.pin_capacity())
-    }
-
-    pub(super) fn disk_health(&self) -> DiskHealth {
-        self.prefetcher.disk().map_or_else(DiskHealth::default, |disk| {
-            let stats = disk.stats();
-            DiskHealth { is_usable: true, errors: stats.corrupt_records + stats.io_errors }
-        })
+        let mut ledger = self.ledger.lock();
+        let resumed = ledger.resume(Instant::now(), disk.pin_capacity());
+        self.cache.log().warm.set_pinned_bytes(ledger.allocated());
+        resumed
     }
 
     /// Returns the unused bytes of pinned memory.
@@ -162,7 +168,7 @@ impl PinStorage {
                 self.write(disk, id, 0, entry).await
             && !self.holds(&id)
         {
-            return write_failed(&error);
+            return Step::Finished(Attempt::write_failed(error));
         }
         self.held_or_over_budget(&id, length)
     }
@@ -173,10 +179,7 @@ impl PinStorage {
         if !self.allocate(disk, id, total) {
             return self.held_or_over_budget(&id, total);
         }
-        let mut missing = self
-            .prefetcher
-            .slices(total)
-            .filter(|(_, range)| !disk.contains(Object::blob(id), range.clone()));
+        let mut missing = self.prefetcher.missing_slices(disk, id, total);
         let Some((number, range)) = missing.next() else { return Step::Finished(Attempt::Held) };
         let remaining: u64 = missing.map(|(_, range)| range.end - range.start).sum();
         let entry = match self.prefetcher.fetch_slice(id, total, number).await {
@@ -186,11 +189,7 @@ impl PinStorage {
                     // No verified slice confirms the length, which an origin may have misreported.
                     self.ledger.lock().reset(&id);
                 }
-                return Step::Finished(match error {
-                    SliceError::Fill(error) => Attempt::failed(&error),
-                    SliceError::Unverified => Attempt::Failed(error.to_string()),
-                    SliceError::Unverifiable => Attempt::Hopeless(error.to_string()),
-                });
+                return Step::Finished(Attempt::slice_failed(&error));
             }
         };
         match self.write(disk, id, range.start, &entry).await {
@@ -199,7 +198,7 @@ impl PinStorage {
                 Step::Continue(format!("{}% stored on disk", (total - remaining) * 100 / total))
             }
             Err(WriteError::Full) => self.held_or_over_budget(&id, total),
-            Err(error) => write_failed(&error),
+            Err(error) => Step::Finished(Attempt::write_failed(error)),
         }
     }
 
@@ -215,6 +214,7 @@ impl PinStorage {
         if !fits {
             ledger.defer(id, Instant::now());
         }
+        self.cache.log().warm.set_pinned_bytes(ledger.allocated());
         drop(ledger);
         self.cache.log().pins.set_evictable(id, !fits);
         fits
@@ -307,11 +307,4 @@ impl PinStorage {
     fn is_blocked(&self, id: &BlobId) -> bool {
         self.cache.log().is_blocked(&ContentId::Blob(*id))
     }
-}
-
-fn write_failed(error: &WriteError) -> Step {
-    Step::Finished(Attempt::Again(match error {
-        WriteError::Removed => "the blob was purged or blocked while it was being stored",
-        WriteError::Full | WriteError::Unavailable => "the disk cache rejected the write",
-    }))
 }

@@ -2,9 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use wcdn_disk::Policy;
+use wcdn_disk::{Key, Policy};
 use wcdn_types::{BlobId, Position};
 
+use super::object::Object;
 use crate::event_log::Log;
 
 /// A [`Policy`] backed by this edge's view of the event log.
@@ -27,7 +28,15 @@ impl Policy for LogPolicy {
         self.0.pins.is_retained(id)
     }
 
+    fn is_reserved(&self, key: Key) -> bool {
+        // Only the writer thread calls this, so reads continue while it waits.
+        self.0.warm.block_until_loaded();
+        // Variants and extracted files can be computed from the blob again.
+        key == Object::blob(key.id).key() && self.0.warm.is_protected(&key.id)
+    }
+
     fn pin_lost(&self, id: &BlobId) {
         self.0.pins.doubt([*id]);
+        self.0.warm.recheck(&[*id]);
     }
 }

@@ -6,11 +6,12 @@ use super::{Fill, Shared, Table};
 use crate::entry::{Entry, Key, Part};
 
 impl Shared {
-    /// Offers an entry fetched from origins to the region's Redis.
+    /// Offers an entry fetched from origins to the region's Redis. Warm blobs are on two disks, and would flush it.
     pub(super) fn offer_to_redis(&self, key: Key, entry: &Arc<Entry>) {
         if let Some(redis) = &self.redis
             && key.part == Part::Whole
             && self.cache.log().positions.trusts_caches()
+            && !self.cache.log().warm.contains(&key.id)
         {
             redis.offer(key.id, entry);
         }

@@ -67,11 +67,12 @@ impl Route {
 impl Shared {
     /// Returns the peers to request `key` from, the owner first; none if this edge is the owner.
     ///
-    /// The slices of a large blob are spread over the region, unless it is pinned: then its owners have all of it on disk.
+    /// The slices of a large blob are spread over the region, unless it is pinned or warm: then its owners have all of it on disk.
     pub(super) fn peers_for(&self, key: Key) -> Vec<Arc<Peer>> {
         let Some(peers) = &self.peers else { return Vec::new() };
         let is_pinned = self.cache.disk().is_some() && self.cache.log().pins.contains(&key.id);
-        peers.route(&if is_pinned { Key { part: Part::Whole, ..key } } else { key })
+        let is_kept = is_pinned || self.cache.log().warm.contains(&key.id);
+        peers.route(&if is_kept { Key { part: Part::Whole, ..key } } else { key })
     }
 }
 

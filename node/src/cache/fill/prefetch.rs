@@ -8,7 +8,7 @@ use wcdn_types::BlobId;
 
 use super::{Fills, Obtained, Ready, Want, error::FillError};
 use crate::{
-    cache::disk::DiskTier,
+    cache::disk::{DiskTier, Object},
     clients::Account,
     content::Source,
     entry::{Entry, Key, Part},
@@ -108,6 +108,16 @@ impl Prefetcher {
         let size = self.fills.slice_of(total);
         let slices = (0..u32::MAX).map(move |n| (n, Part::Slice(n).range(total, size)));
         slices.take_while(|(_, range)| !range.is_empty())
+    }
+
+    /// Like [`Self::slices`], but skips the slices that are on disk.
+    pub(crate) fn missing_slices<'a>(
+        &self,
+        disk: &'a DiskTier,
+        id: BlobId,
+        total: u64,
+    ) -> impl Iterator<Item = (u32, Range<u64>)> + Send + use<'a> {
+        self.slices(total).filter(move |(_, range)| !disk.contains(Object::blob(id), range.clone()))
     }
 
     /// Fetches and verifies one slice of a large blob.

@@ -164,7 +164,7 @@ impl Task {
     }
 
     /// Remembers how long a large blob is, so that the next viewer's request goes to its slices.
-    fn remember_length(&self, total: u64, is_proved: bool) {
+    pub(super) fn remember_length(&self, total: u64, is_proved: bool) {
         let level = if is_proved { Level::Full } else { Level::Origin };
         self.remember(Part::Probe, Bytes::new(), MediaType::OCTET_STREAM, total, level);
     }
@@ -260,6 +260,11 @@ impl Task {
         }
         // The request that started this fill was not charged. If it cannot be, every reader retries at its own cost.
         self.charge.take(&self.shared.metrics).map_err(|_| FillError::Overtaken)?;
+        if self.is_kept_warm()
+            && let Some(entry) = Box::pin(self.load_from_keepers()).await?
+        {
+            return Ok((entry, Source::Peer));
+        }
         if let FromRedis::Whole(entry) = self.ask_region().await? {
             self.shared.offer_to_disk_if_owner(self.fill.key, &entry);
             return Ok((entry, Source::Redis));

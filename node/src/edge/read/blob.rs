@@ -59,6 +59,15 @@ pub(super) async fn open(
     {
         return Ok(Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await);
     }
+    // A fill from a keeper returns nothing before its end, so a large blob is read in slices.
+    if cache.log().warm.is_large(&id)
+        && fills.proves_slices()
+        && !cache.may_hold(&blob_key(id))
+        && let Ok((total, level)) = Box::pin(miss.length_from_origins()).await
+        && level.is_verified()
+    {
+        return Ok(Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await);
+    }
     miss.fetch().await
 }
 
@@ -180,7 +189,8 @@ impl BlobMiss<'_> {
     /// Returns the verified length. Storage nodes respond much sooner than an aggregator.
     async fn length_from_storage_nodes(&self) -> Result<Option<u64>, ServeError> {
         let Self { read, fills, id } = *self;
-        if read.bytes.is_metadata() || !fills.expects_hashes() {
+        // A probe gets the length of a warm blob from its keepers.
+        if read.bytes.is_metadata() || !fills.expects_hashes() || fills.log().warm.contains(&id) {
             return Ok(None);
         }
         // Refunded, because no origin is contacted.
@@ -220,6 +230,10 @@ impl BlobMiss<'_> {
         let about = About::Arriving { etag: self.etag(total, level), media: None };
         let facts = match cached {
             Some(_) => Facts::of_id(about, CacheResult::Hit(level), Source::Memory),
+            // Only a keeper attests a length.
+            None if level == Level::Attested && self.fills.log().warm.contains(&self.id) => {
+                Facts::of_id(about, CacheResult::Asked(level), Source::Peer)
+            }
             None => Facts::of_id(about, CacheResult::Asked(level), self.fills.source()),
         };
         let id = ContentId::Blob(self.id);
@@ -251,7 +265,12 @@ impl BlobMiss<'_> {
             media: Some(media.unwrap_or(MediaType::OCTET_STREAM)),
         };
         // A local copy of the first slice says little about the others.
-        let source = first_source.filter(|source| *source == ServedFrom::Region);
+        let is_warm = self.fills.log().warm.contains(&self.id);
+        let source = match first_source {
+            Some(ServedFrom::Region) => first_source,
+            Some(ServedFrom::Memory | ServedFrom::Peer) if is_warm => Some(ServedFrom::Peer),
+            _ => None,
+        };
         let mut facts = Facts::of_id(about, result, source.unwrap_or(self.fills.source().into()));
         facts.name_is_immutable = is_final;
         let id = ContentId::Blob(self.id);

@@ -33,6 +33,7 @@ use super::origin::Origin;
 use crate::{
     cache::{
         Cache,
+        disk::DiskTier,
         fill::{Context, Fills, Obtained, Ready, Want, error::FillError},
     },
     clients::{Account, Clients},
@@ -242,7 +243,7 @@ fn owner_of(id: &BlobId, me: &RingNode) -> String {
     names.next().unwrap()
 }
 
-fn member(name: &str, peer: Option<SocketAddr>) -> Member {
+pub(super) fn member(name: &str, peer: Option<SocketAddr>) -> Member {
     Member {
         node: name.parse().unwrap(),
         region: "here".parse().unwrap(),
@@ -299,7 +300,8 @@ impl Scene {
         log.positions.head(at(1, 0));
         log.positions.advance(at(1, 0));
         log.start_serving();
-        let cache = Arc::new(Cache::new(&config.cache, true, Arc::clone(&log)));
+        let disk = DiskTier::open(&config.cache, &log).unwrap();
+        let cache = Arc::new(Cache::new(&config.cache, true, Arc::clone(&log)).with_disk(disk));
         let me = RingNode { node: config.node.id.clone(), gossip: peer, peer: Some(peer) };
         let owner = owner_of(id, &me);
         let view = View::new(config.node.region.clone(), me);

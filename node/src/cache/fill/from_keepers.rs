@@ -1,0 +1,125 @@
+//! Cache fills of warm blobs from the disks of other edges in the region.
+//!
+//! These requests start no fill on the peer, so even a blob's owner can send them without causing a loop. A peer sends
+//! only bytes that it has verified, so no storage node is needed.
+
+use std::{sync::Arc, time::SystemTime};
+
+use super::{assemble::Stop, request::FillSource, slicing::Slicer, task::Task, upstream::Upstream};
+use crate::{
+    content::media_type,
+    entry::{self, Entry, Key, Level, Part, Record},
+    event_log::metrics::Tier,
+    peer::{
+        cached::Cached,
+        client::{Download, Peer},
+        keepers::KEEPER_TIMEOUT,
+        wire::Ask,
+    },
+};
+
+impl Task {
+    /// Returns whether other edges of the region are expected to store this blob.
+    pub(super) fn is_kept_warm(&self) -> bool {
+        let log = self.shared.cache.log();
+        matches!(self.way, FillSource::Walrus)
+            && log.positions.trusts_caches()
+            && log.warm.contains(&self.fill.key.id)
+    }
+
+    /// Copies the entry from the first peer that stores it.
+    ///
+    /// # Errors
+    /// [`Stop::Large`] if the blob is too large to hold in one entry.
+    pub(super) async fn load_from_keepers(&self) -> Result<Option<Arc<Entry>>, Stop> {
+        let Some(peers) = &self.shared.peers else { return Ok(None) };
+        let key = self.fill.key;
+        for peer in peers.possible_keepers(&key.id) {
+            match self.request_copy(&peer, key, self.total).await {
+                Cached::Body(download) => {
+                    if let Some(entry) = self.receive_copy(key, download).await {
+                        if key.part == Part::Whole {
+                            self.recheck_sometimes(&entry, Some(Upstream::Peer(peer)));
+                        }
+                        return Ok(Some(entry));
+                    }
+                }
+                Cached::Held { total } if total > self.shared.limits.whole => {
+                    // The first bytes provide a token for the length, and the media type.
+                    let beginning = Key { part: Part::Beginning, ..key };
+                    if let Cached::Body(download) =
+                        self.request_copy(&peer, beginning, Some(total)).await
+                        && let Some(entry) = self.receive_copy(beginning, download).await
+                    {
+                        self.adopted.get_or_init(|| entry.record().token);
+                        self.remember_length(total, true);
+                        return Err(Stop::Large { total });
+                    }
+                }
+                _ => {}
+            }
+        }
+        *self.share.lock() = None;
+        Ok(None)
+    }
+
+    async fn request_copy(&self, peer: &Arc<Peer>, key: Key, total: Option<u64>) -> Cached {
+        let limits = &self.shared.limits;
+        let ask = Ask {
+            key,
+            total,
+            slice: limits.slice_of(total),
+            start: 0,
+            least: self.shared.cache.log().removed.least(&key.id).max(self.least),
+            patience: KEEPER_TIMEOUT,
+        };
+        let max_body = if key.part == Part::Whole { limits.whole } else { u64::MAX };
+        Arc::clone(peer).open_cached(&ask, max_body).await
+    }
+
+    /// Receives and caches a body. Readers see none of it before the end, so any other source can follow a failure.
+    async fn receive_copy(&self, key: Key, mut download: Box<Download>) -> Option<Arc<Entry>> {
+        let found = *download.found();
+        let token = self.local_token(found.token)?;
+        if !self.shared.cache.log().admits(&key.id, token, Tier::Peer)
+            || self.total.is_some_and(|total| total != found.total)
+        {
+            return None;
+        }
+        let range = key.part.range(found.total, self.shared.limits.slice_of(self.total));
+        let length = range.end - range.start;
+        let reservation = self.make_room(entry::cost(length))?;
+        let peer = Arc::clone(download.peer());
+        let mut slicer = Slicer::new(0..length);
+        let mut hasher = blake3::Hasher::new();
+        while let Some(bytes) = download.next().await.inspect_err(|it| peer.failed(it)).ok()? {
+            hasher.update(&bytes);
+            slicer.extend(&bytes);
+        }
+        let digest = hasher.finalize();
+        if key.part == Part::Whole {
+            let voucher = self.shared.peers.as_ref()?.voucher();
+            let attestation = voucher.open(&key.id, download.attestation()?).ok();
+            if !self.is_vouched_for(attestation, found.total, &digest) {
+                return None;
+            }
+        }
+        peer.served();
+        let slices = slicer.take_complete_slices();
+        let beginning = slices.first().cloned().unwrap_or_default();
+        let now = SystemTime::now();
+        let record = Record {
+            length,
+            total: found.total,
+            media: media_type::sniff(&beginning, None),
+            level: Level::Attested,
+            digest,
+            token,
+            inserted: now.checked_sub(found.age).unwrap_or(now),
+        };
+        let entry = Entry::new(record, self.etag(Level::Attested), slices, reservation);
+        let entry = Arc::new(entry.with_checked_charset());
+        self.shared.cache.admit(key, Arc::clone(&entry));
+        Some(entry)
+    }
+}
