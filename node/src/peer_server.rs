@@ -22,6 +22,7 @@ use wcdn_types::{BlobId, ContentId, NodeId};
 use self::{
     accounts::{Accounts, Place},
     body::Body,
+    cached::RegionPort,
     state::StateServer,
 };
 pub(crate) use self::{
@@ -58,7 +59,7 @@ pub(crate) struct Server {
     metadata: Option<SharedMetadata>,
     state: Option<StateServer>,
     /// Set if the clients are other regions.
-    region_egress: Option<EgressLimit>,
+    region_port: Option<RegionPort>,
     tls: Arc<ServerConfig>,
     /// Requests of one peer at once.
     max_requests: usize,
@@ -104,7 +105,7 @@ impl Server {
             accounts: Accounts::new(config, &metrics.serving),
             metadata: None,
             state: None,
-            region_egress: None,
+            region_port: None,
             tls,
             max_requests: config.peer.max_requests,
             patience: config.fetch.first_byte_timeout.duration(),

@@ -9,6 +9,7 @@ mod from_peers;
 mod large_file;
 mod part_source;
 mod prefetch;
+mod regions;
 mod stored_quilt;
 mod whole_quilt;
 
@@ -69,6 +70,7 @@ enum Load {
     Whole(BlobId),
     PeerIndex(BlobId),
     PeerFile(QuiltPatchId),
+    RegionPart(Key),
 }
 
 /// The result of a read, with the tier that supplied the bytes.
@@ -243,10 +245,20 @@ impl Quilts {
     }
 
     async fn find(&self, id: QuiltPatchId, account: &Account, patience: Duration) -> Sourced<File> {
-        let started_at = Instant::now();
         if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
             return Ok((File::Entry(entry), ServedFrom::Disk));
         }
+        let by_strategy = Box::pin(self.file_by_strategy(id, account, patience));
+        self.file_from_regions_or(id, account, by_strategy).await
+    }
+
+    async fn file_by_strategy(
+        &self,
+        id: QuiltPatchId,
+        account: &Account,
+        patience: Duration,
+    ) -> Sourced<File> {
+        let started_at = Instant::now();
         let from_whole = Box::pin(self.file_from_whole(id, account, patience));
         match self.strategy(id.quilt(), account, patience).await? {
             Strategy::Whole => from_whole.await,
@@ -352,6 +364,16 @@ impl Quilts {
         if let Some(indexed) = Box::pin(self.index_from_peers(id, account)).await {
             return Ok((indexed, ServedFrom::Peer));
         }
+        let by_strategy = Box::pin(self.index_by_strategy(id, account, patience));
+        self.index_from_regions_or(id, account, by_strategy).await
+    }
+
+    async fn index_by_strategy(
+        &self,
+        id: BlobId,
+        account: &Account,
+        patience: Duration,
+    ) -> Sourced<Arc<CachedQuiltIndex>> {
         let started_at = Instant::now();
         let from_whole = || Box::pin(self.index_from_whole(id, account, patience));
         let Strategy::Columns(layout) = self.strategy(id, account, patience).await? else {

@@ -51,7 +51,7 @@ impl RegionFills {
             if addresses.is_empty() || !addresses.iter().all(|it| is_host_and_port(it)) {
                 let problem = format!(
                     "has the addresses {addresses:?} for {region}; list one or more hosts with \
-                     a port, such as fills.example.com:4514"
+                     a port, such as fills.example.com:4515"
                 );
                 problems.push("region_fills.regions", problem);
             }

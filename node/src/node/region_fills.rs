@@ -50,6 +50,7 @@ pub(super) fn start(
     Ok(listener.map(|listener| {
         let voucher = Arc::new(Voucher::new(key.expose(), previous_key));
         let server = Server::new(config, &edge.cache, &edge.fills, &metrics, server_tls, voucher);
-        (server.for_regions(EgressLimit::new(settings.max_egress.bytes(), sent)), listener)
+        let egress = EgressLimit::new(settings.max_egress.bytes(), sent);
+        (server.for_regions(egress, Some(edge.quilts.clone())), listener)
     }))
 }

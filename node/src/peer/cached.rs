@@ -3,6 +3,7 @@
 //! ```text
 //! GET /cached/v1/{id}/{part}    with the headers of an ordinary request
 //!     wcdn-max-body: 32768      a longer body is only announced
+//!     wcdn-columns: 3-5         replaces the part with a file of a quilt; `wcdn-total` is then the length of the body
 //!
 //! 200 as for an ordinary request
 //! 204 wcdn-cached: {length of the blob} | fetching | missing
@@ -16,6 +17,7 @@ use http_body_util::Empty;
 use wcdn_types::NodeId;
 
 use super::{client::Download, wire::Ask};
+use crate::entry::Part;
 
 /// The result of a lookup in a cache.
 #[derive(Debug)]
@@ -32,6 +34,7 @@ pub(crate) enum Cached<B = Box<Download>> {
 
 const PREFIX: &str = "/cached";
 const MAX_BODY: &str = "wcdn-max-body";
+const COLUMNS: &str = "wcdn-columns";
 const CACHED: &str = "wcdn-cached";
 
 impl<B> Cached<B> {
@@ -67,8 +70,21 @@ impl<B> Cached<B> {
     }
 }
 
+/// Returns the request that determines the length of the body. A file of a quilt is framed like a whole blob.
+pub(crate) fn framing(ask: &Ask) -> Ask {
+    let mut framing = ask.clone();
+    if matches!(ask.key.part, Part::Patch { .. }) {
+        framing.key.part = Part::Whole;
+    }
+    framing
+}
+
 pub(super) fn to_request(ask: &Ask, node: &NodeId, max_body: u64) -> Request<Empty<Bytes>> {
-    let mut request = ask.to_request(node);
+    let mut request = framing(ask).to_request(node);
+    if let Part::Patch { start, end } = ask.key.part {
+        let columns = HeaderValue::try_from(format!("{start}-{end}")).expect("digits are ASCII");
+        request.headers_mut().insert(COLUMNS, columns);
+    }
     let uri = format!("https://{}{PREFIX}{}", super::tls::NAME, request.uri().path());
     *request.uri_mut() = uri.parse().expect("the prefix keeps the path valid");
     request.headers_mut().insert(MAX_BODY, HeaderValue::from(max_body));
@@ -81,6 +97,10 @@ pub(crate) fn parse_request(head: &request::Parts) -> Option<(Ask, NodeId, u64)>
     let max_body = head.headers.get(MAX_BODY)?.to_str().ok()?.parse().ok()?;
     let mut ordinary = head.clone();
     ordinary.uri = path.parse().ok()?;
-    let (ask, node) = Ask::of_request(&ordinary).ok()?;
+    let (mut ask, node) = Ask::of_request(&ordinary).ok()?;
+    if let Some(columns) = head.headers.get(COLUMNS) {
+        let (start, end) = columns.to_str().ok()?.split_once('-')?;
+        ask.key.part = Part::Patch { start: start.parse().ok()?, end: end.parse().ok()? };
+    }
     Some((ask, node, max_body))
 }

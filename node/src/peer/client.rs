@@ -211,7 +211,7 @@ impl Peer {
             self.served();
             return Ok(Cached::read(response.headers()));
         }
-        let download = Download::new(request, ask, response)?;
+        let download = Download::new(request, &cached::framing(ask), response)?;
         Ok(Cached::Body(Box::new(Download { is_cached_only: true, ..download })))
     }
 

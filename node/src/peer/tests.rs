@@ -5,5 +5,6 @@ mod asking;
 mod keepers;
 mod lying;
 mod origin;
+mod regions;
 mod scene;
 mod told;

@@ -7,18 +7,27 @@ use wcdn_types::{ContentId, NodeId};
 
 use super::{Answer, Held, Server, body::Body, egress::EgressLimit};
 use crate::{
+    entry::Part,
     event_log::{LogFreshness, guard::BlocklistGuard},
     peer::{
         cached::{self, Cached},
         regions::PING_PATH,
         wire::{Ask, Refusal},
     },
+    quilt::Quilts,
 };
+
+/// The parts of a server that only requests from other regions need.
+#[derive(Debug)]
+pub(super) struct RegionPort {
+    egress: EgressLimit,
+    quilts: Option<Quilts>,
+}
 
 impl Server {
     /// Makes this the server for other regions. It responds for the whole region, and only from caches.
-    pub(crate) fn for_regions(self, egress: EgressLimit) -> Arc<Self> {
-        Arc::new(Self { region_egress: Some(egress), ..self })
+    pub(crate) fn for_regions(self, egress: EgressLimit, quilts: Option<Quilts>) -> Arc<Self> {
+        Arc::new(Self { region_port: Some(RegionPort { egress, quilts }), ..self })
     }
 
     /// Responds to a request for cached content, and to every request from another region. Otherwise returns `None`.
@@ -27,7 +36,7 @@ impl Server {
             let response = Box::pin(self.send_cached(ask, &node, max_body)).await;
             return Some(response.unwrap_or_else(|refusal| self.refuse(&refusal)));
         }
-        self.region_egress.as_ref()?;
+        self.region_port.as_ref()?;
         Some(match head.uri.path() {
             PING_PATH => Response::new(Body::empty()),
             _ => self.refuse(&Refusal::Malformed),
@@ -46,15 +55,24 @@ impl Server {
             return Err(Refusal::Busy(None));
         }
         let place = self.accounts.enter(node).ok_or(Refusal::Busy(None))?;
-        let copy = match &self.region_egress {
-            Some(egress) => {
+        let is_quilt_part = matches!(ask.key.part, Part::Patch { .. });
+        let copy = match &self.region_port {
+            Some(RegionPort { egress, quilts }) => {
                 egress.check().map_err(|wait| Refusal::Busy(Some(wait)))?;
                 // The peer that has the copy may lag behind this edge.
                 ask.least = ask.least.max(self.log.removed.least(&ask.key.id));
                 // A hung peer must time out before the requester ejects this region.
                 ask.patience = ask.patience.min(self.patience) / 2;
-                self.fills.find_in_region(&ask, max_body).await
+                match quilts {
+                    _ if !is_quilt_part => self.fills.find_in_region(&ask, max_body).await,
+                    Some(quilts) => {
+                        let copy = quilts.find_for_region(&ask, place.account(), max_body).await;
+                        copy.unwrap_or(Cached::Missing)
+                    }
+                    None => Cached::Missing,
+                }
             }
+            None if is_quilt_part => return Err(Refusal::Malformed),
             None => self.fills.find_on_edge(&ask, max_body).await,
         };
         let body = match copy {
@@ -68,9 +86,9 @@ impl Server {
             }
         };
         let found = body.found;
-        let part = ask.key.part.range(found.total, ask.slice);
+        let part = cached::framing(&ask).key.part.range(found.total, ask.slice);
         let range = part.start + ask.start..part.end;
-        if let Some(egress) = &self.region_egress {
+        if let Some(RegionPort { egress, .. }) = &self.region_port {
             egress.take(range.end - range.start).map_err(|wait| Refusal::Busy(Some(wait)))?;
         }
         Ok(self.give(ask.key, Answer { found, range, held: Held::Stored(body), guard, place }))

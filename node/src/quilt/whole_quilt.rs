@@ -161,8 +161,8 @@ impl Quilts {
         }
         match self.fills().obtain(whole(id), None, account, Want::Whole, max_wait).await? {
             Obtained::Hit(entry) => Ok((entry, ServedFrom::Memory)),
-            Obtained::Filled { ready: Ready::Entry(entry, source), .. } => {
-                Ok((entry, ServedFrom::of_fill(source)))
+            Obtained::Filled { ready: Ready::Entry(entry, source), reader, .. } => {
+                Ok((entry, reader.served_from(source)))
             }
             // The length was unknown or wrong, and the quilt is too large for memory.
             Obtained::Filled { .. } => Err(FillError::Abandoned.into()),

@@ -73,6 +73,11 @@ impl Fills {
         self.shared.regions.get()
     }
 
+    /// Returns a request that accepts only copies from after the last purge.
+    pub(crate) fn region_request(&self, regions: &Regions, key: Key, total: Option<u64>) -> Ask {
+        self.shared.region_request(regions, key, total)
+    }
+
     /// Delays a background fetch while another region fetches the same content. No fill exists during the wait, so
     /// viewers cannot join it.
     pub(super) async fn wait_for_turn(&self, key: Key, total: Option<u64>) -> Option<Turn> {

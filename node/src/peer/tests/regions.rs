@@ -1,0 +1,204 @@
+//! Fills between two regions of one edge each.
+
+use std::{
+    net::SocketAddr,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::{Duration, SystemTime},
+};
+
+use bytes::Bytes;
+use prometheus_client::metrics::counter::Counter;
+use tokio::{
+    net::TcpListener,
+    time::{interval, timeout},
+};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use wcdn_types::{BlobId, Position, Span};
+
+use super::{
+    origin::Origin,
+    scene::{KEY, PATIENCE, Scene, at, blob, without_timeouts},
+};
+use crate::{
+    cache::fill::prefetch::Prefetcher,
+    config::Config,
+    content::{Source, etag, media_type::MediaType},
+    entry::{self, Entry, Key, Level, Part, Record},
+    peer::{attestation::Voucher, metrics::PeerMetrics, regions::Regions, tls},
+    peer_server::{EgressLimit, Server, serve},
+};
+
+struct TestRegion {
+    edge: Scene,
+    origin: Origin,
+    metrics: Arc<PeerMetrics>,
+    _shutdown: DropGuard,
+}
+
+impl TestRegion {
+    async fn start(
+        listener: TcpListener,
+        other: SocketAddr,
+        (id, body): &(BlobId, Bytes),
+        change: fn(&mut Config),
+    ) -> Self {
+        // A scene always has a peer. This one closes every connection.
+        let peer = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (edge, origin) = Scene::with(id, body.clone(), peer.local_addr().unwrap(), |config| {
+            without_timeouts(config);
+            config.region_fills.head_start = Span::secs(3_600);
+            config.limits.misses_per_client = 0;
+            config.limits.misses_per_second = 0;
+            config.fetch.origin_rate = 1_000_000;
+            change(config);
+        })
+        .await;
+        edge.tasks.spawn(async move { while peer.accept().await.is_ok() {} });
+        let mut config = edge.config.clone();
+        config.node.region = listener.local_addr().unwrap().port().to_string().parse().unwrap();
+        let other_name = other.port().to_string().parse().unwrap();
+        config.region_fills.regions.insert(other_name, vec![other.to_string()]);
+        let (client, server) = tls::configs(&KEY, None).unwrap();
+        let metrics = Arc::<PeerMetrics>::default();
+        let shutdown = CancellationToken::new();
+        edge.fills.set_regions(Regions::start(&config, client, &metrics, &edge.tasks, &shutdown));
+        let voucher = Arc::new(Voucher::new(&KEY, None));
+        let egress = EgressLimit::new(config.region_fills.max_egress.bytes(), Counter::default());
+        let server = Server::new(&config, &edge.cache, &edge.fills, &metrics, server, voucher)
+            .for_regions(egress, None);
+        let trackers = (edge.tasks.clone(), edge.tasks.clone());
+        edge.tasks.spawn(serve(server, listener, trackers, shutdown.clone(), shutdown.clone()));
+        Self { edge, origin, metrics, _shutdown: shutdown.drop_guard() }
+    }
+
+    /// Caches `body` as a verified copy of `id`.
+    fn hold(&self, id: BlobId, body: &Bytes, token: Position) {
+        let length = body.len() as u64;
+        let record = Record {
+            length,
+            total: length,
+            media: MediaType::OCTET_STREAM,
+            level: Level::Full,
+            digest: blake3::hash(body),
+            token,
+            inserted: SystemTime::now(),
+        };
+        let memory = self.edge.cache.reserve(entry::cost(length)).unwrap();
+        let entry = Entry::new(record, etag::etag(&id), vec![body.clone()], memory);
+        self.edge.cache.admit(Key { id, part: Part::Whole }, Arc::new(entry));
+    }
+
+    async fn prefetch(&self, id: BlobId) {
+        let prefetcher = Prefetcher::new(self.edge.fills.clone(), self.edge.account(), 1);
+        timeout(PATIENCE, Box::pin(prefetcher.fetch(id))).await.unwrap().unwrap();
+    }
+
+    fn fetches(&self) -> usize {
+        self.origin.asked.lock().len()
+    }
+}
+
+async fn connected(blob: &(BlobId, Bytes), change: fn(&mut Config)) -> [Box<TestRegion>; 2] {
+    let first = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let second = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let addresses = [first.local_addr().unwrap(), second.local_addr().unwrap()];
+    let near = Box::new(Box::pin(TestRegion::start(first, addresses[1], blob, change)).await);
+    let far = Box::new(Box::pin(TestRegion::start(second, addresses[0], blob, change)).await);
+    until(|| near.metrics.nodes.get() == 1 && far.metrics.nodes.get() == 1).await;
+    [near, far]
+}
+
+async fn until(condition: impl Fn() -> bool) {
+    let mut ticks = interval(Duration::from_millis(5));
+    let polling = async {
+        while !condition() {
+            ticks.tick().await;
+        }
+    };
+    timeout(PATIENCE, polling).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_miss_starts_no_remote_fill_and_a_hit_is_verified_locally() {
+    for length in [10_000, 1_200_000] {
+        let blob = blob(1, length);
+        let [near, far] = connected(&blob, |_| {}).await;
+        assert_eq!(far.edge.get(blob.0).await.unwrap().source, Source::Walrus);
+        let got = near.edge.get(blob.0).await.unwrap();
+        assert_eq!((got.source, got.level()), (Source::Peer, Level::Full));
+        assert!(got.bytes() == blob.1);
+        assert_eq!((near.fetches(), far.fetches()), (0, 1));
+        assert_eq!(near.metrics.bytes.get(), length as u64);
+    }
+}
+
+#[tokio::test]
+async fn corrupt_bytes_are_rejected_although_their_sender_attests_them() {
+    let wrong = blob(2, 1_000).1;
+    let blob = blob(1, 1_000);
+    let [near, far] = connected(&blob, |_| {}).await;
+    far.hold(blob.0, &wrong, at(1, 0));
+    let got = near.edge.get(blob.0).await.unwrap();
+    assert_eq!((got.source, got.bytes()), (Source::Walrus, blob.1));
+    assert_eq!(near.metrics.requested("lied"), 1);
+}
+
+#[tokio::test]
+async fn a_late_region_replaces_an_aggregator_that_has_not_responded() {
+    let blob = blob(1, 1_000);
+    let [near, far] = connected(&blob, |it| it.region_fills.head_start = Span::secs(0)).await;
+    far.hold(blob.0, &blob.1, at(1, 0));
+    near.edge.log.positions.hear(at(1, 7));
+    near.origin.holds_first.store(true, Relaxed);
+    let got = near.edge.get(blob.0).await.unwrap();
+    assert_eq!((got.source, got.entry.record().token), (Source::Peer, at(1, 0)));
+}
+
+#[tokio::test]
+async fn no_purged_copy_returns_from_a_lagging_region_in_1000_purges() {
+    let blob = blob(1, 100);
+    let id = blob.0;
+    let [near, far] = connected(&blob, |_| {}).await;
+    for seq in 1..=1_000 {
+        // The other region is one purge behind.
+        far.edge.cache.remove_all_of(&id);
+        far.edge.log.positions.hear(at(1, seq - 1));
+        far.hold(id, &blob.1, at(1, seq - 1));
+        near.edge.purge(id, at(1, seq));
+        let got = near.edge.get(id).await.unwrap();
+        assert_eq!((got.source, got.entry.record().token), (Source::Walrus, at(1, seq)));
+    }
+    assert_eq!(near.metrics.requested("missing"), 1_000);
+    far.edge.purge(id, at(1, 1_000));
+    assert_eq!(far.edge.get(id).await.unwrap().source, Source::Peer);
+}
+
+#[tokio::test]
+async fn simultaneous_background_fetches_read_the_aggregator_once() {
+    let blob = blob(1, 1_000);
+    let [near, far] = connected(&blob, |_| {}).await;
+    tokio::join!(near.prefetch(blob.0), far.prefetch(blob.0));
+    assert_eq!(near.fetches() + far.fetches(), 1);
+}
+
+#[tokio::test]
+async fn a_viewer_does_not_wait_for_another_regions_background_fetch() {
+    let blob = blob(1, 1_000);
+    let [near, far] = connected(&blob, |_| {}).await;
+    far.origin.holds_first.store(true, Relaxed);
+    let waiting = async {
+        until(|| far.fetches() == 1).await;
+        near.prefetch(blob.0).await;
+    };
+    let viewer = async {
+        until(|| near.metrics.requested("fetching") > 0).await;
+        assert_eq!(near.fetches(), 0);
+        near.edge.get(blob.0).await.unwrap()
+    };
+    tokio::select! {
+        biased;
+        got = viewer => assert_eq!(got.source, Source::Walrus),
+        () = far.prefetch(blob.0) => panic!("the aggregator responded"),
+        () = waiting => panic!("the background fetch did not wait"),
+    }
+}
