@@ -133,7 +133,12 @@ impl Cluster {
             true => Some(DnsSimulator::start(topology.ports, &home.path, &walrus_shutdown).await?),
             false => None,
         };
-        let edge = keyed(topology, &home)?;
+        let mut edge = keyed(topology, &home)?;
+        for (region, ..) in topology.edges().filter(|_| topology.region_fills) {
+            // Every edge must know these addresses when it starts, and they must survive restarts.
+            let address = format!("{}:{}", Ipv4Addr::LOCALHOST, wcdn_postgres::ports::quiet()?);
+            edge.region_fills.regions.entry(region).or_default().push(address);
+        }
         let mut topology = Box::new(Topology { edge, ..topology.clone() });
         topology.control.sites.dns_servers.extend(dns.as_ref().map(|dns| dns.address));
         let redis = start_redis(&topology, &home).await?;
@@ -200,6 +205,12 @@ impl Cluster {
         let mut config = self.topology.edge.clone();
         config.node.id = format!("{region}-{number}").parse()?;
         config.node.region = region.clone();
+        if self.topology.region_fills
+            && let Some(addresses) = config.region_fills.regions.get(region)
+            && let Some(address) = addresses.get(usize::from(number) - 1)
+        {
+            config.region_fills.listen = Some(address.parse()?);
+        }
         if !config.cache.disk.path.as_os_str().is_empty() {
             let directory = config.cache.disk.path.join(config.node.id.as_str());
             config.cache.disk.path = std::path::absolute(directory)?;
@@ -335,7 +346,7 @@ async fn start_tusky(
 fn keyed(topology: &Topology, home: &Home) -> anyhow::Result<wcdn_node::Config> {
     let mut config = topology.edge.clone();
     let key = home.cluster_key();
-    let is_needed = topology.control_plane || starts_redis(topology);
+    let is_needed = topology.control_plane || topology.region_fills || starts_redis(topology);
     if is_needed && config.cluster.key_file.is_none() {
         if !key.exists() {
             redis::write_cluster_key(&key)?;

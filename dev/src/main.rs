@@ -74,6 +74,9 @@ struct Args {
     /// Number of edges in each region, from 1 to 5.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     edges_per_region: u16,
+    /// Let regions read blobs from each other's caches before they use Walrus.
+    #[arg(long)]
+    region_fills: bool,
     /// Number of control planes, from 1 to 5. More than one requires PostgreSQL to be installed.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     control_planes: u16,
@@ -172,6 +175,7 @@ fn main() -> ExitCode {
             network: args.network,
             latency: args.latency,
             edges_per_region: args.edges_per_region,
+            region_fills: args.region_fills,
             control_planes: args.control_planes,
             data: args.data,
             api_key: args.dev_key,

@@ -63,6 +63,8 @@ pub struct Topology {
     /// Whether the nodes of a region read through each other; they know of each other by the control
     /// plane's gossip.
     pub peers: bool,
+    /// Whether regions fill from each other's caches. Their listeners use free ports.
+    pub region_fills: bool,
     /// Where edges reach each other, in their order, if something stands in between.
     pub peer_ways: Vec<SocketAddr>,
     /// How many there are, 1 to 5; several share a PostgreSQL database, which is started if
@@ -183,6 +185,7 @@ impl Default for Topology {
             control_plane: true,
             control_planes: 1,
             peers: true,
+            region_fills: false,
             peer_ways: Vec::new(),
             control_ports: None,
             control_ways: Vec::new(),

@@ -127,6 +127,8 @@ mod read_through;
 mod recovery;
 #[path = "fleet/region.rs"]
 mod region;
+#[path = "fleet/region_fills/reads.rs"]
+mod region_fills;
 #[path = "fleet/renewal_model.rs"]
 mod renewal_model;
 #[path = "fleet/renewal_reports.rs"]

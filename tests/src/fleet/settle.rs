@@ -14,6 +14,7 @@ impl Fleet {
     /// If that does not happen, for example because the test has cut off an edge.
     pub async fn settle(&self) {
         self.wait_until_ready().await;
+        self.wait_for_region_links().await;
         if self.cluster.control_plane().is_none() {
             return;
         }
@@ -53,6 +54,19 @@ impl Fleet {
         match self.has_rerouted_sessions {
             true => self.wait_until_ready().await,
             false => Box::pin(self.settle()).await,
+        }
+    }
+
+    async fn wait_for_region_links(&self) {
+        for (number, edge) in self.cluster.edges().iter().enumerate() {
+            let regions = &edge.node().config().region_fills.regions;
+            let others = regions.keys().filter(|region| **region != edge.region).count();
+            if others > 0 {
+                eventually("the edge is connected to the other regions", async || {
+                    self.metric_of(number, "wcdn_region_fill_regions", "").await >= others as f64
+                })
+                .await;
+            }
         }
     }
 
