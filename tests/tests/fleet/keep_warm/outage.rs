@@ -132,7 +132,7 @@ async fn killed_edges_serve_every_warm_file_without_walrus_or_a_control_plane() 
 }
 
 #[tokio::test]
-async fn empty_disks_refill_from_peers_and_first_reads_stay_in_the_region() {
+async fn replaced_edges_lost_edges_and_first_reads_need_no_aggregator() {
     let mut region = Box::pin(Region::start()).await;
     let library = Box::pin(Library::upload(&region.fleet)).await;
     library.wait_until_warm(&[REGION]).await;
@@ -155,4 +155,15 @@ async fn empty_disks_refill_from_peers_and_first_reads_stay_in_the_region() {
     region.assert_served(&library).await;
     assert_eq!(lookups().await, before, "name lookups of each edge");
     assert_eq!(aggregator_requests(&region.fleet).await, requests, "after the first reads");
+
+    // Once the other two edges have taken over the copies of a lost one, each of them has every file.
+    region.edges[2].kill();
+    library.wait_until_warm(&[REGION]).await;
+    region.edges[1].kill();
+    region.edges[0].start_again().await;
+    let last = &region.edges[0];
+    let has_disk = async || last.metric("wcdn_disk_state", "ready").await == 1.0;
+    eventually("the disk of the last edge is ready", has_disk).await;
+    library.assert_served(&last.url, "the last edge").await;
+    assert_eq!(aggregator_requests(&region.fleet).await, requests, "after losing two edges");
 }

@@ -24,7 +24,7 @@ async fn start(regions: usize, disks: &Path) -> (Fleet, Account) {
     }))
     .await;
     let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
-    operator.run("vaults create library --batch=false --keep-warm=us-west").await;
+    operator.run("vaults create library --owner shop --batch=false --keep-warm=us-west").await;
     (fleet, operator)
 }
 
@@ -52,7 +52,7 @@ async fn only_chosen_regions_fetch_files_and_only_within_the_allowance() {
     assert_eq!(fleet.fetches(&admitted).await, 1);
     assert_eq!(fleet.fetches(&excess).await, 0);
 
-    operator.run(&format!("owners limit {} --warm-allowance 1MiB", text(&status["owner"]))).await;
+    operator.run("owners limit shop --warm-allowance 1MiB").await;
     let status = wait_until_warm(rest, "library", &["us-west"]).await;
     assert_eq!(status["allowanceBytes"], 1 << 20, "{status}");
     assert_eq!(status["usedBytes"], 2 * (FILE_BYTES + 1024), "{status}");
