@@ -15,8 +15,20 @@ use super::{
     cases::{CASES, Case, Expected, HEADER_CASES},
     expect,
     network::Network,
-    resources::{CDN_HOST, Kind, Property, ROWS, Resource},
+    resources::{CDN_HOST, Kind, Property, ROWS, Resource, Row},
 };
+use crate::keep_warm::support::{
+    disable_disk, enable_disk, enable_region_fills, keep_warm_in, wait_for_regions,
+};
+
+/// One row for each storage layout. The kind of URL does not affect which tier has the bytes.
+const WARM_ROWS: [Row; 5] = [
+    Row(Kind::Name, &[]),
+    Row(Kind::Name, &[Property::Sliced]),
+    Row(Kind::Name, &[Property::Batched, Property::Encrypted, Property::Compressed]),
+    Row(Kind::SignedUrl, &[Property::Batched]),
+    Row(Kind::Site, &[Property::Batched, Property::Compressed]),
+];
 
 /// Where a file's bytes are when a request arrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +38,9 @@ enum State {
     Cold,
     InMemory,
     OnDisk,
+    /// On disk because the vault is kept warm, and not because of an earlier request.
+    Warm,
+    InOtherRegion,
 }
 
 #[tokio::test]
@@ -55,9 +70,32 @@ async fn every_url_follows_the_same_http_rules_in_every_state() {
 
     matrix.restart_with_disk(disk.path()).await;
     matrix.run_in_memory(State::InMemory).await;
-    matrix.run_on_disk(disk.path()).await;
+    matrix.run_on_disk(State::OnDisk, disk.path()).await;
     matrix.restart_with_disk(disk.path()).await;
     matrix.check_byte_range_route(State::OnDisk).await;
+    assert!(matrix.failures.0.is_empty(), "some cells failed");
+}
+
+#[tokio::test]
+async fn warm_files_and_files_from_another_region_follow_the_same_http_rules() {
+    let disk = tempfile::tempdir().unwrap();
+    let network = Network::start(|topology| {
+        topology.regions = 2;
+        enable_region_fills(topology);
+        enable_disk(&mut topology.edge, disk.path());
+    })
+    .await;
+    let resources = join_all(WARM_ROWS.map(|row| Box::pin(Resource::create(&network, row)))).await;
+    let mut matrix = Matrix { network, resources, failures: Failures::default() };
+    matrix.wait_for_certification().await;
+
+    matrix.keep_warm_in("eu-west").await;
+    matrix.run_in_other_region().await;
+
+    let empty_disk = disk.path().join("empty");
+    matrix.restart_with_disk(&empty_disk).await;
+    matrix.keep_warm_in("us-west").await;
+    matrix.run_on_disk(State::Warm, &empty_disk).await;
     assert!(matrix.failures.0.is_empty(), "some cells failed");
 }
 
@@ -155,17 +193,41 @@ impl Matrix {
         }
     }
 
-    async fn run_on_disk(&mut self, directory: &Path) {
+    async fn run_on_disk(&mut self, state: State, directory: &Path) {
         for case in CASES {
             // A disk hit can move the file to memory.
             self.restart_with_disk(directory).await;
-            for resource in &self.resources {
-                self.failures.check(&self.network, State::OnDisk, resource, case).await;
-            }
-            let fetched = self.network.fleet.metric("wcdn_origin_bytes_total", "").await;
-            if fetched > 0.0 {
-                self.failures.add(format!("OnDisk: origins sent {fetched} bytes"), case);
-            }
+            self.check_without_origins(state, case).await;
+        }
+    }
+
+    async fn run_in_other_region(&mut self) {
+        for case in CASES {
+            // A purge would also invalidate the other region's copy, so the edge restarts without a disk.
+            let fleet = &mut self.network.fleet;
+            Box::pin(fleet.restart_edge(0, disable_disk)).await;
+            wait_for_regions(fleet, 0).await;
+            self.network.barrier().await;
+            self.check_without_origins(State::InOtherRegion, case).await;
+        }
+    }
+
+    /// Sends a case for every row, and checks that the edge has read nothing from an origin since it started.
+    async fn check_without_origins(&mut self, state: State, case: &Case) {
+        for resource in &self.resources {
+            self.failures.check(&self.network, state, resource, case).await;
+        }
+        let fetched = self.network.fleet.metric("wcdn_origin_bytes_total", "").await;
+        if fetched > 0.0 {
+            self.failures.add(format!("{state:?}: origins sent {fetched} bytes"), case);
+        }
+    }
+
+    async fn keep_warm_in(&self, region: &str) {
+        let rest = &self.network.rest;
+        for resource in &self.resources {
+            let file = rest.file(resource.file.as_ref().unwrap()).await;
+            keep_warm_in(rest, file["vaultId"].as_str().unwrap(), region).await;
         }
     }
 
@@ -195,7 +257,8 @@ fn check_source(state: State, resource: &Resource, reply: &Reply) -> Result<()> 
             ("disk", "HIT")
         }
         State::PendingInMemory | State::InMemory => ("memory", "HIT"),
-        State::OnDisk => ("disk", "HIT"),
+        State::OnDisk | State::Warm => ("disk", "HIT"),
+        State::InOtherRegion => ("region", "MISS"),
     };
     expect::header(reply, "x-source", source)?;
     expect::header(reply, "x-cache", result)

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
-use wcdn_proto::ObjectId;
+use wcdn_proto::{BlobId, ObjectId};
 use wcdn_tests::{client::Reply, eventually, sites, walrus_sites};
 
 use self::{Column::*, Row::*};
@@ -15,7 +15,10 @@ use super::{
     account::{Account, success, text, xml_text},
     network::{Database, Network},
 };
-use crate::links::link;
+use crate::{
+    keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in, wait_for_regions},
+    links::link,
+};
 
 const SITE_PASSWORD: &str = "correct-horse-battery";
 
@@ -24,6 +27,8 @@ enum Row {
     Blob,
     Patch,
     Name,
+    WarmFile,
+    RegionFill,
     Pending,
     SignedUrl,
     EncryptedFile,
@@ -37,10 +42,12 @@ enum Row {
     Ipfs,
 }
 
-const ROWS: [Row; 14] = [
+const ROWS: [Row; 16] = [
     Blob,
     Patch,
     Name,
+    WarmFile,
+    RegionFill,
     Pending,
     SignedUrl,
     EncryptedFile,
@@ -115,6 +122,14 @@ impl Case {
                 (id.clone(), format!("{cdn}/cdn/{id}"))
             }
             Name => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
+            WarmFile | RegionFill => {
+                let id = store().await;
+                // Viewers use the edge in us-west.
+                let region = if row == WarmFile { "us-west" } else { "eu-west" };
+                keep_warm_in(&tenant.rest, &owner, region).await;
+                network.fleet.operator().barrier().await;
+                (id, format!("{cdn}/cdn/n/{owner}/index.html"))
+            }
             Pending => {
                 let id = tenant.rest.upload_to(&owner, "index.html", &content.clone().into()).await;
                 (
@@ -161,7 +176,11 @@ impl Case {
         };
         let case = Self { row, owner, url, content, id };
         eventually(&format!("{row:?} is served"), async || {
-            case.visit(network).await.body == case.content
+            let reply = case.visit(network).await;
+            if row == RegionFill {
+                assert_eq!(reply.header("x-source"), "region", "{reply:?}");
+            }
+            reply.body == case.content
         })
         .await;
         case
@@ -193,14 +212,42 @@ impl Case {
     async fn explain(&self, network: &Network) -> Value {
         network.operator.run_json(&format!("explain {}", self.url)).await
     }
+
+    async fn is_cached(&self, network: &Network) -> bool {
+        let explained = self.explain(network).await;
+        explained["nodes"].as_array().unwrap().iter().any(|it| !it["holding"]["tier"].is_null())
+    }
+
+    /// Purges the URL, and checks that no copy from before the purge remains.
+    async fn assert_purged(&self, network: &Network) {
+        let Self { row, url, .. } = self;
+        eventually(&format!("{row:?} is cached"), async || self.is_cached(network).await).await;
+        let purge = format!("purge {url} --wait");
+        if !matches!(row, WarmFile | RegionFill) {
+            network.operator.run(&purge).await;
+            assert!(!self.is_cached(network).await, "{row:?}");
+            return;
+        }
+        // A warm region refills at once. It needs an aggregator only if neither region kept its copy.
+        let id: BlobId = self.id.parse().unwrap();
+        let fetches = network.fleet.fetches(&id).await;
+        network.operator.run(&purge).await;
+        let is_refetched = async || network.fleet.fetches(&id).await > fetches;
+        eventually(&format!("{row:?} is fetched again"), is_refetched).await;
+    }
 }
 
 async fn start(database: Database) -> (Network, Vec<Case>) {
     let network = Network::start(database, |topology| {
         walrus_sites::configure(topology);
         topology.ipfs = true;
+        topology.regions = 2;
+        enable_region_fills(topology);
+        let disks = topology.data.as_ref().unwrap().join("disks");
+        enable_disk(&mut topology.edge, &disks);
     })
     .await;
+    wait_for_regions(&network.fleet, 0).await;
     network.tenant("bystander").await;
     let cases = join_all(ROWS.map(|row| Box::pin(Case::create(&network, row)))).await;
     (network, cases)
@@ -221,10 +268,14 @@ async fn assert_survives_restart(
     for case in cases.iter().filter(|it| it.has(Restart) && it.has(column) && it.row != S3) {
         let reply = case.visit(network).await;
         // Edges keep the routes of sites, but only those names that they have looked up recently, and no content keys.
-        let is_unknown = matches!(
-            case.row,
-            Name | Pending | SignedUrl | EncryptedFile | WebsiteVault | Preview | ProtectedSite
-        ) && reply.status == 503;
+        let needs_lookup = match case.row {
+            Name | RegionFill | Pending | SignedUrl | EncryptedFile | WebsiteVault | Preview
+            | ProtectedSite => true,
+            // A suspended vault is no longer warm.
+            WarmFile => matches!(column, Suspension),
+            _ => false,
+        };
+        let is_unknown = needs_lookup && reply.status == 503;
         assert!(reply.status == status || is_unknown, "{:?}: {reply:?}", case.row);
     }
     network.fleet.start_control_plane().await;
@@ -249,10 +300,7 @@ async fn explain_purge_and_block_act_on_what_a_url_serves() {
             assert_eq!(case.explain(&network).await["id"], case.id, "{row:?}");
         }
         if case.has(Purge) {
-            let tier = async || case.explain(&network).await["nodes"][0]["holding"]["tier"].take();
-            eventually(&format!("{row:?} is cached"), async || !tier().await.is_null()).await;
-            operator.run(&format!("purge {url} --wait")).await;
-            assert_eq!(tier().await, Value::Null, "{row:?}");
+            case.assert_purged(&network).await;
         }
         assert_eq!(case.visit(&network).await.body, case.content);
         operator.run(&format!("block {url} --wait")).await;
