@@ -114,11 +114,10 @@ impl Catching {
         let reading = self.running.take()?;
         self.has_begun = true;
         if reading.was_even && reading.hint <= progress.applied() {
-            // A routine poll. A backoff after it would delay the next real event.
+            // It looked for nothing, so it was not in vain.
             self.vain = 0;
-        } else {
-            self.back_off(now, rng);
         }
+        self.back_off(now, rng);
         progress.discard_hint(reading.hint);
         reading.was_even.then_some(reading.began)
     }

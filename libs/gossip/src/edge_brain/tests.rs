@@ -357,15 +357,6 @@ fn an_edge_waits_for_datagrams_only_while_it_knows_a_live_issuer() {
 }
 
 #[test]
-fn only_a_read_that_misses_a_hinted_event_delays_the_next_read() {
-    let mut edge = Edge::begun(at(1, 5));
-    assert_eq!(reads(&edge.0.handle(Input::Members(vec![]), ms(0))), 0);
-    assert_eq!(reads(&edge.0.handle(Input::Hint(at(1, 6)), ms(1))), 1);
-    edge.0.handle(Input::CaughtUp(Some(CaughtUp::Frames(vec![]))), ms(2));
-    assert_eq!(reads(&edge.0.handle(Input::Hint(at(1, 6)), ms(3))), 0);
-}
-
-#[test]
 fn hint_of_a_nonexistent_head_is_checked_once_and_dropped() {
     let mut edge = Edge::begun(at(1, 5));
     edge.pass(ms(1_000));
