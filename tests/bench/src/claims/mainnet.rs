@@ -24,10 +24,6 @@ use crate::figures::{Figures, Rounds, Unit};
 /// Size of an unrelated blob that each edge reads first, so that it has measured its origins like an edge in service.
 const WARM_UP_BYTES: usize = 8 << 20;
 
-/// Size of a second blob, and a range of it with a row on every storage node. The seek shows an edge which are silent.
-const WARM_UP_SEEK_BYTES: usize = 20 << 20;
-const WARM_UP_SEEK: &str = "bytes=18000000-19999999";
-
 /// Maximum wait for the requests that an edge continues after its viewer has left.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -47,15 +43,11 @@ async fn start_with(aggregators: u16, edges: u16, change: impl FnOnce(&mut Topol
     .await
 }
 
-/// Reads an unrelated blob, and seeks in another, through the first `edges` edges.
+/// Reads an unrelated blob through the first `edges` edges.
 async fn warm_up(fleet: &Fleet, edges: u16) -> anyhow::Result<()> {
-    let whole = format!("/cdn/{}", fleet.store(bytes(u64::MAX, WARM_UP_BYTES)).await);
-    let part = format!("/cdn/{}", fleet.store(bytes(u64::MAX - 1, WARM_UP_SEEK_BYTES)).await);
-    let read = async |edge: u16| {
-        let first = fleet.client.get(&fleet.edge(edge.into(), &whole)).await;
-        [first, fleet.client.range(&fleet.edge(edge.into(), &part), WARM_UP_SEEK).await]
-    };
-    for reply in join_all((0..edges).map(read)).await.into_iter().flatten() {
+    let path = format!("/cdn/{}", fleet.store(bytes(u64::MAX, WARM_UP_BYTES)).await);
+    let read = async |edge: u16| fleet.client.get(&fleet.edge(edge.into(), &path)).await;
+    for reply in join_all((0..edges).map(read)).await {
         let is_complete = reply.status.is_success() && reply.complete;
         ensure!(is_complete, "the warm-up read failed, with status {}", reply.status);
     }

@@ -35,9 +35,12 @@ pub(crate) const SIZES: [ByteSize; 6] = [
     ByteSize::mib(200),
 ];
 
-/// Targets for a whole blob from three aggregators, without silent storage nodes. Other sizes have none.
+/// Targets for a whole blob from three aggregators. Other sizes have none.
 const THREE_AGGREGATOR_TARGETS: [(ByteSize, f64); 2] =
     [(ByteSize::mib(20), 0.8), (ByteSize::mib(200), 0.35)];
+
+/// Target for the first byte of a seek.
+const SEEK_TARGET: f64 = 1.3;
 
 /// Rate at which a buffering aggregator reads from storage nodes, for all its requests together.
 const READ_MIB_S: f64 = 4.0;
@@ -261,14 +264,14 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     let table = |what: &str| Figures::new(format!("cold-reads: {what}, relative to a direct read"));
     let mut tables = Vec::new();
     for (what, kind, limit) in [
-        ("first byte", Read::Whole, Some(1.2)),
-        ("first byte of `Range: bytes=0-`", Read::Play, Some(1.2)),
-        ("first byte of a seek to 60%", Read::Seek, None),
+        ("first byte", Read::Whole, 1.2),
+        ("first byte of `Range: bytes=0-`", Read::Play, 1.2),
+        ("first byte of a seek to 60%", Read::Seek, SEEK_TARGET),
     ] {
         let mut figures = table(what);
         for &size in sizes {
             let (edge, direct) = (three.first_byte(kind, size), direct.first_byte(kind, size));
-            compare(&mut figures, &size.to_string(), &edge, &direct, limit);
+            compare(&mut figures, &size.to_string(), &edge, &direct, Some(limit));
         }
         tables.push(figures);
     }
@@ -278,7 +281,7 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     for &size in sizes {
         let (name, direct) = (size.to_string(), direct.total(size));
         compare(&mut with_one, &name, &one.total(size), &direct, Some(1.1));
-        compare(&mut with_three, &name, &three.total(size), &direct, Some(1.1));
+        compare(&mut with_three, &name, &three.total(size), &direct, three_aggregator_target(size));
 
         let requests =
             [one, three].map(|edge| edge.of(Read::Whole, size, |it| it.requests).median());
@@ -297,6 +300,10 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     tables
 }
 
+fn three_aggregator_target(size: ByteSize) -> Option<f64> {
+    THREE_AGGREGATOR_TARGETS.iter().find(|(at, _)| *at == size).map(|it| it.1)
+}
+
 fn responsive_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Figures {
     let mut figures = Figures::new(
         "cold-reads: three aggregators and no silent storage nodes, relative to a direct read",
@@ -304,8 +311,8 @@ fn responsive_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Fig
     for &size in sizes {
         let seek = |samples: &Samples| samples.first_byte(Read::Seek, size);
         let what = format!("{size}, first byte of a seek");
-        compare(&mut figures, &what, &seek(edge), &seek(direct), Some(1.3));
-        let target = THREE_AGGREGATOR_TARGETS.iter().find(|(at, _)| *at == size).map(|it| it.1);
+        compare(&mut figures, &what, &seek(edge), &seek(direct), Some(SEEK_TARGET));
+        let target = three_aggregator_target(size);
         let what = format!("{size}, whole blob");
         compare(&mut figures, &what, &edge.total(size), &direct.total(size), target);
     }
