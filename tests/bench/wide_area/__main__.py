@@ -45,6 +45,12 @@ def parse_arguments() -> argparse.Namespace:
         help="packet loss in each direction; can be repeated (default: 0 and 0.1)",
     )
     add("--congestion", default="cubic", help="TCP congestion control (default: cubic)")
+    add(
+        "--disk-index-bytes",
+        type=float,
+        metavar="BYTES",
+        help="index memory per object from the disk scenario; warm-memory needs it for its total",
+    )
     add("--json", action="store_true", help="print each table as one line of JSON")
     arguments = parser.parse_args()
     for case in arguments.cases:
@@ -57,7 +63,8 @@ def parse_arguments() -> argparse.Namespace:
 
 def run_case(case: str, arguments: argparse.Namespace) -> None:
     """Runs one case on a new deployment, and prints each table as soon as it is complete."""
-    settings = Settings(arguments.rounds, arguments.quick, arguments.loss or [0, 0.1])
+    losses = arguments.loss or [0, 0.1]
+    settings = Settings(arguments.rounds, arguments.quick, losses, arguments.disk_index_bytes)
     with (
         TemporaryDirectory(prefix="wcdn-wide-area-") as folder,
         Network(arguments.congestion) as network,

@@ -31,6 +31,7 @@ class Settings:
     rounds: int
     is_quick: bool
     loss_percents: list[float]
+    disk_index_bytes: float | None
 
     def size(self, full: int) -> int:
         return full // 10 if self.is_quick else full

@@ -1,4 +1,4 @@
-"""The memory that an edge needs for the names and the blob list of a large warm vault."""
+"""The memory that an edge needs for a large warm vault."""
 
 import sqlite3
 import time
@@ -7,14 +7,11 @@ from contextlib import closing
 from pathlib import Path
 
 from deployment import CONTROL_PLANE, Deployment
-from measurement import BenchError, Settings, Table, wait_until
+from measurement import MIB, BenchError, Settings, Table, wait_until
 
 VAULT = "library"
 
-# The copied blobs do not exist, so the disk cache's index does not grow. The `disk` scenario
-# measures that index, and this part of the target is reserved for it.
 TARGET_MIB = 64
-DISK_INDEX_MIB = 24
 
 # Time for the allocator to release the memory that loading used.
 SETTLE_SECONDS = 5
@@ -53,14 +50,15 @@ def warm_memory(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     seconds = time.monotonic() - started
     time.sleep(SETTLE_SECONDS)
     table = Table(f"{count} unbatched warm files on one edge")
-    table.add(
-        "added memory for names and the blob list",
-        [deployment.anonymous_mib(edge) - before],
-        "MiB",
-        limit=TARGET_MIB - DISK_INDEX_MIB,
-        detail=f"excludes the disk index, which has {DISK_INDEX_MIB} of the {TARGET_MIB} MiB",
-    )
+    names_mib = deployment.anonymous_mib(edge) - before
+    table.add("added memory for names and the blob list", [names_mib], "MiB")
     table.add("time to load them", [seconds], "Seconds")
+    # The copied blobs do not exist, so this edge's disk index does not grow.
+    if settings.disk_index_bytes is not None:
+        index_mib = settings.disk_index_bytes * count / MIB
+        detail = f"the index takes {index_mib:.1f} MiB, measured on another edge"
+        total_mib = names_mib + index_mib
+        table.add("added memory, including the disk index", [total_mib], "MiB", TARGET_MIB, detail)
     yield table
 
 

@@ -1,7 +1,7 @@
 //! The disk cache: cold reads, index memory, restarts, origin traffic and a hung disk.
 
 mod hang;
-mod index;
+pub(super) mod index;
 mod offload;
 mod reads;
 

@@ -9,6 +9,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 use serde::Deserialize;
 
+use super::disk;
 use crate::{
     figures::{Figures, Rounds, Unit},
     process::{program, sibling},
@@ -23,12 +24,19 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     if is_quick {
         command.args(["--quick", "--rounds", "1"]);
     }
+    let disk_index = disk::index::bytes_per_object(if is_quick { 100_000 } else { 1_000_000 });
+    if let Ok(bytes) = &disk_index {
+        command.arg(format!("--disk-index-bytes={bytes}"));
+    }
     let output = command.stderr(Stdio::inherit()).output()?;
     let text = String::from_utf8(output.stdout)?;
-    let tables = text.lines().map(parse_table).collect::<anyhow::Result<Vec<_>>>()?;
+    let mut tables = text.lines().map(parse_table).collect::<anyhow::Result<Vec<_>>>()?;
     // A case that reports its own failure does not invalidate the others.
     let is_reported = tables.iter().any(|table| table.error.is_some());
     ensure!(output.status.success() || is_reported, "wide_area failed with {}", output.status);
+    if let Err(error) = &disk_index {
+        tables.push(Figures::failed("wide-area: total memory for warm files", error));
+    }
     Ok(tables)
 }
 

@@ -43,19 +43,7 @@ pub(super) fn measure(figures: &mut Figures, is_quick: bool) -> anyhow::Result<(
         if is_quick { (50_000, 2_000, 1) } else { (1_000_000, 30_000, 5) };
     let (library, directory) = (Library::new(10, &[SIZE; REAL_OBJECTS])?, directory()?);
     let tables = library.tables(MEMORY_MIB, Some((directory.path(), DISK_MIB)));
-    let settled_bytes = |edge: &Edge| {
-        pause(SETTLE);
-        anyhow::Ok(edge.process().resident("RssAnon:")? * MIB as f64)
-    };
-    library.fill(&tables)?;
-    let baseline = settled_bytes(&library.edge(&tables, false)?)?;
-    let padding = objects - REAL_OBJECTS;
-    Builder::new_current_thread().enable_all().build()?.block_on(pad(directory.path(), padding))?;
-
-    let mut edge = library.edge(&tables, false)?;
-    let records = edge.metric("wcdn_disk_records", "")?;
-    ensure!(records >= objects as f64, "the edge loaded {records} of {objects} objects");
-    let per_object = (settled_bytes(&edge)? - baseline) / padding as f64;
+    let (mut edge, per_object) = start_padded(&library, &tables, directory.path(), objects)?;
     let nginx = nginx_bytes_per_object(nginx_objects)?;
     figures.at_most(
         "index memory per object, relative to nginx",
@@ -80,6 +68,38 @@ pub(super) fn measure(figures: &mut Figures, is_quick: bool) -> anyhow::Result<(
     figures.at_most(what, seconds.median(), 2.0, Unit::Seconds);
     figures.spread(&seconds);
     Ok(())
+}
+
+/// Measures only the index's memory, in bytes per object.
+pub(in crate::claims) fn bytes_per_object(objects: usize) -> anyhow::Result<f64> {
+    let library = Library::new(10, &[SIZE; REAL_OBJECTS])?;
+    let directory = directory()?;
+    let tables = library.tables(MEMORY_MIB, Some((directory.path(), DISK_MIB)));
+    let (_edge, per_object) = start_padded(&library, &tables, directory.path(), objects)?;
+    Ok(per_object)
+}
+
+/// Starts an edge with `objects` on its disk. Also returns the bytes of memory that each object added.
+fn start_padded(
+    library: &Library,
+    tables: &str,
+    directory: &Path,
+    objects: usize,
+) -> anyhow::Result<(Edge, f64)> {
+    let settled_bytes = |edge: &Edge| {
+        pause(SETTLE);
+        anyhow::Ok(edge.process().resident("RssAnon:")? * MIB as f64)
+    };
+    library.fill(tables)?;
+    let baseline = settled_bytes(&library.edge(tables, false)?)?;
+    let padding = objects - REAL_OBJECTS;
+    Builder::new_current_thread().enable_all().build()?.block_on(pad(directory, padding))?;
+
+    let edge = library.edge(tables, false)?;
+    let records = edge.metric("wcdn_disk_records", "")?;
+    ensure!(records >= objects as f64, "the edge loaded {records} of {objects} objects");
+    let per_object = (settled_bytes(&edge)? - baseline) / padding as f64;
+    Ok((edge, per_object))
 }
 
 /// Requests a different blob each time, because a miss puts its blob in memory.
