@@ -82,7 +82,7 @@ const HEAD_START: Duration = Duration::from_millis(100);
 /// Maximum concurrent runs of one download, excluding those with priority.
 const MAX_RUNS: usize = 18;
 
-/// Maximum runs with priority per download; a seek uses up to three. Joining a download costs a client nothing, so
+/// Maximum runs with priority per download; a seek uses about four. Joining a download costs a client nothing, so
 /// without this limit each of its requests could cause one to an origin.
 const MAX_PRIORITY_RUNS: u32 = 16;
 
