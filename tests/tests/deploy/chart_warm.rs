@@ -59,6 +59,23 @@ async fn a_warm_release_stays_warm_after_an_upgrade() {
 }
 
 #[test]
+fn new_values_for_an_existing_deployment_are_warm_only_if_its_other_values_are() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let is_warm_without = |removed: &[&str]| {
+        for name in removed {
+            fs::remove_file(folder.join(name)).unwrap();
+        }
+        assert_eq!(regions(&DOMAIN, folder, &["a", "b"]), "");
+        read(folder, "a.yaml").contains("warmNewInstall")
+    };
+    assert!(is_warm_without(&[]), "a new deployment");
+    assert!(is_warm_without(&["a.yaml"]), "b is warm");
+    assert!(!is_warm_without(&["a.yaml", "b.yaml"]), "only the keys were saved");
+    assert!(!is_warm_without(&["a.yaml"]), "b is not warm");
+}
+
+#[test]
 fn one_flag_connects_existing_and_added_regions_without_changing_their_values() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
