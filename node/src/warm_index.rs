@@ -29,9 +29,13 @@ use tokio::{
 };
 use wcdn_types::{BlobId, Name, NameKey, Position, pb::event::v1 as event};
 
-use self::{overlay::Overlay, record::Progress, store::Store};
 pub(crate) use self::{
     overlay::SavedOverlay, record::WarmBlob, store::IndexError, writer::IndexWriter,
+};
+use self::{
+    overlay::{NameChange, Overlay},
+    record::Progress,
+    store::Store,
 };
 use crate::config::DiskCache;
 
@@ -87,6 +91,12 @@ struct State {
 impl State {
     fn is_current(&self) -> bool {
         self.overlay.continues_from(self.progress.valid_at())
+    }
+
+    /// Returns a name's latest event, unless the file reflects it. After a restart, the overlay also
+    /// has older events from the journal, which may lack their targets.
+    fn later_change(&self, key: &NameKey) -> Option<&NameChange> {
+        self.overlay.get(key).filter(|change| change.at > self.progress.valid_at())
     }
 }
 
@@ -159,7 +169,7 @@ impl WarmIndex {
         let store = {
             let state = self.state.lock();
             for key in keys {
-                match state.overlay.get(&key) {
+                match state.later_change(&key) {
                     Some(change) => found.extend(change.name()),
                     None => unchanged.push(key),
                 }

@@ -25,7 +25,7 @@ pub(super) struct Overlay {
 
 #[derive(Debug)]
 pub(super) struct NameChange {
-    at: Position,
+    pub(super) at: Position,
     /// The encoded name. Empty if it was deleted, or if its target is not fully known.
     target: Bytes,
 }

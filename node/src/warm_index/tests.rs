@@ -200,6 +200,21 @@ async fn a_damaged_file_is_rebuilt() {
     }
 }
 
+#[tokio::test]
+async fn a_replayed_event_without_headers_does_not_hide_the_stored_name() {
+    let dir = tempdir().unwrap();
+    let (_, mut writer) = open(dir.path(), 4).await;
+    writer.apply(listing(5, &[name("a", 2)])).await.unwrap();
+    drop(writer.detach());
+
+    let (index, _writer) = open(dir.path(), 4).await;
+    let details = event::FileDetails { headers_digest: vec![1; 16].into(), ..Default::default() };
+    let leads_to = Some(NameTarget::Detailed(Some(file(2)), details.into()));
+    index.apply_event(&[Name { leads_to, ..deleted("a") }], at(5));
+    assert_eq!(resolved(&index).await, [name("a", 2)]);
+    assert_eq!(index.export_page(Bytes::new(), at(5)).await.unwrap().names.len(), 1);
+}
+
 #[test]
 fn a_record_with_a_changed_key_or_value_is_rejected() {
     let mut value = Record { listing: 2, ..Record::default() }.to_value(b"a");

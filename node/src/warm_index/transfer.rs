@@ -36,7 +36,7 @@ impl WarmIndex {
         }
         let latest = |name: event::Name| {
             let key = NameKey::try_from(&name.key[..]).ok()?;
-            state.overlay.get(&key).map_or(Some(name), |change| change.name())
+            state.later_change(&key).map_or(Some(name), |change| change.name())
         };
         let mut page = ListWarmChangesResponse {
             position: Some(applied.into()),
