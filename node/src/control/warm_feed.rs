@@ -25,6 +25,9 @@ const MIN_INTERVAL: Duration = Duration::from_millis(200);
 /// Additional pause without a name event. Some changes to the set have no event.
 const IDLE_INTERVAL: Duration = Duration::from_millis(800);
 
+/// Maximum wait for the events that a page reflects. The page is then requested again.
+const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
+
 const FEED_BACKOFF: Backoff =
     Backoff::new(Duration::from_millis(200), Duration::from_secs(5)).with_jitter(Jitter::Half);
 
@@ -101,12 +104,24 @@ impl WarmFeed {
         }
         loop {
             let page = Box::pin(self.next_page()).await?;
+            self.wait_for_events(Position::from(page.position)).await?;
             let is_last = !page.more;
             writer.apply(page).await?;
             if is_last {
                 return Ok(());
             }
         }
+    }
+
+    /// Waits until the log is applied up to `at`. Otherwise a file that was uploaded after its vault
+    /// became private could be served with the vault's earlier settings.
+    async fn wait_for_events(&self, at: Position) -> Result<(), Status> {
+        let mut applied = self.log.positions.watch();
+        let reached = applied.wait_for(|applied| *applied >= at);
+        if timeout(EVENT_TIMEOUT, reached).await.is_err() {
+            return Err(Status::unavailable("this edge is behind the event log"));
+        }
+        Ok(())
     }
 
     /// Requests the next page from each control plane until one succeeds.

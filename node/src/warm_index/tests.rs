@@ -215,6 +215,20 @@ async fn a_replayed_event_without_headers_does_not_hide_the_stored_name() {
     assert_eq!(index.export_page(Bytes::new(), at(5)).await.unwrap().names.len(), 1);
 }
 
+#[tokio::test]
+async fn a_file_that_is_ahead_of_a_restored_log_is_listed_again() {
+    let dir = tempdir().unwrap();
+    let (_, mut writer) = open(dir.path(), 9).await;
+    writer.apply(listing(9, &[name("a", 2), name("b", 1)])).await.unwrap();
+    drop(writer.detach());
+
+    let (index, mut writer) = open(dir.path(), 4).await;
+    assert_eq!(writer.apply(page(4, &[])).await, Err(IndexError::StalePage));
+    assert!(index.cursor().is_empty() && resolved(&index).await.is_empty());
+    writer.apply(listing(4, &[name("a", 1)])).await.unwrap();
+    assert_eq!(resolved(&index).await, [name("a", 1)]);
+}
+
 #[test]
 fn a_record_with_a_changed_key_or_value_is_rejected() {
     let mut value = Record { listing: 2, ..Record::default() }.to_value(b"a");

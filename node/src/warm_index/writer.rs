@@ -89,10 +89,17 @@ impl IndexWriter {
         &self,
         page: &ListWarmChangesResponse,
     ) -> Result<Option<Progress>, IndexError> {
-        let state = self.index.state.lock();
+        let mut state = self.index.state.lock();
         let at = Position::from(page.position);
+        let valid_at = state.progress.valid_at();
+        // The file is ahead of both the log and this edge: it has outlived the state directory, and
+        // the database was restored. Neither its names nor its cursor can be used.
+        if at.epoch == valid_at.epoch && at < valid_at && state.overlay.continues_from(at) {
+            state.progress = Progress { listing: state.progress.listing, ..Progress::default() };
+            return Err(IndexError::StalePage);
+        }
         let mut progress = Progress { cursor: page.cursor.clone(), ..state.progress.clone() };
-        if progress.valid_at().epoch != at.epoch {
+        if valid_at.epoch != at.epoch {
             progress.position = None;
         }
         if at.epoch != state.overlay.since().epoch || at < progress.valid_at() {
