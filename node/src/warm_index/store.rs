@@ -2,8 +2,8 @@
 
 use std::{
     collections::BTreeMap,
-    fs::File,
-    io::{self, ErrorKind},
+    fs::{self, File},
+    io::{self, BufReader, ErrorKind},
     ops::Bound,
     os::unix::fs::OpenOptionsExt as _,
     path::Path,
@@ -26,6 +26,9 @@ const RECORDS: TableDefinition<'static, Raw, Raw> = TableDefinition::new("record
 
 /// Memory for cached and unwritten pages of the file.
 const CACHE_BYTES: usize = 8 << 20;
+
+/// Number of consecutive processes that may end while opening the file before it counts as damaged.
+pub(super) const MAX_UNFINISHED_OPENS: u64 = 3;
 
 /// Limits of one scan.
 pub(super) const PAGE_RECORDS: usize = 1_000;
@@ -91,10 +94,31 @@ impl From<redb::StorageError> for IndexError {
 impl Store {
     /// Opens or creates the file, and verifies all of it.
     pub(super) fn open(path: &Path) -> Result<Self, IndexError> {
+        // A panic in the database aborts the process, so the attempts are counted on disk. The count
+        // is the length of a sparse file, which needs no free blocks.
+        let marker = path.with_extension("opening");
+        let unfinished = fs::metadata(&marker).map_or(0, |metadata| metadata.len());
+        let opened = if unfinished < MAX_UNFINISHED_OPENS {
+            drop(File::create(&marker).and_then(|file| file.set_len(unfinished + 1)));
+            Self::open_and_verify(path)
+        } else {
+            Err(IndexError::Damaged(format!("{unfinished} processes ended while opening it")))
+        };
+        drop(fs::remove_file(&marker));
+        opened
+    }
+
+    fn open_and_verify(path: &Path) -> Result<Self, IndexError> {
         // The records contain the blob IDs of private files.
-        File::options().create(true).append(true).mode(0o600).open(path)?;
+        let file = File::options().create(true).read(true).append(true).mode(0o600).open(path)?;
         let mut builder = Database::builder();
         builder.set_cache_size(CACHE_BYTES).set_check_integrity_on_open(true);
+        // Verification reads the pages in tree order, which is slow on a network volume. One sequential
+        // pass loads the kernel's cache first. The callback runs only while this process has the lock,
+        // and its later calls are already at the end of the file.
+        builder.set_repair_callback(move |_| {
+            drop(io::copy(&mut BufReader::with_capacity(PAGE_BYTES, &file), &mut io::sink()));
+        });
         let store = Self(builder.create(path).map_err(redb::Error::from)?);
         // The first write creates the table. An existing file must open on a full disk too.
         if store.table().is_err() {

@@ -229,6 +229,21 @@ async fn a_file_that_is_ahead_of_a_restored_log_is_listed_again() {
     assert_eq!(resolved(&index).await, [name("a", 1)]);
 }
 
+#[tokio::test]
+async fn a_file_is_rebuilt_only_after_repeated_crashes_while_opening_it() {
+    let dir = tempdir().unwrap();
+    let (index, mut writer) = open(dir.path(), 4).await;
+    writer.apply(listing(4, &[name("a", 1)])).await.unwrap();
+    let marker = index.path.with_extension("opening");
+    for crashes in [1, store::MAX_UNFINISHED_OPENS] {
+        drop(writer.detach());
+        fs::File::create(&marker).unwrap().set_len(crashes).unwrap();
+        writer.ensure_open().await.unwrap();
+        assert_eq!(index.path.exists(), crashes == 1);
+        assert!(!marker.exists());
+    }
+}
+
 #[test]
 fn a_record_with_a_changed_key_or_value_is_rejected() {
     let mut value = Record { listing: 2, ..Record::default() }.to_value(b"a");
