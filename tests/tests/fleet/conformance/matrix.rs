@@ -17,9 +17,7 @@ use super::{
     network::Network,
     resources::{CDN_HOST, Kind, Property, ROWS, Resource, Row},
 };
-use crate::keep_warm::support::{
-    disable_disk, enable_disk, enable_region_fills, keep_warm_in, wait_for_regions,
-};
+use crate::keep_warm::support::{disable_disk, enable_disk, enable_region_fills, keep_warm_in};
 
 /// One row for each storage layout. The kind of URL does not affect which tier has the bytes.
 const WARM_ROWS: [Row; 5] = [
@@ -206,7 +204,6 @@ impl Matrix {
             // A purge would also invalidate the other region's copy, so the edge restarts without a disk.
             let fleet = &mut self.network.fleet;
             Box::pin(fleet.restart_edge(0, disable_disk)).await;
-            wait_for_regions(fleet, 0).await;
             self.network.barrier().await;
             self.check_without_origins(State::InOtherRegion, case).await;
         }

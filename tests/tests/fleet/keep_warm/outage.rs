@@ -12,7 +12,10 @@ use super::{
     library::{self, File, Library, aggregator_requests},
     support::enable_disk,
 };
-use crate::{names::changed, tenants::account::text};
+use crate::{
+    names::changed,
+    tenants::account::{Account, success, text},
+};
 
 const REGION: &str = "us-west";
 const EDGES: [&str; 3] = ["us-west-1", "us-west-2", "us-west-3"];
@@ -72,6 +75,20 @@ impl Region {
         }
     }
 
+    /// Waits until every edge has saved the current settings of all vaults.
+    async fn wait_for_vault_checkpoints(&self, operator: &Account) {
+        // An edge loads this vault no earlier than those that changed before it.
+        const MARKER: &str = "checkpoint-marker";
+        operator.rest.has_vault(json!({"name": MARKER})).await;
+        for name in EDGES {
+            let path = state_directory(&self.fleet, name).join("vaults");
+            eventually(&format!("{name} has saved the vaults"), async || {
+                fs::read(&path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(MARKER))
+            })
+            .await;
+        }
+    }
+
     /// Kills every edge, stops Walrus and the control plane, and starts the edges again.
     async fn restart_in_isolation(&mut self) {
         self.edges.iter_mut().for_each(EdgeProcess::kill);
@@ -102,9 +119,14 @@ async fn killed_edges_serve_every_warm_file_without_walrus_or_a_control_plane() 
     let mut region = Box::pin(Region::start()).await;
     let mut library = Box::pin(Library::upload(&region.fleet)).await;
     let operator = &library.operator;
+    // The event omits this header, so the journal cannot restore the name. Only the index has it.
+    let header = Some(("content-disposition", "attachment; filename=report.txt"));
+    success(operator.s3_with(Method::PUT, "/plain/download.txt", header, "download").await);
+    library.files.push(File::named("plain", "download.txt", "download".into()));
     operator.store("plain", "overwritten.txt", "first version").await;
     let deleted = operator.store("plain", "deleted.txt", "deleted").await;
     library.wait_until_warm(&[REGION]).await;
+    region.wait_for_vault_checkpoints(operator).await;
     // One edge also caches the names that are about to change. No other file is read before the outage.
     for name in ["overwritten.txt", "deleted.txt"] {
         let url = format!("{}/cdn/n/plain/{name}", region.edges[0].url);
@@ -129,6 +151,17 @@ async fn killed_edges_serve_every_warm_file_without_walrus_or_a_control_plane() 
             assert!(statuses.contains(&reply.status.as_u16()), "{name}, {path}: {reply:?}");
         }
     }
+
+    // Only a peer's index can list the blobs for an edge that loses its disk during the outage.
+    region.edges[0].kill();
+    fs::remove_dir_all(disk_directory(&region.fleet, EDGES[0])).unwrap();
+    region.edges[0].start_again().await;
+    region.wait_for_peers_and_disks().await;
+    let emptied = &region.edges[0];
+    let is_refilling = async || emptied.metric("wcdn_disk_records", "").await > 0.0;
+    eventually("the edge refills before any read", is_refilling).await;
+    assert!(disk_directory(&region.fleet, EDGES[0]).join("warm-index.redb").exists());
+    library.assert_served(&emptied.url, "the edge that lost its disk").await;
 }
 
 #[tokio::test]

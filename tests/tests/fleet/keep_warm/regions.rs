@@ -4,7 +4,7 @@ use wcdn_tests::Fleet;
 
 use super::{
     library::{self, Library, aggregator_requests},
-    support::{enable_disk, enable_region_fills, wait_for_regions},
+    support::{enable_disk, enable_region_fills},
 };
 
 #[tokio::test]
@@ -18,9 +18,6 @@ async fn three_regions_read_the_library_from_aggregators_once() {
         topology.control.storing.preload = true;
     }))
     .await;
-    for edge in 0..fleet.cluster.edges().len() {
-        wait_for_regions(&fleet, edge).await;
-    }
     let library = Box::pin(Library::upload(&fleet)).await;
     library.wait_until_warm(&["us-west", "eu-west", "asia-pacific"]).await;
     for edge in fleet.cluster.edges() {

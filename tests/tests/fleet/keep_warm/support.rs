@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_node::Config;
 use wcdn_proto::{ByteSize, Span};
-use wcdn_tests::{Fleet, eventually, uploader::Uploader};
+use wcdn_tests::{eventually, uploader::Uploader};
 
 use crate::tenants::account::success;
 
@@ -27,15 +27,6 @@ pub(crate) fn enable_region_fills(topology: &mut Topology) {
     topology.edge.region_fills.head_start = Span::secs(20);
 }
 
-/// Waits until an edge is connected to all other regions, each of which has one edge.
-pub(crate) async fn wait_for_regions(fleet: &Fleet, edge: usize) {
-    let others = (fleet.cluster.edges().len() - 1) as f64;
-    eventually(&format!("edge {edge} is connected to the other regions"), async || {
-        fleet.metric_of(edge, "wcdn_region_fill_regions", "").await == others
-    })
-    .await;
-}
-
 /// Keeps a vault warm in one region, and waits until that region holds all of it.
 pub(crate) async fn keep_warm_in(rest: &Uploader, vault: &str, region: &str) {
     let setting = json!({"enabled": true, "regions": [region]}).to_string();
@@ -46,27 +37,41 @@ pub(crate) async fn keep_warm_in(rest: &Uploader, vault: &str, region: &str) {
 
 /// Waits until a vault is fully warm in exactly these regions, and returns its status.
 pub(super) async fn wait_until_warm(rest: &Uploader, vault: &str, regions: &[&str]) -> Value {
-    let expected = regions.iter().map(|region| (*region, json!([]))).collect();
-    let status = wait_for_cold_reasons(rest, vault, expected).await;
+    let expected: Value = regions.iter().map(|region| (*region, json!([]))).collect();
+    // Until the name of its first file is published, a vault has neither warm nor cold bytes.
+    let is_warm = |status: &Value| {
+        let progress = status["progress"].as_array().unwrap();
+        cold_reasons(status) == expected && progress.iter().all(|it| it["warmBytes"] != 0)
+    };
+    let status = wait_for_status(rest, vault, &format!("warm in {regions:?}"), is_warm).await;
     for progress in status["progress"].as_array().unwrap() {
-        assert!(progress["warmShare"] == 1.0 && progress["warmBytes"] != 0, "{vault}: {status}");
+        assert_eq!(progress["warmShare"], 1.0, "{vault}: {status}");
     }
     status
 }
 
 /// Waits until a vault's status has exactly the reasons in `expected`, given as `{"REGION": ["REASON", ..]}`.
-/// Returns that status, and prints each one before it.
 pub(super) async fn wait_for_cold_reasons(rest: &Uploader, vault: &str, expected: Value) -> Value {
+    wait_for_status(rest, vault, &expected.to_string(), |it| cold_reasons(it) == expected).await
+}
+
+/// Returns the first status that matches, and prints each one before it.
+async fn wait_for_status(
+    rest: &Uploader,
+    vault: &str,
+    description: &str,
+    matches: impl Fn(&Value) -> bool,
+) -> Value {
     let path = format!("/vaults/{vault}/keep-warm");
     let latest = Mutex::new(Value::Null);
-    eventually(&format!("the cold reasons of {vault} are {expected}"), async || {
+    eventually(&format!("the status of {vault} is {description}"), async || {
         let status = success(rest.ask(Method::GET, &path, "application/json", "").await).json();
         let mut latest = latest.lock();
         if *latest != status {
             eprintln!("{vault}: {status}");
             *latest = status;
         }
-        cold_reasons(&latest) == expected
+        matches(&latest)
     })
     .await;
     latest.into_inner()

@@ -85,7 +85,7 @@ impl Account {
     }
 
     /// Sends an S3 request with a signed `x-amz-` header.
-    pub(super) async fn s3_with(
+    pub(crate) async fn s3_with(
         &self,
         method: Method,
         target: &str,

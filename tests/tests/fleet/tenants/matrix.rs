@@ -16,7 +16,7 @@ use super::{
     network::{Database, Network},
 };
 use crate::{
-    keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in, wait_for_regions},
+    keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in},
     links::link,
 };
 
@@ -247,7 +247,6 @@ async fn start(database: Database) -> (Network, Vec<Case>) {
         enable_disk(&mut topology.edge, &disks);
     })
     .await;
-    wait_for_regions(&network.fleet, 0).await;
     network.tenant("bystander").await;
     let cases = join_all(ROWS.map(|row| Box::pin(Case::create(&network, row)))).await;
     (network, cases)
