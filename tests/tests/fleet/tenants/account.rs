@@ -109,10 +109,12 @@ impl Account {
         target: &str,
         header: Option<(&str, &str)>,
     ) -> String {
-        let (names, line) = match header {
-            Some((name, value)) => (format!("host;{name}"), format!("{name}:{value}\n")),
-            None => ("host".to_owned(), String::new()),
-        };
+        let mut headers = vec![("host", self.s3_host.to_string())];
+        headers.extend(header.map(|(name, value)| (name, value.to_owned())));
+        headers.sort();
+        let names = headers.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";");
+        let lines: String =
+            headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
         let id = text(&self.get("/me").await["key"]["id"]);
         let credentials = self.get(&format!("/keys/{id}/s3-credentials")).await;
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
@@ -125,8 +127,7 @@ impl Account {
              &X-Amz-Expires=3600&X-Amz-SignedHeaders={names}{rest}"
         );
         let query = query.replace('/', "%2F").replace(';', "%3B").replace('?', "&");
-        let canonical =
-            format!("{method}\n{path}\n{query}\nhost:{host}\n{line}\n{names}\nUNSIGNED-PAYLOAD");
+        let canonical = format!("{method}\n{path}\n{query}\n{lines}\n{names}\nUNSIGNED-PAYLOAD");
         let digest = hex(digest::digest(&digest::SHA256, canonical.as_bytes()).as_ref());
         let message = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
         let mut signature = format!("AWS4{}", text(&credentials["secretAccessKey"])).into_bytes();
