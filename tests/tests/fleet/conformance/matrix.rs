@@ -68,7 +68,7 @@ async fn every_url_follows_the_same_http_rules_in_every_state() {
 
     matrix.restart_with_disk(disk.path()).await;
     matrix.run_in_memory(State::InMemory).await;
-    matrix.run_on_disk(State::OnDisk, disk.path()).await;
+    matrix.run_on_disk(State::OnDisk, CASES, disk.path()).await;
     matrix.restart_with_disk(disk.path()).await;
     matrix.check_byte_range_route(State::OnDisk).await;
     assert!(matrix.failures.0.is_empty(), "some cells failed");
@@ -93,7 +93,8 @@ async fn warm_files_and_files_from_another_region_follow_the_same_http_rules() {
     let empty_disk = disk.path().join("empty");
     matrix.restart_with_disk(&empty_disk).await;
     matrix.keep_warm_in("us-west").await;
-    matrix.run_on_disk(State::Warm, &empty_disk).await;
+    // Each case costs a restart, and `OnDisk` runs all of them on this tier. These are GET, HEAD and a range.
+    matrix.run_on_disk(State::Warm, &CASES[..3], &empty_disk).await;
     assert!(matrix.failures.0.is_empty(), "some cells failed");
 }
 
@@ -191,8 +192,8 @@ impl Matrix {
         }
     }
 
-    async fn run_on_disk(&mut self, state: State, directory: &Path) {
-        for case in CASES {
+    async fn run_on_disk(&mut self, state: State, cases: &[Case], directory: &Path) {
+        for case in cases {
             // A disk hit can move the file to memory.
             self.restart_with_disk(directory).await;
             self.check_without_origins(state, case).await;
