@@ -3,13 +3,22 @@
 //! These requests start no fill on the peer, so even a blob's owner can send them without causing a loop. A peer sends
 //! only bytes that it has verified, so no storage node is needed.
 
-use std::{sync::Arc, time::SystemTime};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
-use super::{assemble::Stop, request::FillSource, slicing::Slicer, task::Task, upstream::Upstream};
+use tokio::time::Instant;
+
+use super::{
+    assemble::Stop, error::FillError, request::FillSource, slicing::Slicer, task::Task,
+    upstream::Upstream,
+};
 use crate::{
     content::media_type,
-    entry::{self, Entry, Key, Level, Part, Record},
+    entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
     event_log::metrics::Tier,
+    overload::ShedReason,
     peer::{
         cached::Cached,
         client::{Download, Peer},
@@ -18,11 +27,16 @@ use crate::{
     },
 };
 
+/// Total wait for response headers after which no further peer is tried. It allows for two hung peers.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+
 impl Task {
     /// Returns whether other edges of the region are expected to store this blob.
     pub(super) fn is_kept_warm(&self) -> bool {
         let log = self.shared.cache.log();
         matches!(self.way, FillSource::Walrus)
+            // Without verification, no copy is stored on disk and no attestation is accepted.
+            && self.shared.limits.checks
             && log.positions.trusts_caches()
             && log.warm.contains(&self.fill.key.id)
     }
@@ -30,14 +44,21 @@ impl Task {
     /// Copies the entry from the first peer that stores it.
     ///
     /// # Errors
-    /// [`Stop::Large`] if the blob is too large to hold in one entry.
+    /// [`Stop::Large`] if the blob is too large to hold in one entry, or [`FillError::Shed`] if there is no memory for it.
     pub(super) async fn load_from_keepers(&self) -> Result<Option<Arc<Entry>>, Stop> {
         let Some(peers) = &self.shared.peers else { return Ok(None) };
         let key = self.fill.key;
+        let mut waited = Duration::ZERO;
         for peer in peers.possible_keepers(&key.id) {
-            match self.request_copy(&peer, key, self.total).await {
+            if waited >= SEARCH_TIMEOUT {
+                break;
+            }
+            let sent = Instant::now();
+            let response = self.request_copy(&peer, key, self.total).await;
+            waited += sent.elapsed();
+            match response {
                 Cached::Body(download) => {
-                    if let Some(entry) = self.receive_copy(key, download).await {
+                    if let Some(entry) = self.receive_copy(key, download).await? {
                         if key.part == Part::Whole {
                             self.recheck_sometimes(&entry, Some(Upstream::Peer(peer)));
                         }
@@ -49,7 +70,7 @@ impl Task {
                     let beginning = Key { part: Part::Beginning, ..key };
                     if let Cached::Body(download) =
                         self.request_copy(&peer, beginning, Some(total)).await
-                        && let Some(entry) = self.receive_copy(beginning, download).await
+                        && let Some(entry) = self.receive_copy(beginning, download).await?
                     {
                         self.adopted.get_or_init(|| entry.record().token);
                         self.remember_length(total, true);
@@ -78,17 +99,35 @@ impl Task {
     }
 
     /// Receives and caches a body. Readers see none of it before the end, so any other source can follow a failure.
-    async fn receive_copy(&self, key: Key, mut download: Box<Download>) -> Option<Arc<Entry>> {
+    async fn receive_copy(
+        &self,
+        key: Key,
+        download: Box<Download>,
+    ) -> Result<Option<Arc<Entry>>, Stop> {
+        let total = download.found().total;
+        if self.total.is_some_and(|expected| expected != total) {
+            return Ok(None);
+        }
+        let range = key.part.range(total, self.shared.limits.slice_of(self.total));
+        let length = range.end - range.start;
+        // Any other source needs the same memory, so an aggregator request would be wasted.
+        let reservation =
+            self.make_room(entry::cost(length)).ok_or(FillError::Shed(ShedReason::Memory))?;
+        Ok(Box::pin(self.read_copy(key, download, length, reservation)).await)
+    }
+
+    async fn read_copy(
+        &self,
+        key: Key,
+        mut download: Box<Download>,
+        length: u64,
+        reservation: Reservation,
+    ) -> Option<Arc<Entry>> {
         let found = *download.found();
         let token = self.local_token(found.token)?;
-        if !self.shared.cache.log().admits(&key.id, token, Tier::Peer)
-            || self.total.is_some_and(|total| total != found.total)
-        {
+        if !self.shared.cache.log().admits(&key.id, token, Tier::Peer) {
             return None;
         }
-        let range = key.part.range(found.total, self.shared.limits.slice_of(self.total));
-        let length = range.end - range.start;
-        let reservation = self.make_room(entry::cost(length))?;
         let peer = Arc::clone(download.peer());
         let mut slicer = Slicer::new(0..length);
         let mut hasher = blake3::Hasher::new();
