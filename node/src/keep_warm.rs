@@ -4,12 +4,14 @@
 //! which does not scale to millions of blobs, so this one derives it from the warm index and the disk's index.
 //!
 //! - `copies`: the state of one blob on this edge, and the step that advances it
+//! - `outages`: how long a fetch waits for an unreachable keeper
 //! - `reports`: byte counts for each vault
 //! - `sweep`: passes over the index, which renew disk reservations and count bytes
 //! - `schedule`: runs the steps, with a fair share for each owner
 //! - `reconciler`: the task that runs both
 
 pub(crate) mod copies;
+mod outages;
 pub(crate) mod reconciler;
 pub(crate) mod reports;
 mod schedule;

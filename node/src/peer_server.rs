@@ -11,6 +11,7 @@ mod connection;
 mod egress;
 mod metadata;
 mod state;
+mod warm;
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -41,6 +42,7 @@ use crate::{
     peer::{
         attestation::Voucher,
         error::PeerError,
+        keepers::parse_status_path,
         metadata::MetadataQuery,
         metrics::PeerMetrics,
         wire::{Ask, Found, Refusal},
@@ -127,6 +129,9 @@ impl Server {
         let (head, _) = request.into_parts();
         if let Some(response) = self.respond_from_cache(&head).await {
             return response;
+        }
+        if let Some(id) = parse_status_path(head.uri.path()) {
+            return Box::pin(warm::confirm_copy(&self.cache, id)).await;
         }
         if let Some((metadata, query)) =
             self.metadata.as_ref().zip(MetadataQuery::parse(head.uri.path()))

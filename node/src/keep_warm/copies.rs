@@ -1,10 +1,12 @@
 //! The state of a warm blob on this edge, and the step that advances it.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
+use tokio::time::sleep;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_types::{BlobId, ContentId};
 
+use super::outages::Outages;
 use crate::{
     cache::{
         Cache,
@@ -21,10 +23,8 @@ use crate::{
     event_log::warm::WarmSet,
     peer::{
         Peers,
-        cached::Cached,
-        keepers::{KEEPER_TIMEOUT, KEEPERS},
+        keepers::{CopyStatus, KEEPERS},
         view::View,
-        wire::Ask,
     },
     pins::retry::Attempt,
     warm_index::WarmBlob,
@@ -38,6 +38,7 @@ pub(crate) struct Copies {
     cache: Arc<Cache>,
     peers: Option<Peers>,
     large_fetches: FairSemaphore,
+    outages: Outages,
 }
 
 /// The state of a warm blob on this edge.
@@ -72,6 +73,9 @@ const SMALL_FETCH_FACTOR: usize = 16;
 /// Size above which viewers read a blob from its keepers in slices.
 const LARGE_BLOB: u64 = 32 << 20;
 
+/// Interval between requests to an unreachable keeper.
+const KEEPER_POLL_INTERVAL: Duration = Duration::from_millis(500);
+
 impl Copies {
     /// Creates the state. `account` pays for fetches.
     pub(crate) fn new(
@@ -87,7 +91,7 @@ impl Copies {
         let slots = max_background.saturating_mul(SMALL_FETCH_FACTOR).min(origin_share);
         let prefetcher = Prefetcher::new(fills, account, slots);
         let large_fetches = FairSemaphore::new(Capacity { shared: max_background, reserved: 0 });
-        Self { prefetcher, view, cache, peers, large_fetches }
+        Self { prefetcher, view, cache, peers, large_fetches, outages: Outages::default() }
     }
 
     pub(super) fn warm_set(&self) -> &WarmSet {
@@ -140,6 +144,13 @@ impl Copies {
             true => Some(self.large_fetches.acquire(OwnerKey(blob.owner_key)).await),
             false => None,
         };
+        while self.should_wait_for_keeper(&blob.id).await {
+            sleep(KEEPER_POLL_INTERVAL).await;
+        }
+        // The waits above can be long, and background fills do not check for blocks.
+        if self.cache.log().is_blocked(&ContentId::Blob(blob.id)) {
+            return Err(Attempt::Again("the blob was blocked before it was fetched"));
+        }
         let disk = self.prefetcher.disk().ok_or(Attempt::Again("the disk cache is unavailable"))?;
         let id = blob.id;
         let total = match self.stored_length(disk, blob).await {
@@ -166,34 +177,27 @@ impl Copies {
         Ok(if missing.next().is_some() { Progress::Partial } else { Progress::Complete })
     }
 
-    /// Lets the disk evict a blob if all of its keepers have it.
+    /// Lets the disk evict a blob if all of its keepers have it on disk.
     pub(crate) async fn hand_over(&self, blob: &WarmBlob) {
-        let Some(disk) = self.prefetcher.disk() else { return };
-        let Some(total) = self.stored_length(disk, blob).await else { return };
-        let id = blob.id;
-        let slice = self.prefetcher.slices(total).next().map_or(total, |(_, range)| range.end);
-        let parts: Vec<Part> = match total > self.prefetcher.whole() {
-            true => self.prefetcher.slices(total).map(|(number, _)| Part::Slice(number)).collect(),
-            false => vec![Part::Whole],
-        };
-        let keepers = self.peers.as_ref().map(|peers| peers.keepers(&id)).unwrap_or_default();
-        // Slices are stored in order, so the last one is the most likely to be missing.
-        for part in parts.into_iter().rev() {
-            let ask = Ask {
-                key: Key { id, part },
-                total: Some(total),
-                slice,
-                start: 0,
-                least: self.cache.log().removed.least(&id),
-                patience: KEEPER_TIMEOUT,
-            };
-            for keeper in &keepers {
-                if !matches!(Arc::clone(keeper).open_cached(&ask, 0).await, Cached::Held { .. }) {
-                    return;
-                }
+        if let Some(peers) = &self.peers {
+            let mut copies = 0;
+            for keeper in peers.keepers(&blob.id) {
+                copies += usize::from(keeper.copy_status(&blob.id).await == CopyStatus::Kept);
+            }
+            if copies < KEEPERS {
+                return;
             }
         }
-        self.warm_set().release(&id);
+        self.warm_set().release(&blob.id);
+    }
+
+    /// Returns whether the other keeper has just become unreachable, so that a fetch would go to an aggregator.
+    async fn should_wait_for_keeper(&self, id: &BlobId) -> bool {
+        let Some(keeper) = self.peers.as_ref().and_then(|peers| peers.keepers(id).pop()) else {
+            return false;
+        };
+        let is_reachable = keeper.copy_status(id).await != CopyStatus::Unreachable;
+        self.outages.should_wait(keeper.node(), is_reachable)
     }
 
     /// Returns the length of a blob of which any part is on disk. Reads the disk only if the listed size may be wrong.

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use wcdn_types::BlobId;
 
 use super::{Peers, client::Peer, metadata::MAX_PEERS};
@@ -12,6 +12,36 @@ pub(crate) const KEEPERS: usize = 2;
 
 /// Timeout for the headers of a keeper's response, which needs at most a disk read.
 pub(crate) const KEEPER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Path prefix of the request for a [`CopyStatus`]. The blob ID follows. Older edges return 400.
+const STATUS_PREFIX: &str = "/warm-copy/v1/";
+
+/// The state of a warm blob on a peer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CopyStatus {
+    /// The whole blob is on disk, and protected from eviction.
+    Kept,
+    NotKept,
+    Unreachable,
+}
+
+/// Returns the blob of a request for a [`CopyStatus`], or `None` for any other path.
+pub(crate) fn parse_status_path(path: &str) -> Option<BlobId> {
+    path.strip_prefix(STATUS_PREFIX)?.parse().ok()
+}
+
+impl Peer {
+    /// Queries the state of a warm blob on this peer.
+    pub(crate) async fn copy_status(&self, id: &BlobId) -> CopyStatus {
+        let path = format!("{STATUS_PREFIX}{id}");
+        let response = timeout(KEEPER_TIMEOUT, Box::pin(self.send_get(&path))).await;
+        match response {
+            Ok(Some(response)) if response.status().is_success() => CopyStatus::Kept,
+            Ok(Some(_)) => CopyStatus::NotKept,
+            Ok(None) | Err(_) => CopyStatus::Unreachable,
+        }
+    }
+}
 
 impl Peers {
     /// Returns the keepers of a blob, without this edge.
