@@ -6,38 +6,60 @@ use bytes::Bytes;
 use tempfile::TempDir;
 use tokio::{net::TcpListener, time::Instant};
 use tokio_util::sync::CancellationToken;
-use wcdn_types::{ByteSize, ContentId, Span};
+use wcdn_types::{BlobId, ByteSize, ContentId, Span, pb::edge::v1 as edge};
 
 use super::{
     origin::Origin,
     scene::{KEY, Scene, at, blob, member, without_timeouts},
 };
 use crate::{
+    cache::disk::Object,
     config::Config,
     content::Source,
-    entry::{Key, Level, Part},
+    entry::{self, Entry, Key, Level, Part, Record},
     event_log::words::Word,
-    keep_warm::copies::{Copies, CopyState, Progress},
+    keep_warm::{
+        copies::{Copies, CopyState, Progress},
+        reconciler::WarmReconciler,
+        reports::WarmReports,
+    },
     peer::{attestation::Voucher, tls},
     peer_server::{Server, serve},
-    warm_index::WarmBlob,
+    warm_index::{
+        WarmBlob, WarmIndex,
+        tests::{listing, open_writer},
+    },
 };
 
 struct Keeper {
     scene: Scene,
     origin: Origin,
     copies: Copies,
-    _directory: TempDir,
+    directory: TempDir,
 }
 
 impl Keeper {
     async fn start(blob: &WarmBlob, body: &Bytes, listener: TcpListener, peer: SocketAddr) -> Self {
         let directory = tempfile::tempdir().unwrap();
+        let keeper = Box::pin(Self::open(directory, blob, body, listener, peer)).await;
+        keeper.copies.list(blob);
+        keeper
+    }
+
+    /// Starts an edge with an empty warm set.
+    async fn open(
+        directory: TempDir,
+        blob: &WarmBlob,
+        body: &Bytes,
+        listener: TcpListener,
+        peer: SocketAddr,
+    ) -> Self {
         let with_disk = |config: &mut Config| {
             without_timeouts(config);
             config.fetch.hedge = 0.0;
             config.cache.disk.path = directory.path().to_owned();
             config.cache.disk.size = ByteSize::mib(16);
+            config.cache.disk.write_rate = ByteSize::new(0);
             config.cache.disk.timeout = Span::secs(60);
         };
         let (scene, origin) = Scene::with(&blob.id, body.clone(), peer, with_disk).await;
@@ -56,8 +78,7 @@ impl Keeper {
             view,
             Some(peers.clone()),
         );
-        copies.list(blob);
-        Self { scene, origin, copies, _directory: directory }
+        Self { scene, origin, copies, directory }
     }
 }
 
@@ -115,9 +136,12 @@ async fn a_former_keeper_protects_its_copy_until_the_new_ones_have_copied_it() {
         view.see(&[member(&format!("new-{n}"), Some(region.empty_address))], Instant::now());
     }
     full.scene.peers.look();
+    // A copy in memory does not count.
+    empty.scene.get(blob.id).await.unwrap();
     full.copies.hand_over(blob).await;
     assert_eq!(full.copies.inspect(blob).await, Some(CopyState::Leaving));
 
+    empty.scene.cache.clear();
     Box::pin(empty.copies.fetch(blob)).await.unwrap();
     assert_eq!(empty.copies.inspect(blob).await, Some(CopyState::Held));
     assert_eq!(region.origin_requests(), 1);
@@ -147,4 +171,63 @@ async fn pins_and_blocks_end_the_protection_of_a_warm_blob() {
     log.blocked.hear(&[ContentId::Blob(blob.id)], Word { at: at(1, 1), is_set: true });
     assert_eq!(full.copies.inspect(blob).await, Some(CopyState::Blocked));
     assert!(!log.warm.is_protected(&blob.id));
+}
+
+#[tokio::test]
+async fn a_blob_that_exceeds_the_disk_is_reported_and_displaces_nothing() {
+    let region = Box::pin(Region::start()).await;
+    let copies = &region.full.copies;
+    let large = WarmBlob { id: BlobId::from_bytes([9; 32]), size: 13 << 20, ..region.blob.clone() };
+    copies.list(&large);
+    assert_eq!(copies.inspect(&large).await, Some(CopyState::DiskFull));
+    assert_eq!(copies.inspect(&region.blob).await, Some(CopyState::Held));
+}
+
+#[tokio::test]
+async fn a_warm_blob_survives_eviction_right_after_a_restart() {
+    const MIB: u64 = 1 << 20;
+    let region = Box::pin(Region::start()).await;
+    let Region { blob, body, full, empty_address, .. } = region;
+    let sample = full.scene.get(blob.id).await.unwrap().entry;
+    full.scene.cache.disk().unwrap().close().await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let restarted =
+        Box::pin(Keeper::open(full.directory, &blob, &body, listener, empty_address)).await;
+    let Scene { config, cache, .. } = &restarted.scene;
+
+    let index = Arc::new(WarmIndex::new(&config.cache.disk, at(1, 0)));
+    let mut writer = open_writer(&index).await;
+    let listed = edge::WarmBlob {
+        id: blob.id.as_bytes().to_vec().into(),
+        vault: blob.vault.to_string(),
+        size: blob.size,
+        ..Default::default()
+    };
+    writer
+        .apply(edge::ListWarmChangesResponse { blobs: vec![listed], ..listing(0, &[]) })
+        .await
+        .unwrap();
+    let reconciler =
+        WarmReconciler::new(index, restarted.copies, WarmReports::default(), Arc::default());
+
+    let record = Record { length: MIB, total: MIB, ..sample.record().clone() };
+    let memory = cache.reserve(entry::cost(MIB)).unwrap();
+    let slices = vec![Bytes::from(vec![0xff_u8; 1 << 20])];
+    let filler = Arc::new(Entry::new(record, sample.etag().clone(), slices, memory));
+    let other = |n: u8| Object::blob(BlobId::from_bytes([n; 32]));
+    let disk = cache.disk().unwrap();
+    let overfill = async {
+        for n in 1..=20 {
+            // Unlike `store`, this waits for the write. The ID has no pin, so it can be evicted.
+            disk.store_pinned(other(n), 0, &filler).await.unwrap();
+        }
+    };
+    tokio::select! {
+        biased;
+        () = overfill => {}
+        () = Box::pin(reconciler.run()) => panic!("the reconciler stopped"),
+    }
+    assert!(!disk.contains_any(other(1)));
+    assert!(disk.contains(Object::blob(blob.id), 0..body.len() as u64));
+    assert!(restarted.origin.asked.lock().is_empty());
 }
