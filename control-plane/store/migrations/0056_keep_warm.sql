@@ -38,7 +38,7 @@ CREATE TABLE warm_vaults (
     -- The charge against the allowance, and the part of it that is for blobs.
     used_bytes BIGINT NOT NULL DEFAULT 0,
     blob_bytes BIGINT NOT NULL DEFAULT 0,
-    -- The sizes of the files that are not on Walrus yet, and of those that exceed the allowance.
+    -- The sizes of the files that are not on Walrus yet, and of the current files that exceed the allowance.
     pending_bytes BIGINT NOT NULL DEFAULT 0,
     rejected_bytes BIGINT NOT NULL DEFAULT 0
 );
@@ -48,12 +48,12 @@ CREATE INDEX warm_vaults_due ON warm_vaults (due_ms) WHERE due_ms > 0;
 CREATE TABLE warm_files (
     vault TEXT NOT NULL,
     name BLOB NOT NULL,
-    -- 0 removed, 1 admitted, 2 over the allowance.
+    -- 0 removed, 1 admitted, 2 over the allowance. A site's fallback assets have 3 instead of 1, and 4 instead of 2.
     state BIGINT NOT NULL,
     -- The ID of the blob or quilt; empty for a pending or empty file.
     blob BLOB NOT NULL,
     length BIGINT NOT NULL,
-    -- In state 2, the free allowance that the file needs.
+    -- In states 2 and 4, the free allowance that the file needs.
     cost BIGINT NOT NULL,
     -- The number of the row's last change; 0 if edges were never sent the name.
     seq BIGINT NOT NULL,
@@ -62,7 +62,7 @@ CREATE TABLE warm_files (
 );
 CREATE INDEX warm_files_seq ON warm_files (seq);
 CREATE INDEX warm_files_blob ON warm_files (vault, state, blob);
-CREATE INDEX warm_files_rejected ON warm_files (vault, state, cost) WHERE state = 2;
+CREATE INDEX warm_files_waiting ON warm_files (vault, state, cost) WHERE cost > 0;
 CREATE INDEX warm_files_removed ON warm_files (changed_ms) WHERE state = 0;
 
 CREATE TABLE warm_blobs (

@@ -36,6 +36,8 @@ const STATES: &[(&str, i64)] = &[
     ("warm.removed", 0),
     ("warm.admitted", 1),
     ("warm.rejected", 2),
+    ("warm.admitted_fallback", 3),
+    ("warm.rejected_fallback", 4),
 ];
 
 /// Replaces each `{name}` in constant SQL text with its value, at compile time. An unknown name is a compile error.

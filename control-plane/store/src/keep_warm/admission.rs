@@ -1,4 +1,5 @@
-//! Which files fit an owner's allowance. A file that is warm keeps its place while the owner is within the allowance.
+//! Which files fit an owner's allowance. A current file that is warm keeps its place while the owner is within the allowance.
+//! A site's fallback assets are warm only while all of the owner's current files are.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,8 @@ pub(super) struct ServedFile {
     pub(super) blob: Vec<u8>,
     pub(super) blob_size: i64,
     pub(super) is_quilt: bool,
+    /// Whether a site serves the file although it is not in the live deploy.
+    pub(super) is_fallback: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -21,6 +24,10 @@ pub(super) enum FileState {
     Admitted,
     /// The file needs `cost` bytes of free allowance.
     Rejected {
+        cost: i64,
+    },
+    AdmittedFallback,
+    RejectedFallback {
         cost: i64,
     },
 }
@@ -56,6 +63,7 @@ pub(super) struct Totals {
 pub(super) struct Ledger {
     /// The allowance, less the charge for the owner's other vaults.
     pub(super) limit: i64,
+    pub(super) admits_fallbacks: bool,
     pub(super) totals: Totals,
     /// The blobs of the batch's old and new versions.
     pub(super) blobs: BTreeMap<Vec<u8>, BlobEntry>,
@@ -78,9 +86,9 @@ impl Ledger {
 
     fn release(&mut self, old: &FileEntry) {
         match old.state {
-            FileState::Removed => {}
+            FileState::Removed | FileState::RejectedFallback { .. } => {}
             FileState::Rejected { .. } => self.totals.rejected_bytes -= old.length.max(1),
-            FileState::Admitted => {
+            FileState::Admitted | FileState::AdmittedFallback => {
                 self.totals.used_bytes -= NAME_BYTES;
                 let Some(blob) = self.blobs.get_mut(&old.blob) else {
                     self.totals.pending_bytes -= old.length;
@@ -101,7 +109,11 @@ impl Ledger {
         let size = file.blob_size.max(blob.charged_bytes());
         let added_bytes = size - blob.charged_bytes();
         let cost = NAME_BYTES + added_bytes;
-        if cost > self.limit - self.totals.used_bytes {
+        let fits = cost <= self.limit - self.totals.used_bytes;
+        if file.is_fallback && !(fits && self.admits_fallbacks) {
+            return FileState::RejectedFallback { cost };
+        }
+        if !fits {
             // An empty file counts too, so that the total shows whether any file is rejected.
             self.totals.rejected_bytes += file.length.max(1);
             return FileState::Rejected { cost };
@@ -115,6 +127,6 @@ impl Ledger {
             let entry = BlobEntry { size, is_quilt, files: blob.files + 1, seq: blob.seq };
             self.blobs.insert(file.blob.clone(), entry);
         }
-        FileState::Admitted
+        if file.is_fallback { FileState::AdmittedFallback } else { FileState::Admitted }
     }
 }

@@ -80,7 +80,12 @@ pub(super) async fn refresh(
     let mut ids = BTreeSet::from_iter(served.values().map(|file| file.blob.clone()));
     ids.extend(old_files.values().map(|file| file.blob.clone()));
     let old_blobs = rows::load_blobs(tx, &vault.id, &ids).await?;
-    let mut ledger = Ledger { limit: vault.limit, totals: vault.totals, blobs: old_blobs.clone() };
+    let mut ledger = Ledger {
+        limit: vault.limit,
+        admits_fallbacks: vault.admits_fallbacks,
+        totals: vault.totals,
+        blobs: old_blobs.clone(),
+    };
     let mut seq = vault.head_seq;
 
     let mut files = Vec::new();
@@ -119,11 +124,15 @@ pub(super) async fn refresh(
     rows::save_blobs(tx, &vault.id, blobs).await?;
     vault.save_totals(tx, ledger.totals, seq).await?;
     let has_rejected_files = ledger.totals.rejected_bytes > 0;
-    if has_rejected_files {
+    if has_rejected_files || vault.is_site() {
         rows::discount_rejected(tx, &vault.id, &admitted_blobs).await?;
     }
-    if has_rejected_files || ledger.totals.used_bytes < vault.totals.used_bytes {
-        vault.queue_rejected_files_of_owner(tx).await?;
+    let had_rejected_files = vault.totals.rejected_bytes > 0;
+    if has_rejected_files
+        || had_rejected_files
+        || ledger.totals.used_bytes < vault.totals.used_bytes
+    {
+        vault.queue_rebalance_of_owner(tx).await?;
     }
     Ok(())
 }

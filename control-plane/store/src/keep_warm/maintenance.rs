@@ -7,13 +7,26 @@ use super::{
     model::{KeepWarm, WarmDefaults},
     vault::{Scan, WarmVault},
 };
-use crate::{Commit, Store, StoreError, Tx, db::states::with_states, sql};
+use crate::{
+    Commit, Store, StoreError, Tx,
+    db::{statement::Statement, states::with_states},
+    sql,
+};
 
 /// Maximum number of files in one step.
 const STEP_FILES: u16 = 250;
 
 /// How long removals stay in the feed. An edge that is away for longer lists the whole set again.
 const REMOVAL_RETENTION_MS: u64 = 24 * 3_600_000;
+
+/// A way to bring a vault in line with its owner's allowance.
+#[derive(Clone, Copy)]
+enum Rebalance {
+    AdmitCurrent,
+    AdmitFallbacks,
+    EvictCurrent,
+    EvictFallbacks,
+}
 
 impl Store {
     /// Saves the configured defaults, for every control plane. Call it at startup, before the log is written.
@@ -133,23 +146,37 @@ async fn scan_batch(tx: &mut Tx, vault: &WarmVault) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns files to evict if the owner exceeds the allowance, or else rejected files that now fit.
+/// Returns the next files to evict or to admit. Fallback assets are evicted first, and admitted last.
 async fn names_to_rebalance(tx: &mut Tx, vault: &WarmVault) -> Result<Vec<Vec<u8>>, StoreError> {
     let free_bytes = vault.limit - vault.totals.used_bytes;
-    let select = if free_bytes < 0 {
-        // A quilt is freed only with its last file, so its files leave together.
-        sqlx::query_scalar(with_states!(
-            "SELECT name FROM warm_files WHERE vault = $1 AND state = {warm.admitted} \
-             ORDER BY blob DESC LIMIT $2"
-        ))
+    let steps = if free_bytes < 0 {
+        [Rebalance::EvictFallbacks, Rebalance::EvictCurrent]
+    } else if vault.admits_fallbacks {
+        [Rebalance::AdmitCurrent, Rebalance::AdmitFallbacks]
     } else {
-        sqlx::query_scalar(
-            with_states!("SELECT name FROM warm_files WHERE cost <= $1 AND vault = $2 AND state = {warm.rejected} \
-             ORDER BY cost LIMIT $3"),
-        )
-        .bind(free_bytes)
+        [Rebalance::AdmitCurrent, Rebalance::EvictFallbacks]
     };
-    Ok(select.bind(&vault.id).bind(i64::from(STEP_FILES)).fetch_all(&mut **tx).await?)
+    for step in steps {
+        let mut select = Statement::new(tx, "SELECT name FROM warm_files WHERE vault = ");
+        select.bind(&vault.id).push(" AND state = ").push(match step {
+            Rebalance::AdmitCurrent => with_states!("{warm.rejected}"),
+            Rebalance::AdmitFallbacks => with_states!("{warm.rejected_fallback}"),
+            Rebalance::EvictCurrent => with_states!("{warm.admitted}"),
+            Rebalance::EvictFallbacks => with_states!("{warm.admitted_fallback}"),
+        });
+        if matches!(step, Rebalance::AdmitCurrent | Rebalance::AdmitFallbacks) {
+            select.push(" AND cost > 0 AND cost <= ").bind(free_bytes).push(" ORDER BY cost");
+        } else {
+            // A quilt is freed only with its last file, so its files leave together.
+            select.push(" ORDER BY blob DESC");
+        }
+        select.push(" LIMIT ").bind(i64::from(STEP_FILES));
+        let names = select.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?;
+        if !names.is_empty() {
+            return Ok(names);
+        }
+    }
+    Ok(Vec::new())
 }
 
 async fn prune_removals(tx: &mut Tx, before_ms: u64) -> Result<(), StoreError> {

@@ -29,6 +29,7 @@ from_row! {
         length: i64,
         walrus_length: i64,
         is_stored: i64,
+        is_fallback: i64,
     }
 }
 
@@ -47,7 +48,7 @@ impl VersionRow {
         };
         let blob = if blob_size > 0 { self.content[..32].to_vec() } else { Vec::new() };
         let is_quilt = matches!(content, Some(ContentId::Patch(_)));
-        ServedFile { length, blob, blob_size, is_quilt }
+        ServedFile { length, blob, blob_size, is_quilt, is_fallback: self.is_fallback != 0 }
     }
 }
 
@@ -71,8 +72,15 @@ pub(super) async fn load_served(
         return Ok(BTreeMap::new());
     }
     let mut select = with_keys(tx, names);
+    let live = vault.deploys.split_once(',').map(|(live, _)| live);
+    if let Some(live) = live {
+        select.push("SELECT CAST(CASE WHEN EXISTS (SELECT 1 FROM deploy_files d WHERE d.deploy = ");
+        select.bind(live).push(" AND d.name = f.name) THEN 0 ELSE 1 END AS BIGINT)");
+    } else {
+        select.push("SELECT CAST(0 AS BIGINT)");
+    }
     select.push(with_states!(concat!(
-        "SELECT f.name, b.content, b.length, b.walrus_length, CAST(CASE WHEN ",
+        " AS is_fallback, f.name, b.content, b.length, b.walrus_length, CAST(CASE WHEN ",
         is_served_by_id!(),
         " THEN 1 ELSE 0 END AS BIGINT) AS is_stored FROM k CROSS JOIN files f CROSS JOIN blobs b \
          WHERE f.name = k.id AND f.trashed_at_ms = 0 AND b.id = (SELECT s.blob FROM versions s \
@@ -82,7 +90,7 @@ pub(super) async fn load_served(
         is_served_from_spool!(),
         ") AND "
     )));
-    if let Some((live, _)) = vault.deploys.split_once(',') {
+    if let Some(live) = live {
         select.push(
             "EXISTS (SELECT 1 FROM deploy_files d WHERE d.name = f.name \
              AND d.digest = COALESCE(s.plain_digest, b.digest) AND d.deploy IN ",
@@ -115,6 +123,8 @@ pub(super) async fn load_files(
         let state = match state {
             1 => FileState::Admitted,
             2 => FileState::Rejected { cost },
+            3 => FileState::AdmittedFallback,
+            4 => FileState::RejectedFallback { cost },
             _ => FileState::Removed,
         };
         entries.insert(name, FileEntry { state, blob, length, seq });
@@ -163,6 +173,8 @@ pub(super) async fn save_files(
             FileState::Removed => row.bind(0_i64).bind(0_i64),
             FileState::Admitted => row.bind(1_i64).bind(0_i64),
             FileState::Rejected { cost } => row.bind(2_i64).bind(cost),
+            FileState::AdmittedFallback => row.bind(3_i64).bind(0_i64),
+            FileState::RejectedFallback { cost } => row.bind(4_i64).bind(cost),
         };
     });
     insert.push(
@@ -211,7 +223,8 @@ pub(super) async fn discount_rejected(
     let mut update = with_keys(tx, blobs);
     update.push("UPDATE warm_files SET cost = ").bind(NAME_BYTES).push(with_states!(
         " WHERE (vault, name) IN (SELECT w.vault, w.name FROM k CROSS JOIN warm_files w \
-         WHERE w.state = {warm.rejected} AND w.blob = k.id AND w.vault = "
+         WHERE w.state IN ({warm.rejected}, {warm.rejected_fallback}) \
+         AND w.blob = k.id AND w.vault = "
     ));
     update.bind(vault).push(")");
     update.build().execute(&mut **tx).await?;

@@ -5,7 +5,7 @@ use wcdn_proto::pb::edge::v1::Restriction;
 use super::{admission::Totals, model::KeepWarm};
 use crate::{
     StoreError, Tx,
-    db::row::from_row,
+    db::{row::from_row, states::with_states},
     now_ms, sql,
     tenants::restriction::{decode_restriction, restriction_of_vault},
 };
@@ -51,6 +51,8 @@ pub(super) struct WarmVault {
     pub(super) totals: Totals,
     /// The allowance, less the charge for the owner's other vaults.
     pub(super) limit: i64,
+    /// False while a current file in any of the owner's vaults exceeds the allowance.
+    pub(super) admits_fallbacks: bool,
     /// The number of the last change to any vault.
     pub(super) head_seq: i64,
 }
@@ -68,6 +70,7 @@ from_row! {
         rejected_bytes: i64,
         allowance: i64,
         owner_bytes: i64,
+        vaults_over_allowance: i64,
         seq: i64,
     }
 }
@@ -76,7 +79,8 @@ impl WarmVault {
     pub(super) async fn load(tx: &mut Tx, id: &str) -> Result<Self, StoreError> {
         let select = sqlx::query_as(concat!(
             "SELECT v.owner, v.regions, v.deploys, v.scan, v.scan_after, v.used_bytes, v.blob_bytes, \
-             v.pending_bytes, v.rejected_bytes, h.seq, ",
+             v.pending_bytes, v.rejected_bytes, h.seq, (SELECT COUNT(*) FROM warm_vaults o \
+             WHERE o.owner = v.owner AND o.rejected_bytes > 0) AS vaults_over_allowance, ",
             owner_columns!(),
             " FROM warm_vaults v CROSS JOIN warm_head h WHERE v.vault = $1 AND h.one = 1"
         ));
@@ -95,6 +99,7 @@ impl WarmVault {
             scan_after: row.scan_after.unwrap_or_default(),
             totals: Totals { used_bytes, blob_bytes, pending_bytes, rejected_bytes },
             limit: row.allowance - (row.owner_bytes - used_bytes),
+            admits_fallbacks: row.vaults_over_allowance == 0,
             head_seq: row.seq,
         })
     }
@@ -125,9 +130,6 @@ impl WarmVault {
         } else {
             return Ok(self);
         };
-        if *owner != self.owner {
-            self.queue_rejected_files_of_owner(tx).await?;
-        }
         sqlx::query(
             "UPDATE warm_vaults SET owner = $2, regions = $3, deploys = $4, scan = $5, \
              scan_after = NULL WHERE vault = $1",
@@ -139,6 +141,9 @@ impl WarmVault {
         .bind(scan as i64)
         .execute(&mut **tx)
         .await?;
+        if *owner != self.owner {
+            self.queue_rebalance_of_owner(tx).await?;
+        }
         Self::load(tx, &self.id).await
     }
 
@@ -167,15 +172,16 @@ impl WarmVault {
         Ok(())
     }
 
-    /// Queues the owner's vaults that have files over the allowance, which may fit now.
-    pub(super) async fn queue_rejected_files_of_owner(
-        &self,
-        tx: &mut Tx,
-    ) -> Result<(), StoreError> {
-        let update = sqlx::query(
-            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND rejected_bytes > 0 \
-             AND due_ms = 0",
-        );
+    /// Queues the owner's vaults with rejected files that may fit now, or with fallback assets that must be evicted.
+    pub(super) async fn queue_rebalance_of_owner(&self, tx: &mut Tx) -> Result<(), StoreError> {
+        let update = sqlx::query(with_states!(
+            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND due_ms = 0 \
+             AND (rejected_bytes > 0 OR (SELECT f.state FROM warm_files f \
+             WHERE f.vault = warm_vaults.vault AND f.state = CASE WHEN EXISTS \
+             (SELECT 1 FROM warm_vaults o WHERE o.owner = $2 AND o.rejected_bytes > 0) \
+             THEN {warm.admitted_fallback} ELSE {warm.rejected_fallback} END \
+             ORDER BY f.blob LIMIT 1) IS NOT NULL)"
+        ));
         update.bind(sql(now_ms())).bind(&self.owner).execute(&mut **tx).await?;
         Ok(())
     }
