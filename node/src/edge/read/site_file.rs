@@ -84,12 +84,12 @@ async fn fetch_checked(
         file.set_expired(false);
         // The fetch for the check fills the cache, but this request is still a miss.
         match (found.facts.result, missed_at) {
-            (CacheResult::Hit(level), Some(origin)) => {
+            (CacheResult::Hit(level), Some((origin, exact_origin))) => {
                 (found.facts.result, found.facts.source) = (CacheResult::Miss(level), origin);
-                found.facts.exact_source = None;
+                found.facts.exact_source = exact_origin;
             }
             (CacheResult::Hit(_), None) => {}
-            _ => missed_at = Some(found.facts.source),
+            _ => missed_at = Some((found.facts.source, found.facts.exact_source)),
         }
         let (input, in_memory) = match found.source {
             ByteSource::Memory(ref entry) if is_checked_entry(file, entry) => return Ok(found),
