@@ -13,8 +13,9 @@ use super::{
     error::FillError,
     receive::PartialBody,
     slicing::Slicer,
-    task::{LONG_PROOF_PATIENCE, Task},
+    task::Task,
     upstream::Download,
+    verification::LONG_PROOF_PATIENCE,
 };
 use crate::{cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason};
 

@@ -24,14 +24,13 @@ use super::{
     from_regions::RegionLookup,
     handover::Handover,
     hedge::PendingRequest,
-    ranges::MIN_SEEK_BYTES,
     request::{FillRequest, FillSource},
     state::{Outcome, State},
     upstream::Upstream,
     verification::BodyVerdict,
 };
 use crate::{
-    cache::{fill::metrics::FillResult, length, negative::Refusal},
+    cache::{fill::metrics::FillResult, negative::Refusal},
     content::{
         Source, UnavailableReason,
         media_type::{self, MediaType, SNIFFED},
@@ -68,9 +67,6 @@ pub(super) struct Task {
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
     pub(super) region_lookup: RegionLookup,
 }
-
-/// How long a fill waits for the hashes of a blob that is served in slices.
-pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
 const LITTLE: u64 = 1 << 20;
@@ -328,45 +324,6 @@ impl Task {
                     self.restart(&failover)?;
                 }
             }
-        }
-    }
-
-    /// The hashes of the blob, asked for once.
-    pub(super) fn coming(&self) -> Option<&PendingHashes> {
-        let request = || {
-            let pending = self.shared.verifier.ask(self.fill.key.id)?;
-            if self.fill.reads.has_seek_beyond(MIN_SEEK_BYTES) {
-                pending.hedge_now();
-            }
-            Some(pending)
-        };
-        self.proof.get_or_init(request).as_ref()
-    }
-
-    /// Whether slices of a large blob of `total` bytes can be proved: that is worth a wait, since it decides for all of them.
-    async fn proves_slices(&self, total: u64) -> bool {
-        let is_verified = length::cached(&self.shared.cache, self.fill.key.id)
-            .is_some_and(|(known, level)| known == total && level.is_verified());
-        if self.is_verified_by_cid() || is_verified && self.shared.cache.disk().is_some() {
-            return true;
-        }
-        match self.coming().filter(|_| self.shared.limits.proves_rows) {
-            Some(coming) => {
-                let hashes = coming.within(LONG_PROOF_PATIENCE).await;
-                hashes.is_some_and(|hashes| hashes.length() == total)
-            }
-            None => false,
-        }
-    }
-
-    /// Whether the blob is proved to be so long.
-    pub(super) async fn is_long(&self, total: u64) -> bool {
-        match self.coming() {
-            Some(coming) => coming
-                .wait_until_overdue(self.shared.limits.hash_wait)
-                .await
-                .is_some_and(|hashes| hashes.length() == total),
-            None => false,
         }
     }
 

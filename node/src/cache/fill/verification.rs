@@ -1,6 +1,9 @@
 //! Verification of a received body, and creation of its cache entry.
 
-use std::{sync::Arc, time::SystemTime};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use bytes::Bytes;
 use http::HeaderValue;
@@ -9,12 +12,15 @@ use super::{
     assemble::{Assembly, Source as From},
     error::FillError,
     failover::Failover,
+    ranges::MIN_SEEK_BYTES,
     task::Task,
 };
 use crate::{
+    cache::length,
     content::{etag, media_type},
     entry::{Entry, Level, Part, Record, budget::Reservation},
     overload::ShedReason,
+    storage_nodes::PendingHashes,
     verify::{Finding, Verdict},
 };
 
@@ -26,7 +32,49 @@ pub(super) enum BodyVerdict {
     Corrupt(Vec<From>),
 }
 
+/// How long a fill waits for the hashes of a blob that is served in slices.
+pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
+
 impl Task {
+    /// The hashes of the blob, asked for once.
+    pub(super) fn coming(&self) -> Option<&PendingHashes> {
+        let request = || {
+            let pending = self.shared.verifier.ask(self.fill.key.id)?;
+            if self.fill.reads.has_seek_beyond(MIN_SEEK_BYTES) {
+                pending.hedge_now();
+            }
+            Some(pending)
+        };
+        self.proof.get_or_init(request).as_ref()
+    }
+
+    /// Whether slices of a large blob of `total` bytes can be proved: that is worth a wait, since it decides for all of them.
+    pub(super) async fn proves_slices(&self, total: u64) -> bool {
+        let is_verified = length::cached(&self.shared.cache, self.fill.key.id)
+            .is_some_and(|(known, level)| known == total && level.is_verified());
+        if self.is_verified_by_cid() || is_verified && self.shared.cache.disk().is_some() {
+            return true;
+        }
+        match self.coming().filter(|_| self.shared.limits.proves_rows) {
+            Some(coming) => {
+                let hashes = coming.within(LONG_PROOF_PATIENCE).await;
+                hashes.is_some_and(|hashes| hashes.length() == total)
+            }
+            None => false,
+        }
+    }
+
+    /// Whether the blob is proved to be so long.
+    pub(super) async fn is_long(&self, total: u64) -> bool {
+        match self.coming() {
+            Some(coming) => coming
+                .wait_until_overdue(self.shared.limits.hash_wait)
+                .await
+                .is_some_and(|hashes| hashes.length() == total),
+            None => false,
+        }
+    }
+
     /// Verifies an assembled body, unless another node has attested it, and builds its entry.
     pub(super) async fn verify_body(
         &self,
