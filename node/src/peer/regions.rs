@@ -57,7 +57,7 @@ pub(crate) enum Offer {
 const MAX_QUERIED: usize = 4;
 
 /// Largest body that comes with a lookup. That saves a round trip, but every region that has the body sends it.
-const MAX_INLINE_BYTES: u64 = 32 << 10;
+pub(crate) const MAX_INLINE_BYTES: u64 = 32 << 10;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -22,6 +22,7 @@ use super::{
     from_peers::Route,
     task::Task,
     upstream::Download,
+    verification::LONG_PROOF_PATIENCE,
 };
 use crate::{
     content::{ServedFrom, Source},
@@ -29,7 +30,7 @@ use crate::{
     event_log::metrics::Tier,
     peer::{
         client,
-        regions::{Offer, Regions, Turn},
+        regions::{MAX_INLINE_BYTES, Offer, Regions, Turn},
         wire::Ask,
     },
     verify::Verdict,
@@ -60,6 +61,10 @@ enum RegionCopy {
 /// How many more head starts a region gets after it has offered the blob.
 const OFFER_HEAD_STARTS: u32 = 5;
 
+/// Largest blob whose ID is computed without waiting for its hashes. A larger one needs a second round trip, during
+/// which the hashes usually arrive.
+const MAX_RECOMPUTED_BYTES: u64 = MAX_INLINE_BYTES;
+
 /// How long a turn outlasts its fetch, so that other regions wait until the content is on disk.
 const TURN_LINGER: Duration = Duration::from_secs(1);
 
@@ -86,7 +91,14 @@ impl Fills {
         if self.find_in_region(&ask, 0).await.is_found() {
             return None;
         }
-        regions.wait_for_turn(&ask).await
+        let turn = regions.wait_for_turn(&ask).await;
+        if turn.is_none()
+            && let Some(hashes) = self.request_hashes(key.id)
+        {
+            // Otherwise the fill would compute the ID, or give up on the other region, to save time that no viewer needs.
+            hashes.within(LONG_PROOF_PATIENCE).await;
+        }
+        turn
     }
 
     /// Releases the turn of a successful fetch.
@@ -179,11 +191,26 @@ impl Task {
 
     /// Verifies a whole blob without attestations, because its sender could have made them.
     pub(super) async fn verify_locally(&self, entry: &Arc<Entry>) -> Verdict {
-        let hashes = match self.coming() {
-            Some(pending) => pending.wait_until_overdue(self.shared.limits.hash_wait).await,
-            None => None,
+        let Shared { verifier, limits, .. } = &*self.shared;
+        let id = self.fill.key.id;
+        let Some(pending) = self.coming() else {
+            return verifier.check(id, Arc::clone(entry)).await;
         };
-        self.shared.verifier.prove(self.fill.key.id, Arc::clone(entry), hashes).await
+        // Storage nodes can be slower than the other region, so computing the ID competes with them.
+        if entry.record().length <= MAX_RECOMPUTED_BYTES && pending.now().is_none() {
+            tokio::select! {
+                biased;
+                Some(_) = pending.within(LONG_PROOF_PATIENCE) => {}
+                verdict = verifier.check(id, Arc::clone(entry)) => {
+                    // If the queue is full, the hashes may still arrive.
+                    if !matches!(verdict, Verdict::Busy) {
+                        return verdict;
+                    }
+                }
+            }
+        }
+        let hashes = pending.wait_until_overdue(limits.hash_wait).await;
+        verifier.prove(id, Arc::clone(entry), hashes).await
     }
 
     async fn search_regions(&self, regions: &Regions) -> Option<RegionCopy> {
@@ -241,8 +268,12 @@ impl Task {
         let total = offer.total();
         // Anything less than a whole blob can be verified only with the hashes from storage nodes.
         let is_whole = ask.key.part == Part::Whole && total <= limits.whole;
-        if !is_whole && limits.checks && !self.is_long(total).await {
-            return None;
+        if !is_whole && limits.checks {
+            // Aggregators start during this wait, so it can outlast a silent storage node.
+            let hashes = self.coming()?.within(LONG_PROOF_PATIENCE.max(limits.hash_wait)).await?;
+            if hashes.length() != total {
+                return None;
+            }
         }
         if matches!(ask.key.part, Part::Whole | Part::Probe) && total > limits.whole {
             self.asked.get_or_init(|| log.positions.known());

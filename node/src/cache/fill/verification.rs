@@ -91,7 +91,9 @@ impl Task {
                 self.shared.verifier.proved();
                 Some(Verdict::Match)
             }
-            Part::Whole if self.is_from_region() => Some(self.verify_locally(&entry).await),
+            Part::Whole if self.is_from_region() => {
+                Some(Box::pin(self.verify_locally(&entry)).await)
+            }
             Part::Whole if self.is_vouched_for(attested, total, &digest) => None,
             Part::Whole => self.check(&entry).await,
             // A probe needs only the length verified.
