@@ -22,7 +22,7 @@ use wcdn_types::{BlobId, NodeId};
 use super::{
     attestation::LENGTH,
     cached::{self, Cached},
-    connection::{Connection, Dialer},
+    connection::{Connection, Dialer, Windows},
     error::PeerError,
     wire::{self, Ask, Found},
 };
@@ -57,6 +57,8 @@ pub struct Peer {
     address: SocketAddr,
     health: Mutex<Health>,
     connection: Connection,
+    /// Carries bodies for other regions. They are read slowly, and would use up the main connection's window.
+    relay_connection: Connection,
     in_flight: AtomicUsize,
     context: Arc<Context>,
 }
@@ -89,10 +91,21 @@ const ON_THE_WAY: Duration = Duration::from_millis(250);
 /// given time to find it.
 const IDLE: u32 = 2;
 
+/// Bytes of a relayed body that can arrive before they are read.
+pub(crate) const RELAY_WINDOW: u64 = Windows::LOCAL.stream as u64;
+
 impl Peer {
     pub(super) fn new(node: NodeId, address: SocketAddr, context: Arc<Context>) -> Self {
         let (health, in_flight) = (Mutex::default(), AtomicUsize::new(0));
-        Self { node, address, health, connection: Connection::new(address), in_flight, context }
+        Self {
+            node,
+            address,
+            health,
+            connection: Connection::new(address),
+            relay_connection: Connection::new(address),
+            in_flight,
+            context,
+        }
     }
 
     /// Its name.
@@ -166,7 +179,21 @@ impl Peer {
 
     /// Requests content only if it is already cached. Any failure is a miss.
     pub(crate) async fn open_cached(self: Arc<Self>, ask: &Ask, max_body: u64) -> Cached {
-        match Box::pin(self.cached_head(ask, max_body)).await {
+        self.open_cached_on(&self.connection, ask, max_body).await
+    }
+
+    /// Like [`Self::open_cached`], for a large body that is forwarded to another region.
+    pub(crate) async fn open_for_relay(self: Arc<Self>, ask: &Ask, max_body: u64) -> Cached {
+        self.open_cached_on(&self.relay_connection, ask, max_body).await
+    }
+
+    async fn open_cached_on(
+        self: &Arc<Self>,
+        connection: &Connection,
+        ask: &Ask,
+        max_body: u64,
+    ) -> Cached {
+        match Box::pin(self.cached_head(connection, ask, max_body)).await {
             Ok(response) => {
                 self.context.metrics.request(response.outcome());
                 response
@@ -199,14 +226,20 @@ impl Peer {
 
     async fn head(self: Arc<Self>, ask: &Ask) -> Result<Download, PeerError> {
         let request = self.take()?;
-        let response = self.send(ask.to_request(&self.context.me), ask.patience).await?;
+        let response =
+            self.send(&self.connection, ask.to_request(&self.context.me), ask.patience).await?;
         Download::new(request, ask, response)
     }
 
-    async fn cached_head(self: &Arc<Self>, ask: &Ask, max_body: u64) -> Result<Cached, PeerError> {
+    async fn cached_head(
+        self: &Arc<Self>,
+        connection: &Connection,
+        ask: &Ask,
+        max_body: u64,
+    ) -> Result<Cached, PeerError> {
         let request = self.take()?;
         let message = cached::to_request(ask, &self.context.me, max_body);
-        let response = self.send(message, ask.patience).await?;
+        let response = self.send(connection, message, ask.patience).await?;
         if response.status() == http::StatusCode::NO_CONTENT {
             self.served();
             return Ok(Cached::read(response.headers()));
@@ -217,14 +250,15 @@ impl Peer {
 
     async fn send(
         &self,
+        connection: &Connection,
         request: http::Request<Empty<Bytes>>,
         patience: Duration,
     ) -> Result<http::Response<Incoming>, PeerError> {
-        let mut sender = self.connection.sender(&self.context.dialer).await?;
+        let mut sender = connection.sender(&self.context.dialer).await?;
         let patience = patience.saturating_add(ON_THE_WAY);
         let sending = sender.send_request(request);
         let Ok(answered) = timeout(patience, sending).await else {
-            self.connection.forget();
+            connection.forget();
             return Err(PeerError::Silent(patience));
         };
         answered.map_err(PeerError::Lost)

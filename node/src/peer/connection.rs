@@ -60,7 +60,7 @@ pub(super) enum ConnectionError {
 /// that its fill has reserved.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Windows {
-    stream: u32,
+    pub(super) stream: u32,
     connection: u32,
 }
 
@@ -68,7 +68,7 @@ impl Windows {
     pub(super) const LOCAL: Self = Self { stream: 512 << 10, connection: 8 << 20 };
 
     /// Returns the windows for a long link, which carries one window per round trip. They are a small share of
-    /// `cache_memory`, because a body can arrive before its fill has reserved memory.
+    /// `cache_memory`, from which each transfer reserves its window.
     pub(super) fn between_regions(cache_memory: u64) -> Self {
         let share = u32::try_from(cache_memory / 32).unwrap_or(u32::MAX);
         let connection = share.clamp(1 << 20, 32 << 20);

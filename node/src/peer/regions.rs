@@ -42,6 +42,8 @@ pub(crate) struct Regions {
     pub(crate) head_start: Duration,
     /// Timeout for the headers of a response.
     pub(crate) timeout: Duration,
+    /// Bytes of one body that can arrive before they are read.
+    pub(crate) window: u64,
 }
 
 /// A region's positive response to a lookup.
@@ -106,6 +108,7 @@ impl Regions {
             misses: Mutex::default(),
             head_start: config.liveness.scale(config.region_fills.head_start.duration()),
             timeout,
+            window: context.dialer.windows.stream.into(),
         }
     }
 

@@ -26,7 +26,7 @@ use super::{
 };
 use crate::{
     content::{ServedFrom, Source},
-    entry::{Entry, Key, Part},
+    entry::{Entry, Key, Part, budget::Reservation},
     event_log::metrics::Tier,
     peer::{
         client,
@@ -45,13 +45,15 @@ pub(super) struct RegionLookup {
     released: CancellationToken,
     /// The response that the fill reads next.
     opened: Mutex<Option<Box<client::Download>>>,
+    /// Memory for the unread bytes of that response, until the fill reserves the whole body.
+    pub(super) window: Mutex<Option<Reservation>>,
     /// The purge token of that response. It replaces the token of an earlier aggregator request.
     pub(super) token: OnceLock<Position>,
 }
 
 /// The result of a successful lookup.
 enum RegionCopy {
-    Body(Box<client::Download>, Position),
+    Body(Box<client::Download>, Position, Reservation),
     /// The blob must be read in slices. Its length is verified.
     Large {
         total: u64,
@@ -159,12 +161,13 @@ impl Task {
             },
         };
         drop(assembling);
-        let (download, token) = match copy {
-            RegionCopy::Body(download, token) => (download, token),
+        let (download, token, window) = match copy {
+            RegionCopy::Body(download, token, window) => (download, token, window),
             RegionCopy::Large { total } => return Err(Stop::Large { total }),
         };
         lookup.token.get_or_init(|| token);
         *lookup.opened.lock() = Some(download);
+        *lookup.window.lock() = Some(window);
         self.fill.state.send_modify(|state| {
             state.restart();
             state.is_from_region = true;
@@ -231,7 +234,8 @@ impl Task {
         }
         let offer = self.release_after(regions.head_start, Box::pin(regions.find(&ask))).await?;
         let delay = regions.head_start.saturating_mul(OFFER_HEAD_STARTS);
-        let copy = self.release_after(delay, Box::pin(self.accept_offer(offer, &ask))).await;
+        let accepting = Box::pin(self.accept_offer(regions, offer, &ask));
+        let copy = self.release_after(delay, accepting).await;
         copy.filter(|_| self.has_no_bytes())
     }
 
@@ -262,7 +266,7 @@ impl Task {
         step.await
     }
 
-    async fn accept_offer(&self, offer: Offer, ask: &Ask) -> Option<RegionCopy> {
+    async fn accept_offer(&self, regions: &Regions, offer: Offer, ask: &Ask) -> Option<RegionCopy> {
         let limits = &self.shared.limits;
         let log = self.shared.cache.log();
         let total = offer.total();
@@ -282,9 +286,12 @@ impl Task {
         if !self.has_no_bytes() {
             return None;
         }
+        let part = ask.key.part.range(total, ask.slice);
+        let window =
+            self.shared.cache.reserve_by_size(regions.window.min(part.end - part.start))?;
         let download = offer.open(ask).await?;
         let token = self.local_token(download.found().token)?;
         let is_current = token >= ask.least && log.admits(&ask.key.id, token, Tier::Peer);
-        is_current.then_some(RegionCopy::Body(download, token))
+        is_current.then_some(RegionCopy::Body(download, token, window))
     }
 }

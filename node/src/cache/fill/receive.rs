@@ -258,6 +258,7 @@ impl Task {
     /// Blobs that arrive share a part of the memory: whoever asks for many large ones and leaves would else have evicted
     /// everything. Slices of larger ones have no part in it, since the responses that they are for have begun.
     pub(super) fn make_room(&self, bytes: u64) -> Option<Reservation> {
+        *self.region_lookup.window.lock() = None;
         if self.fill.key.part == Part::Whole {
             let mut share = self.share.lock();
             // That of a body that was begun before, and dropped.

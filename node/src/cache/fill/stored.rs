@@ -13,10 +13,11 @@ use crate::{
         redis::FIND_COST,
     },
     content::Source,
-    entry::{Key, Part, Record, SLICE},
+    entry::{Key, Part, Record, SLICE, budget::Reservation},
     peer::{
         cached::Cached,
-        client::Download,
+        client::{Download, RELAY_WINDOW},
+        regions::MAX_INLINE_BYTES,
         wire::{Ask, Found},
     },
 };
@@ -55,8 +56,16 @@ impl Fills {
         }
         let peers = self.shared.peers.as_ref().map(|peers| peers.likely_holders(&ask.key));
         for peer in peers.unwrap_or_default() {
-            match peer.open_cached(ask, max_body).await {
-                Cached::Body(download) => return relay(download),
+            let response = if max_body > MAX_INLINE_BYTES {
+                peer.open_for_relay(ask, max_body).await
+            } else {
+                peer.open_cached(ask, max_body).await
+            };
+            match response {
+                Cached::Body(download) => {
+                    let window = self.shared.cache.reserve(max_body.min(RELAY_WINDOW));
+                    return window.map_or(Cached::Missing, |window| relay(download, window));
+                }
                 Cached::Held { total } => return Cached::Held { total },
                 Cached::Fetching => result = Cached::Fetching,
                 Cached::Missing => {}
@@ -166,11 +175,11 @@ fn body(record: &Record, source: Source, payload: PayloadSource) -> StoredCopy {
     Cached::Body(Box::new(StoredBody { found, payload, record }))
 }
 
-fn relay(download: Box<Download>) -> StoredCopy {
+fn relay(download: Box<Download>, window: Reservation) -> StoredCopy {
     let found = Found { source: Source::Peer, ..*download.found() };
-    let pieces = stream::try_unfold(download, |mut download| async move {
+    let pieces = stream::try_unfold((download, window), |(mut download, window)| async move {
         let piece = download.next().await.map_err(|_| interrupted());
-        piece.map(|piece| piece.map(|piece| (piece, download)))
+        piece.map(|piece| piece.map(|piece| (piece, (download, window))))
     });
     let payload = PayloadSource::from_byte_stream(pieces);
     Cached::Body(Box::new(StoredBody { found, payload, record: None }))
