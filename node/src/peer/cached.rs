@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! GET /cached/v1/{id}/{part}    with the headers of an ordinary request
-//!     wcdn-max-body: 32768      a longer body is only announced
+//!     wcdn-max-body: 32768      a longer body is only announced; 0 from another region marks a background fetch
 //!     wcdn-columns: 3-5         replaces the part with a file of a quilt; `wcdn-total` is then the length of the body
 //!
 //! 200 as for an ordinary request
-//! 204 wcdn-cached: {length of the blob} | fetching | missing
+//! 204 wcdn-cached: {length of the blob} | fetching | throttled | missing
 //! ```
 //!
 //! Older edges return 400.
@@ -28,6 +28,8 @@ pub(crate) enum Cached<B = Box<Download>> {
     Held { total: u64 },
     /// The content is not cached, but a fetch is running or about to start.
     Fetching,
+    /// Another region has the content, but is at its egress limit.
+    Throttled,
     /// The content is not available from this cache. It may exist on Walrus.
     Missing,
 }
@@ -48,6 +50,7 @@ impl<B> Cached<B> {
             Self::Body(_) => "found",
             Self::Held { .. } => "held",
             Self::Fetching => "fetching",
+            Self::Throttled => "throttled",
             Self::Missing => "missing",
         }
     }
@@ -65,6 +68,7 @@ impl<B> Cached<B> {
     pub(super) fn read(headers: &HeaderMap) -> Self {
         match headers.get(CACHED).and_then(|value| value.to_str().ok()).unwrap_or_default() {
             "fetching" => Self::Fetching,
+            "throttled" => Self::Throttled,
             other => other.parse().map_or(Self::Missing, |total| Self::Held { total }),
         }
     }

@@ -126,7 +126,7 @@ impl Regions {
             match response {
                 Cached::Body(download) => return Some(Offer::Inline(download)),
                 Cached::Held { total } => return Some(Offer::Held { total, holder }),
-                Cached::Fetching | Cached::Missing => {}
+                Cached::Fetching | Cached::Throttled | Cached::Missing => {}
             }
         }
         self.record_miss(ask.key);

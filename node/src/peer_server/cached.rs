@@ -58,19 +58,32 @@ impl Server {
         let is_quilt_part = matches!(ask.key.part, Part::Patch { .. });
         let copy = match &self.region_port {
             Some(RegionPort { egress, quilts }) => {
-                egress.check().map_err(|wait| Refusal::Busy(Some(wait)))?;
+                let is_background = max_body == 0;
+                // At the limit, the requester still needs to know whether there is a copy to wait for.
+                let max_body = if egress.has_capacity() { max_body } else { 0 };
                 // The peer that has the copy may lag behind this edge.
                 ask.least = ask.least.max(self.log.removed.least(&ask.key.id));
                 // A hung peer must time out before the requester ejects this region.
                 ask.patience = ask.patience.min(self.patience) / 2;
-                match quilts {
+                let copy = match quilts {
                     _ if !is_quilt_part => self.fills.find_in_region(&ask, max_body).await,
                     Some(quilts) => {
                         let copy = quilts.find_for_region(&ask, place.account(), max_body).await;
                         copy.unwrap_or(Cached::Missing)
                     }
                     None => Cached::Missing,
-                }
+                };
+                let is_admitted = match &copy {
+                    Cached::Body(body) => egress.take(body_length(&ask, body.found.total)),
+                    Cached::Held { total } if is_background => {
+                        // Each slice of a large blob gets its own offer.
+                        let is_sliced = ask.key.part == Part::Whole && *total > self.fills.whole();
+                        egress.offer(if is_sliced { 0 } else { body_length(&ask, *total) })
+                    }
+                    Cached::Held { .. } => egress.has_capacity(),
+                    _ => true,
+                };
+                if is_admitted { copy } else { Cached::Throttled }
             }
             None if is_quilt_part => return Err(Refusal::Malformed),
             None => self.fills.find_on_edge(&ask, max_body).await,
@@ -88,9 +101,12 @@ impl Server {
         let found = body.found;
         let part = cached::framing(&ask).key.part.range(found.total, ask.slice);
         let range = part.start + ask.start..part.end;
-        if let Some(RegionPort { egress, .. }) = &self.region_port {
-            egress.take(range.end - range.start).map_err(|wait| Refusal::Busy(Some(wait)))?;
-        }
         Ok(self.give(ask.key, Answer { found, range, held: Held::Stored(body), guard, place }))
     }
+}
+
+/// Returns how many bytes `ask` requests of content that is `total` bytes long.
+fn body_length(ask: &Ask, total: u64) -> u64 {
+    let part = cached::framing(ask).key.part.range(total, ask.slice);
+    (part.end - part.start).saturating_sub(ask.start)
 }

@@ -68,7 +68,7 @@ impl Fills {
                 }
                 Cached::Held { total } => return Cached::Held { total },
                 Cached::Fetching => result = Cached::Fetching,
-                Cached::Missing => {}
+                Cached::Throttled | Cached::Missing => {}
             }
         }
         Box::pin(self.find_in_redis(ask, max_body)).await.unwrap_or(result)

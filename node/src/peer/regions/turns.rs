@@ -33,6 +33,7 @@ enum Rival {
     Idle,
     FetchingWithLowerRank,
     FetchingWithHigherRank,
+    Throttled,
     Holding,
 }
 
@@ -41,21 +42,33 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait for another region's fetch.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
+const THROTTLED_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Longest wait for a region that is at its egress limit.
+const MAX_THROTTLED_WAIT: Duration = Duration::from_secs(600);
+
 impl Regions {
-    /// Waits until another region has the content, or none is fetching it.
+    /// Waits until another region can send the content, or none has it or is fetching it.
     ///
     /// # Cancel safety
     /// Cancel safe.
     pub(crate) async fn wait_for_turn(&self, ask: &Ask) -> Option<Turn> {
-        let deadline = Instant::now() + MAX_WAIT;
+        let started = Instant::now();
         let mut turn = Some(Turn::new(&self.intents, ask.key));
-        while Instant::now() < deadline {
+        loop {
             let queries = self.nearest().into_iter().map(|gateway| self.query_rival(gateway, ask));
             match join_all(queries).await.into_iter().max().unwrap_or(Rival::Idle) {
                 Rival::Holding => {
                     self.misses.lock().remove(&ask.key.id);
                     return None;
                 }
+                Rival::Throttled if started.elapsed() < MAX_THROTTLED_WAIT => {
+                    turn = None;
+                    sleep(THROTTLED_POLL_INTERVAL).await;
+                    continue;
+                }
+                Rival::Throttled => break,
+                _ if started.elapsed() >= MAX_WAIT => break,
                 Rival::Idle if turn.is_some() => break,
                 // The other fetch failed. A third region may have noticed that too, so query again.
                 Rival::Idle => turn = Some(Turn::new(&self.intents, ask.key)),
@@ -75,10 +88,12 @@ impl Regions {
     async fn query_rival(&self, gateway: Gateway, ask: &Ask) -> Rival {
         let own_rank = affinity(&ask.key.id, self.home.as_str());
         let rank = affinity(&ask.key.id, gateway.region.as_str());
-        match gateway.lookups.open_cached(ask, 0).await {
+        // Behind a load balancer, only this connection reaches the edge whose egress limit applies to a large body.
+        match gateway.bodies.open_cached(ask, 0).await {
             Cached::Body(_) | Cached::Held { .. } => Rival::Holding,
             Cached::Fetching if rank > own_rank => Rival::FetchingWithHigherRank,
             Cached::Fetching => Rival::FetchingWithLowerRank,
+            Cached::Throttled => Rival::Throttled,
             Cached::Missing => Rival::Idle,
         }
     }

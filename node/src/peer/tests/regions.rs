@@ -202,3 +202,26 @@ async fn a_viewer_does_not_wait_for_another_regions_background_fetch() {
         () = waiting => panic!("the background fetch did not wait"),
     }
 }
+
+#[tokio::test]
+async fn above_the_egress_limit_only_a_viewer_uses_the_aggregator() {
+    let blob = blob(1, 10_000);
+    let id = blob.0;
+    let [near, far] =
+        connected(&blob, |it| it.region_fills.max_egress = "1B".parse().unwrap()).await;
+    far.hold(id, &blob.1, at(1, 0));
+    assert_eq!(near.edge.get(id).await.unwrap().source, Source::Peer);
+    near.edge.cache.remove_all_of(&id);
+    tokio::select! {
+        () = near.prefetch(id) => panic!("the background fetch did not wait"),
+        () = until(|| near.metrics.requested("throttled") > 2) => {}
+    }
+    assert_eq!(near.fetches(), 0);
+    assert_eq!(near.edge.get(id).await.unwrap().source, Source::Walrus);
+
+    // Without a copy, there is nothing to wait for.
+    near.edge.cache.remove_all_of(&id);
+    far.edge.cache.remove_all_of(&id);
+    near.prefetch(id).await;
+    assert_eq!(near.fetches(), 2);
+}
