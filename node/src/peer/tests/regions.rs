@@ -1,35 +1,47 @@
 //! Fills between two regions of one edge each.
 
 use std::{
+    cell::Cell,
     net::SocketAddr,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
+use http::StatusCode;
 use prometheus_client::metrics::counter::Counter;
 use tokio::{
     net::TcpListener,
     time::{interval, timeout},
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
-use wcdn_types::{BlobId, Position, Span};
+use wcdn_types::{BlobId, ByteSize, ContentId, Position, Span};
 
 use super::{
     origin::Origin,
     scene::{KEY, PATIENCE, Scene, at, blob, without_timeouts},
 };
 use crate::{
-    cache::fill::prefetch::Prefetcher,
+    cache::{disk::Object, fill::prefetch::Prefetcher},
     config::Config,
     content::{Source, etag, media_type::MediaType},
     entry::{self, Entry, Key, Level, Part, Record},
-    peer::{attestation::Voucher, metrics::PeerMetrics, regions::Regions, tls},
+    event_log::words::Word,
+    peer::{
+        attestation::Voucher,
+        error::PeerError,
+        metrics::PeerMetrics,
+        regions::{PING_PATH, Regions},
+        state::STATE_PATH,
+        tls,
+        wire::Refusal,
+    },
     peer_server::{EgressLimit, Server, serve},
 };
 
 struct TestRegion {
     edge: Scene,
+    address: SocketAddr,
     origin: Origin,
     metrics: Arc<PeerMetrics>,
     _shutdown: DropGuard,
@@ -40,7 +52,7 @@ impl TestRegion {
         listener: TcpListener,
         other: SocketAddr,
         (id, body): &(BlobId, Bytes),
-        change: fn(&mut Config),
+        change: impl Fn(&mut Config),
     ) -> Self {
         // A scene always has a peer. This one closes every connection.
         let peer = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -55,7 +67,8 @@ impl TestRegion {
         .await;
         edge.tasks.spawn(async move { while peer.accept().await.is_ok() {} });
         let mut config = edge.config.clone();
-        config.node.region = listener.local_addr().unwrap().port().to_string().parse().unwrap();
+        let address = listener.local_addr().unwrap();
+        config.node.region = address.port().to_string().parse().unwrap();
         let other_name = other.port().to_string().parse().unwrap();
         config.region_fills.regions.insert(other_name, vec![other.to_string()]);
         let (client, server) = tls::configs(&KEY, None).unwrap();
@@ -68,7 +81,7 @@ impl TestRegion {
             .for_regions(egress, None);
         let trackers = (edge.tasks.clone(), edge.tasks.clone());
         edge.tasks.spawn(serve(server, listener, trackers, shutdown.clone(), shutdown.clone()));
-        Self { edge, origin, metrics, _shutdown: shutdown.drop_guard() }
+        Self { edge, address, origin, metrics, _shutdown: shutdown.drop_guard() }
     }
 
     /// Caches `body` as a verified copy of `id`.
@@ -98,7 +111,10 @@ impl TestRegion {
     }
 }
 
-async fn connected(blob: &(BlobId, Bytes), change: fn(&mut Config)) -> [Box<TestRegion>; 2] {
+async fn connected(
+    blob: &(BlobId, Bytes),
+    change: impl Fn(&mut Config) + Copy,
+) -> [Box<TestRegion>; 2] {
     let first = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let second = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses = [first.local_addr().unwrap(), second.local_addr().unwrap()];
@@ -224,4 +240,72 @@ async fn above_the_egress_limit_only_a_viewer_uses_the_aggregator() {
     far.edge.cache.remove_all_of(&id);
     near.prefetch(id).await;
     assert_eq!(near.fetches(), 2);
+}
+
+#[tokio::test]
+async fn a_copy_on_disk_is_sent_without_entering_memory() {
+    let blob = blob(1, 300_000);
+    let key = Key { id: blob.0, part: Part::Whole };
+    let directories = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let next_directory = Cell::new(0);
+    let [near, far] = connected(&blob, |config| {
+        config.cache.disk.path = directories[next_directory.replace(1)].path().to_owned();
+        config.cache.disk.size = ByteSize::mib(16);
+        config.cache.disk.timeout = Span::secs(60);
+    })
+    .await;
+    let disk = far.edge.cache.disk().unwrap();
+    disk.loaded().await;
+    let entry = far.edge.get(key.id).await.unwrap().entry;
+    disk.store(Object::blob(key.id), 0, &entry);
+    until(|| disk.contains(Object::blob(key.id), 0..300_000)).await;
+    far.edge.cache.memory().remove(&key);
+
+    let got = near.edge.get(key.id).await.unwrap();
+    assert_eq!((got.source, got.level()), (Source::Peer, Level::Full));
+    assert!(got.bytes() == blob.1);
+    assert!(far.edge.cache.memory().get(&key).is_none());
+}
+
+#[tokio::test]
+async fn a_blocked_blob_is_not_sent_to_a_lagging_region() {
+    let blob = blob(1, 1_000);
+    let [near, far] = connected(&blob, |_| {}).await;
+    far.hold(blob.0, &blob.1, at(1, 0));
+    far.edge.log.blocked.hear(&[ContentId::Blob(blob.0)], Word { at: at(1, 1), is_set: true });
+    assert_eq!(near.edge.get(blob.0).await.unwrap().source, Source::Walrus);
+    assert_eq!(near.metrics.requested("withheld"), 1);
+}
+
+#[tokio::test]
+async fn a_region_with_another_cluster_key_cannot_connect() {
+    let [near, far] = connected(&blob(1, 100), |_| {}).await;
+    let mut config = near.edge.config.clone();
+    config.region_fills.regions.insert("far".parse().unwrap(), vec![far.address.to_string()]);
+    let (client, _) = tls::configs(&[8; 32], None).unwrap();
+    let metrics = Arc::<PeerMetrics>::default();
+    let shutdown = CancellationToken::new();
+    let _regions = Regions::start(&config, client, &metrics, &near.edge.tasks, &shutdown);
+    until(|| far.metrics.strangers.get() >= 2).await;
+    assert_eq!(metrics.nodes.get(), 0);
+}
+
+#[tokio::test]
+async fn the_listener_rejects_the_other_requests_of_the_peer_port() {
+    let blob = blob(1, 100);
+    let key = Key { id: blob.0, part: Part::Whole };
+    let [_near, far] = connected(&blob, |_| {}).await;
+    let (client, _origin) = Box::pin(Scene::new(&key.id, blob.1, far.address)).await;
+    let listener = client.peers.route(&key).remove(0);
+    assert_eq!(listener.send_get(PING_PATH).await.unwrap().status(), StatusCode::OK);
+    for path in [STATE_PATH, "/v1/names/a", "/v1/pending/a", "/cached/v1/state"] {
+        let status = listener.send_get(path).await.unwrap().status();
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{path}");
+    }
+    // On the peer port, this request would start a fill.
+    let fills = &far.edge.fills;
+    let ask = fills.region_request(fills.regions().unwrap(), key, None);
+    let error = listener.open(ask).await.unwrap_err();
+    assert!(matches!(error, PeerError::Refused(Refusal::Malformed)), "{error}");
+    assert_eq!(far.fetches(), 0);
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::StatusCode;
 use wcdn_proto::{ByteSize, Span};
-use wcdn_tests::{Fleet, bytes, eventually};
+use wcdn_tests::{Fleet, bytes, eventually, redis::Redis};
 use wcdn_walrus::Encoding;
 
 /// The first edge of the second region.
@@ -67,4 +67,31 @@ async fn blobs_and_quilt_files_come_from_another_region_until_they_are_purged() 
     fleet.operator().purge(&[quilt]).await;
     read(OTHER_REGION, &first_path, &files[0].1).await;
     assert!(fleet.fetches(&quilt).await > fetches);
+}
+
+#[tokio::test]
+async fn a_copy_that_only_redis_holds_is_sent_to_another_region() {
+    let redis = Redis::start().await;
+    let mut fleet = Fleet::with(|topology| {
+        topology.regions = 2;
+        topology.region_fills = true;
+        topology.edge.region_fills.head_start = Span::secs(60);
+        redis.serve(topology);
+    })
+    .await;
+    // Redis stores it in two slices.
+    let body = bytes(1, 1_200_000);
+    let id = fleet.store(body.clone()).await;
+    let path = format!("/cdn/{id}");
+    assert!(fleet.get(&path).await.body == body);
+    eventually("Redis has the blob", || redis.has(&id)).await;
+    // The first region loses its memory, and the second its access to Redis.
+    fleet.restart_edge(0, |_| {}).await;
+    fleet.restart_edge(1, |config| config.redis.urls.clear()).await;
+
+    let fetches = fleet.fetches(&id).await;
+    let reply = fleet.client.get(&fleet.edge(1, &path)).await;
+    assert_eq!(reply.header("x-source"), "region");
+    assert!(reply.body == body);
+    assert_eq!(fleet.fetches(&id).await, fetches);
 }
