@@ -173,8 +173,6 @@ impl Task {
             state.is_from_region = true;
         });
         route.clear();
-        // A cancelled aggregator is needed again if this transfer fails.
-        *failover = self.new_failover();
         Box::pin(self.assemble(route, failover)).await
     }
 

@@ -282,17 +282,14 @@ impl Task {
         Ok((entry, source))
     }
 
-    /// Returns a failover order in which no aggregator has been tried.
-    pub(super) fn new_failover(&self) -> Failover {
-        let Shared { pool, cache, .. } = &*self.shared;
-        let failover = Failover::for_blob(pool, cache, &self.fill.key.id, self.total);
-        if self.slice().is_some() { failover.preferring_byte_range() } else { failover }
-    }
-
     async fn gather(&self) -> Result<(Arc<Entry>, Source), Stop> {
         let id = self.fill.key.id;
+        let pool = &self.shared.pool;
         let mut route = self.route();
-        let mut failover = self.new_failover();
+        let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
+        if self.slice().is_some() {
+            failover = failover.preferring_byte_range();
+        }
         let mut suspects = Vec::new();
         loop {
             let peer = route.first();
