@@ -14,6 +14,7 @@ mod moving;
 mod names;
 pub mod ops;
 mod presence;
+mod quilt_lengths;
 mod reading;
 
 use std::{fmt, sync::Arc, time::Duration};
@@ -135,7 +136,12 @@ impl Importer {
         let importer = Self(Arc::clone(&shared));
         jobs.run_as_singleton("importing", move |fence| {
             let worker = ImportWorker { shared: Arc::clone(&shared), fence };
-            async move { worker.run().await }
+            async move {
+                let shared = Arc::clone(&worker.shared);
+                let measure =
+                    quilt_lengths::measure_warm_quilts(&shared.store, &shared.sources, fence);
+                tokio::join!(worker.run(), Box::pin(measure));
+            }
         });
         importer
     }

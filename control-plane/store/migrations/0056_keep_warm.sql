@@ -70,6 +70,8 @@ CREATE TABLE warm_blobs (
     blob BLOB NOT NULL,
     size BIGINT NOT NULL,
     is_quilt BIGINT NOT NULL,
+    -- If the size is an estimate, the earliest time to request the length; otherwise 0.
+    measure_at_ms BIGINT NOT NULL,
     -- The number of admitted files in the blob; 0 once it is removed.
     files BIGINT NOT NULL,
     seq BIGINT NOT NULL,
@@ -78,3 +80,4 @@ CREATE TABLE warm_blobs (
 );
 CREATE INDEX warm_blobs_seq ON warm_blobs (seq);
 CREATE INDEX warm_blobs_removed ON warm_blobs (changed_ms) WHERE files = 0;
+CREATE INDEX warm_blobs_estimated ON warm_blobs (measure_at_ms) WHERE measure_at_ms > 0;

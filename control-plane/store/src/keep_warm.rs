@@ -9,6 +9,7 @@ pub(crate) mod changes;
 mod feed;
 mod maintenance;
 pub mod model;
+mod quilt_lengths;
 mod renewal;
 mod rows;
 mod settings;

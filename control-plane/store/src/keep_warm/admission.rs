@@ -12,6 +12,8 @@ pub(super) struct ServedFile {
     /// The ID of the blob or quilt. Empty for a pending or empty file.
     pub(super) blob: Vec<u8>,
     pub(super) blob_size: i64,
+    /// Whether `blob_size` is a lower bound, for a quilt whose length was never recorded.
+    pub(super) is_estimated: bool,
     pub(super) is_quilt: bool,
     /// Whether a site serves the file although it is not in the live deploy.
     pub(super) is_fallback: bool,
@@ -46,6 +48,7 @@ pub(super) struct FileEntry {
 pub(super) struct BlobEntry {
     pub(super) size: i64,
     pub(super) is_quilt: bool,
+    pub(super) measure_at_ms: i64,
     pub(super) files: i64,
     pub(super) seq: i64,
 }
@@ -73,6 +76,21 @@ impl BlobEntry {
     pub(super) fn charged_bytes(self) -> i64 {
         if self.files > 0 { self.size } else { 0 }
     }
+
+    /// Returns the entry after `file` is admitted.
+    fn with_file(mut self, file: &ServedFile) -> Self {
+        let is_size_known = self.files > 0 && self.measure_at_ms == 0;
+        if !file.is_estimated {
+            self.size = file.blob_size;
+            self.measure_at_ms = 0;
+        } else if !is_size_known {
+            self.size = file.blob_size.max(self.charged_bytes());
+            self.measure_at_ms = self.measure_at_ms.max(1);
+        }
+        self.is_quilt |= file.is_quilt;
+        self.files += 1;
+        self
+    }
 }
 
 impl Ledger {
@@ -96,6 +114,7 @@ impl Ledger {
                 };
                 blob.files -= 1;
                 if blob.files == 0 {
+                    blob.measure_at_ms = 0;
                     self.totals.used_bytes -= blob.size;
                     self.totals.blob_bytes -= blob.size;
                 }
@@ -105,10 +124,10 @@ impl Ledger {
 
     fn admit(&mut self, file: &ServedFile) -> FileState {
         let blob = self.blobs.get(&file.blob).copied().unwrap_or_default();
-        // Each file of a quilt of unknown length gives a lower bound for it.
-        let size = file.blob_size.max(blob.charged_bytes());
-        let added_bytes = size - blob.charged_bytes();
-        let cost = NAME_BYTES + added_bytes;
+        let entry = blob.with_file(file);
+        // This is negative if the length of a quilt was overestimated.
+        let added_bytes = entry.size - blob.charged_bytes();
+        let cost = NAME_BYTES + added_bytes.max(0);
         let fits = cost <= self.limit - self.totals.used_bytes;
         if file.is_fallback && !(fits && self.admits_fallbacks) {
             return FileState::RejectedFallback { cost };
@@ -118,13 +137,11 @@ impl Ledger {
             self.totals.rejected_bytes += file.length.max(1);
             return FileState::Rejected { cost };
         }
-        self.totals.used_bytes += cost;
+        self.totals.used_bytes += NAME_BYTES + added_bytes;
         self.totals.blob_bytes += added_bytes;
         if file.blob.is_empty() {
             self.totals.pending_bytes += file.length;
         } else {
-            let is_quilt = blob.is_quilt || file.is_quilt;
-            let entry = BlobEntry { size, is_quilt, files: blob.files + 1, seq: blob.seq };
             self.blobs.insert(file.blob.clone(), entry);
         }
         if file.is_fallback { FileState::AdmittedFallback } else { FileState::Admitted }

@@ -40,7 +40,9 @@ impl VersionRow {
         let blob_size = match content {
             None => 0,
             Some(ContentId::Blob(_)) => length,
-            Some(ContentId::Patch(_)) if self.walrus_length > 0 => self.walrus_length,
+            Some(ContentId::Patch(_)) if self.walrus_length > 0 => {
+                self.walrus_length.min(MAX_LENGTH)
+            }
             Some(ContentId::Patch(patch)) => {
                 let columns = patch.end().saturating_sub(patch.start()).max(1);
                 (length * QUILT_COLUMNS / i64::from(columns)).max(length)
@@ -48,7 +50,15 @@ impl VersionRow {
         };
         let blob = if blob_size > 0 { self.content[..32].to_vec() } else { Vec::new() };
         let is_quilt = matches!(content, Some(ContentId::Patch(_)));
-        ServedFile { length, blob, blob_size, is_quilt, is_fallback: self.is_fallback != 0 }
+        let is_estimated = is_quilt && self.walrus_length == 0;
+        ServedFile {
+            length,
+            blob,
+            blob_size,
+            is_estimated,
+            is_quilt,
+            is_fallback: self.is_fallback != 0,
+        }
     }
 }
 
@@ -143,13 +153,13 @@ pub(super) async fn load_blobs(
     }
     let mut select = with_keys(tx, ids);
     select.push(
-        "SELECT w.blob, w.size, w.is_quilt, w.files, w.seq FROM k CROSS JOIN warm_blobs w \
-         WHERE w.blob = k.id AND w.vault = ",
+        "SELECT w.blob, w.size, w.is_quilt, w.measure_at_ms, w.files, w.seq \
+         FROM k CROSS JOIN warm_blobs w WHERE w.blob = k.id AND w.vault = ",
     );
     select.bind(vault);
-    let select = select.build_as::<(Vec<u8>, i64, i64, i64, i64)>();
-    for (id, size, is_quilt, files, seq) in select.fetch_all(&mut **tx).await? {
-        entries.insert(id, BlobEntry { size, is_quilt: is_quilt != 0, files, seq });
+    let select = select.build_as::<(Vec<u8>, i64, i64, i64, i64, i64)>();
+    for (id, size, is_quilt, measure_at_ms, files, seq) in select.fetch_all(&mut **tx).await? {
+        entries.insert(id, BlobEntry { size, is_quilt: is_quilt != 0, measure_at_ms, files, seq });
     }
     Ok(entries)
 }
@@ -197,15 +207,17 @@ pub(super) async fn save_blobs(
     let now = sql(now_ms());
     let mut insert = Statement::new(
         tx,
-        "INSERT INTO warm_blobs (vault, blob, size, is_quilt, files, seq, changed_ms) VALUES ",
+        "INSERT INTO warm_blobs (vault, blob, size, is_quilt, measure_at_ms, files, seq, \
+         changed_ms) VALUES ",
     );
     insert.rows(entries, |row, (id, entry)| {
         row.bind(vault).bind(id).bind(entry.size).bind(i64::from(entry.is_quilt));
-        row.bind(entry.files).bind(entry.seq).bind(now);
+        row.bind(entry.measure_at_ms).bind(entry.files).bind(entry.seq).bind(now);
     });
     insert.push(
         " ON CONFLICT (vault, blob) DO UPDATE SET size = excluded.size, files = excluded.files, \
-         is_quilt = excluded.is_quilt, seq = excluded.seq, changed_ms = excluded.changed_ms",
+         is_quilt = excluded.is_quilt, seq = excluded.seq, changed_ms = excluded.changed_ms, \
+         measure_at_ms = excluded.measure_at_ms",
     );
     insert.build().execute(&mut **tx).await?;
     Ok(())

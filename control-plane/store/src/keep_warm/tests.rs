@@ -9,7 +9,7 @@ use crate::{
     Store,
     audit::author::Author,
     files::{log_change::FileDeletion, names},
-    fixtures::seed,
+    fixtures::{seed, turn},
     log::{
         Most,
         model::{Action, Request},
@@ -26,6 +26,7 @@ on_both!(
     admission_is_stable_and_follows_the_allowance,
     a_repacked_quilt_counts_once_and_stays_after_a_lapse,
     a_gap_in_the_feed_makes_edges_list_the_set_again,
+    a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured,
 );
 
 /// The charge for a seeded file, which has one byte.
@@ -244,4 +245,29 @@ async fn a_gap_in_the_feed_makes_edges_list_the_set_again(on: Backend) {
         assert!(edge.sync(store).await.reset);
         assert_eq!(edge.counts(store).await, (1, 1));
     }
+}
+
+async fn a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured(on: Backend) {
+    let scene = Scene::new(on, 2, 10_000).await;
+    let store = &scene.store;
+    let mut patch = vec![9_u8; 32];
+    patch.extend([1, 1, 0, 2, 0]);
+    sqlx::query("UPDATE blobs SET content = $1").bind(patch).execute(&store.writer).await.unwrap();
+    scene.announce().await;
+    assert_eq!(scene.summary().await.blob_bytes, 667);
+
+    let fence = turn(store).await;
+    let due_at =
+        async |at_ms: u64| store.warm_quilts_to_measure(at_ms, 8).await.unwrap().pop_first();
+    let quilt = due_at(1).await.unwrap();
+    store.record_warm_quilt_length(fence, &quilt, None, 1).await.unwrap();
+    assert_eq!(due_at(2).await, None);
+    assert_eq!(due_at(now_ms()).await, Some(quilt));
+
+    store.record_warm_quilt_length(fence, &quilt, Some(50_000), 1).await.unwrap();
+    settle(store).await;
+    assert_eq!(Follower::default().counts(store).await, (0, 0));
+    scene.allow(WarmAllowance::Bytes(60_000)).await;
+    assert_eq!(scene.summary().await.blob_bytes, 50_000);
+    assert_eq!(due_at(now_ms()).await, None);
 }
