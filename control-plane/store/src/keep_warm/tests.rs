@@ -26,6 +26,7 @@ on_both!(
     admission_is_stable_and_follows_the_allowance,
     a_repacked_quilt_counts_once_and_stays_after_a_lapse,
     a_gap_in_the_feed_makes_edges_list_the_set_again,
+    a_deleted_vault_leaves_no_rows,
     a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured,
 );
 
@@ -270,4 +271,22 @@ async fn a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured(on: Ba
     scene.allow(WarmAllowance::Bytes(60_000)).await;
     assert_eq!(scene.summary().await.blob_bytes, 50_000);
     assert_eq!(due_at(now_ms()).await, None);
+}
+
+async fn a_deleted_vault_leaves_no_rows(on: Backend) {
+    let scene = Scene::new(on, 3, 2 * FILE_CHARGE).await;
+    let store = &scene.store;
+    let mut edge = Follower::default();
+    assert_eq!(edge.counts(store).await, (2, 2));
+    append(store, Action::DeleteFiles(FileDeletion::OfVault(scene.vault.clone()))).await;
+    store.remove_vault(&scene.vault, &Author::internal("test")).await.unwrap().unwrap();
+    settle(store).await;
+    assert_eq!(edge.counts(store).await, (0, 0));
+
+    store.run_warm_step(now_ms() + 25 * 3_600_000).await.unwrap();
+    let select = sqlx::query(
+        "SELECT vault FROM warm_vaults UNION SELECT vault FROM warm_files \
+         UNION SELECT vault FROM warm_blobs",
+    );
+    assert!(select.fetch_all(&store.readers).await.unwrap().is_empty());
 }
