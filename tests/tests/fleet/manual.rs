@@ -178,6 +178,7 @@ pages! {
     private_files: "docs/guides/private-files.md",
     encryption: "docs/guides/encryption.md",
     caching: "docs/guides/caching.md",
+    keep_warm: "docs/guides/keep-warm.md",
     takedowns: "docs/guides/takedowns.md",
     budgets: "docs/guides/budgets.md",
     api: "docs/guides/api.md",
