@@ -159,8 +159,10 @@ impl Fills {
     fn shareable_range(&self, ask: &Ask, record: &Record) -> Option<Range<u64>> {
         let part = ask.key.part.range(record.total, ask.slice);
         let start = part.start.checked_add(ask.start).filter(|start| *start <= part.end)?;
-        let is_verified = record.level.is_verified() || !self.checks();
-        (is_verified && record.token >= ask.least).then_some(start..part.end)
+        // Only a whole blob has an attestation that states its level.
+        let is_shareable =
+            record.level.is_verified() || !self.checks() && ask.key.part == Part::Whole;
+        (is_shareable && record.token >= ask.least).then_some(start..part.end)
     }
 
     fn needs_slices(&self, ask: &Ask, total: u64) -> bool {
