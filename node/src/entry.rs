@@ -142,7 +142,6 @@ pub struct Entry {
     tally: EntryTrafficCounters,
     /// Compressed variants, each with its own reservation.
     variants: OnceLock<Box<Variants>>,
-    is_from_disk: bool,
     is_memory_only: bool,
 }
 
@@ -181,7 +180,6 @@ impl Entry {
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
-            is_from_disk: false,
             is_memory_only: false,
         }
     }
@@ -194,16 +192,6 @@ impl Entry {
     /// Returns whether the bytes must stay in this process's memory.
     pub(crate) fn is_memory_only(&self) -> bool {
         self.is_memory_only
-    }
-
-    /// Sets whether the bytes were read from the disk tier.
-    pub(crate) fn with_disk_source(self, is_from_disk: bool) -> Self {
-        Self { is_from_disk, ..self }
-    }
-
-    /// Returns whether the bytes were read from the disk tier.
-    pub(crate) fn is_from_disk(&self) -> bool {
-        self.is_from_disk
     }
 
     /// The same entry, of which this is told.
@@ -225,7 +213,6 @@ impl Entry {
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
-            is_from_disk: self.is_from_disk,
             is_memory_only: self.is_memory_only,
         }
     }
@@ -243,7 +230,6 @@ impl Entry {
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
-            is_from_disk: self.is_from_disk,
             is_memory_only: self.is_memory_only,
         }
     }
@@ -260,7 +246,6 @@ impl Entry {
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
-            is_from_disk: self.is_from_disk,
             is_memory_only: self.is_memory_only,
         }
     }

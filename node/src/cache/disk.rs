@@ -157,7 +157,7 @@ impl DiskTier {
         let record = Record { length, digest, ..stored.record };
         let entry = Entry::new(record, stored.etag, slices, reservation);
         let entry = if is_one_write { entry } else { entry.with_checked_charset() };
-        Some(entry.with(stored.owner_headers).with_disk_source(true))
+        Some(entry.with(stored.owner_headers))
     }
 
     /// Returns the probable length of an object. A single short record is usually all of it, which saves a read.

@@ -126,9 +126,7 @@ impl StoredQuilt {
         let _core = context.cores.acquire().await.ok()?;
         let build = tokio::task::spawn_blocking(move || {
             let file = quilt::read_columns(shape, &[bytes], count).ok()?;
-            Some(
-                file_entry::build_file_entry(file, provenance, etag, memory).with_disk_source(true),
-            )
+            Some(file_entry::build_file_entry(file, provenance, etag, memory))
         });
         build.await.ok()?
     }

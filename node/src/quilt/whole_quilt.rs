@@ -96,8 +96,7 @@ impl Quilts {
                 file_entry::Provenance { level, token, inserted },
                 etag,
                 held,
-            )
-            .with_disk_source(quilt.is_from_disk()))
+            ))
         });
         let cut: Result<Entry, QuiltServeError> = cut.await.map_err(|_| QuiltServeError::NoRoom)?;
         let entry = Arc::new(cut?);
