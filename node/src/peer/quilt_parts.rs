@@ -1,6 +1,6 @@
 //! Requests to peers for one file or the index of a quilt. A peer responds only from its memory or disk.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use http::{Response, header::CONTENT_LENGTH};
@@ -8,12 +8,11 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use prost::Message;
 use tokio::time::{Instant, timeout_at};
-use wcdn_types::BlobId;
 
 use super::{
     Peers,
     client::Peer,
-    metadata::{MAX_PEERS, QUILT_PART_PREFIX, RESPONSE_TIMEOUT, encode_path},
+    metadata::{QUILT_PART_PREFIX, RESPONSE_TIMEOUT, encode_path},
 };
 use crate::entry::budget::Reservation;
 
@@ -59,18 +58,6 @@ pub(crate) struct PartResponse {
 }
 
 impl Peers {
-    /// Returns the healthy peers in ring order, so the keepers of a quilt come first. The others may have single files.
-    pub(crate) fn quilt_holders(&self, quilt: &BlobId) -> Vec<Arc<Peer>> {
-        let known = self.shared.known.load();
-        let mut peers: Vec<Arc<Peer>> = self.shared.view.with_ring(|ring| {
-            let owners = ring.owners(quilt).into_iter();
-            owners.filter_map(|owner| known.get(&owner.node)).cloned().collect()
-        });
-        peers.retain(|peer| peer.is_well(Instant::now()));
-        peers.truncate(MAX_PEERS);
-        peers
-    }
-
     /// Sends `request` to one peer. `reserve` provides the memory for the response, and can decline.
     pub(crate) async fn read_quilt_part(
         &self,

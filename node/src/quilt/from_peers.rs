@@ -6,7 +6,7 @@
 use std::{ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use wcdn_disk::Chunk;
 use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::{QuiltIndex, Shape};
@@ -51,11 +51,14 @@ impl Quilts {
         id: QuiltPatchId,
         account: &Account,
     ) -> Option<PeerFile> {
-        let quilt = id.quilt();
-        if !self.should_query_peers(quilt, account).await {
+        if !self.should_query_peers(id.quilt(), account).await {
             return None;
         }
-        let _permit = self.single_flight.acquire(Load::PeerFile(id), SEARCH_TIMEOUT).await?;
+        self.search_once(Load::PeerFile(id), Box::pin(self.receive_file(id))).await
+    }
+
+    async fn receive_file(&self, id: QuiltPatchId) -> Option<PeerFile> {
+        let quilt = id.quilt();
         if let Lookup::Hit(entry) = self.cache().lookup(&key(id)) {
             return Some(PeerFile::Entry(entry));
         }
@@ -86,7 +89,10 @@ impl Quilts {
         if !self.should_query_peers(id, account).await {
             return None;
         }
-        let _permit = self.single_flight.acquire(Load::PeerIndex(id), SEARCH_TIMEOUT).await?;
+        self.search_once(Load::PeerIndex(id), Box::pin(self.receive_index(id))).await
+    }
+
+    async fn receive_index(&self, id: BlobId) -> Option<Arc<CachedQuiltIndex>> {
         if let Some(index) = self.kept(&id) {
             return Some(index);
         }
@@ -112,6 +118,24 @@ impl Quilts {
         Some(PayloadSource::Reserved(received.bytes, Arc::new(received.memory)))
     }
 
+    /// Runs `search` for one request at a time. Waiting requests share a miss, and find a hit in the cache.
+    pub(super) async fn search_once<T>(
+        &self,
+        load: Load,
+        search: impl Future<Output = Option<T>>,
+    ) -> Option<T> {
+        let flight = self.single_flight.enter(load)?;
+        let leader = timeout(SEARCH_TIMEOUT, flight.lead()).await.ok()?;
+        if flight.result().is_some() {
+            return None;
+        }
+        let found = search.await;
+        if found.is_none() {
+            leader.finish(());
+        }
+        found
+    }
+
     async fn should_query_peers(&self, quilt: BlobId, account: &Account) -> bool {
         self.fills().trusted_peers().is_some()
             && account.may_charge()
@@ -119,11 +143,26 @@ impl Quilts {
             && self.length_on_disk(quilt).await.is_none()
     }
 
-    /// Queries the peers in turn, so that only one sends the bytes.
     async fn query_peers(&self, quilt: BlobId, request: &PartRequest) -> Option<Received> {
+        // The keepers come first. Other peers may have single files.
+        let mut holders = self.fills().trusted_peers()?.possible_keepers(&quilt);
+        // An ejected peer is worth a timeout only if it is expected to have a copy.
+        if !self.cache().log().warm.contains(&quilt) {
+            holders.retain(|peer| peer.is_well(Instant::now()));
+        }
+        self.query_in_turn(holders, quilt, request).await
+    }
+
+    /// Queries one peer at a time, so that only one sends the bytes.
+    async fn query_in_turn(
+        &self,
+        holders: Vec<Arc<Peer>>,
+        quilt: BlobId,
+        request: &PartRequest,
+    ) -> Option<Received> {
         let peers = self.fills().trusted_peers()?;
         let deadline = Instant::now() + SEARCH_TIMEOUT;
-        for peer in peers.quilt_holders(&quilt) {
+        for peer in holders {
             let reserve = |bytes| self.cache().reserve_by_size(bytes);
             let response = Box::pin(peers.read_quilt_part(&peer, request, reserve)).await;
             if let Some((response, memory)) = response
