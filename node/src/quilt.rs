@@ -11,6 +11,7 @@ mod part_source;
 mod prefetch;
 mod regions;
 mod stored_quilt;
+mod strategy;
 mod whole_quilt;
 
 use std::{
@@ -29,16 +30,15 @@ pub use self::context::Context;
 pub(crate) use self::from_disk::StoredFile;
 pub(crate) use self::from_peers::PeerFile;
 pub(crate) use self::large_file::SharedLargeFile;
+use self::part_source::timeout_error;
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
-use self::{part_source::timeout_error, whole_quilt::hedged};
 pub use crate::entry::quilt_index::CachedQuiltIndex;
 #[allow(deprecated)]
 pub use crate::entry::quilt_index::Indexed;
 use crate::{
     cache::{
-        Cache, Lookup,
+        Cache,
         fill::{Fills, MAX_SMALL_QUILT, error::FillError},
-        length,
     },
     clients::Account,
     content::ServedFrom,
@@ -106,14 +106,6 @@ impl From<FillError> for QuiltServeError {
     fn from(error: FillError) -> Self {
         Self::Fill(Arc::new(error))
     }
-}
-
-/// How files of a quilt are had.
-enum Strategy {
-    /// Out of the whole quilt.
-    Whole,
-    /// By their columns.
-    Columns(QuiltLayout),
 }
 
 /// How often a request begins anew because its quilt was purged while it was cut.
@@ -209,24 +201,26 @@ impl Quilts {
         if let Some(PeerFile::Entry(entry)) = Box::pin(self.file_from_peers(id, account)).await {
             return Ok(File::Entry(entry));
         }
-        Ok(self.fetch_file(id, account, patience).await?.0)
+        Ok(self.fetch_file(id, account, patience, Instant::now()).await?.0)
     }
 
     /// Like [`Self::patch`] for a file that no peer holds, and also returns the tier that supplied it.
+    /// The hedge delay counts from `started_at`.
     pub(crate) async fn fetch_file(
         &self,
         id: QuiltPatchId,
         account: &Account,
         patience: Duration,
+        started_at: Instant,
     ) -> Sourced<File> {
-        let started_at = SystemTime::now();
+        let requested_at = SystemTime::now();
         for _ in 0..MAX_OVERTAKEN {
-            let finding = timeout(patience, Box::pin(self.find(id, account, patience)));
+            let finding = timeout(patience, Box::pin(self.find(id, account, patience, started_at)));
             let (file, mut source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
                 File::Entry(entry) => {
                     // Another request fetched the quilt while this one waited.
-                    if source == ServedFrom::Memory && entry.record().inserted > started_at {
+                    if source == ServedFrom::Memory && entry.record().inserted > requested_at {
                         source = ServedFrom::Walrus;
                     }
                     entry.record().token
@@ -244,54 +238,18 @@ impl Quilts {
         self.cache().log().admits(quilt, token, Tier::Fill)
     }
 
-    async fn find(&self, id: QuiltPatchId, account: &Account, patience: Duration) -> Sourced<File> {
-        if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
-            return Ok((File::Entry(entry), ServedFrom::Disk));
-        }
-        let by_strategy = Box::pin(self.file_by_strategy(id, account, patience));
-        self.file_from_regions_or(id, account, by_strategy).await
-    }
-
-    async fn file_by_strategy(
+    async fn find(
         &self,
         id: QuiltPatchId,
         account: &Account,
         patience: Duration,
+        started_at: Instant,
     ) -> Sourced<File> {
-        let started_at = Instant::now();
-        let from_whole = Box::pin(self.file_from_whole(id, account, patience));
-        match self.strategy(id.quilt(), account, patience).await? {
-            Strategy::Whole => from_whole.await,
-            Strategy::Columns(layout) => {
-                let by_columns =
-                    Box::pin(self.fetch_file_by_columns(&layout, id, account, patience));
-                hedged(by_columns, from_whole, self.hedge_time(&layout, started_at)).await
-            }
+        if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
+            return Ok((File::Entry(entry), ServedFrom::Disk));
         }
-    }
-
-    /// How files of a quilt are to be had.
-    async fn strategy(
-        &self,
-        id: BlobId,
-        account: &Account,
-        patience: Duration,
-    ) -> Result<Strategy, QuiltServeError> {
-        let known = self.known_strategy(&id);
-        // The region may have received the whole quilt since this edge last read columns of it.
-        if matches!(known, Some(Strategy::Whole)) || self.can_load_whole(id, account).await {
-            return Ok(Strategy::Whole);
-        }
-        if let Some(strategy) = known {
-            return Ok(strategy);
-        }
-        let permit = self.single_flight.acquire(Load::Strategy(id), patience).await;
-        let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
-        if let Some(strategy) = self.known_strategy(&id) {
-            return Ok(strategy);
-        }
-        let layout = self.column_layout(id, account, patience).await?;
-        Ok(layout.map_or(Strategy::Whole, Strategy::Columns))
+        let by_strategy = Box::pin(self.file_by_strategy(id, account, patience, started_at));
+        self.file_from_regions_or(id, account, by_strategy).await
     }
 
     /// Returns the index of a quilt that is read by column, or `None` if the whole quilt should be fetched instead.
@@ -315,21 +273,6 @@ impl Quilts {
             Err(_) if layout.length <= self.fills().whole() => Ok(None),
             result => result.map(Some),
         }
-    }
-
-    fn known_strategy(&self, id: &BlobId) -> Option<Strategy> {
-        // What origins refused a moment ago, the region may have.
-        if !matches!(self.cache().lookup(&whole(*id)), Lookup::Miss)
-            || self.fills().is_nearly_filled(id)
-        {
-            return Some(Strategy::Whole);
-        }
-        if let Some(layout) = self.kept(id).and_then(|indexed| indexed.layout.clone()) {
-            return Some(Strategy::Columns(layout));
-        }
-        let is_small =
-            length::cached(self.cache(), *id).is_some_and(|(length, _)| length <= self.small());
-        is_small.then_some(Strategy::Whole)
     }
 
     /// The largest quilt that is fetched as a whole for one file.
@@ -366,26 +309,6 @@ impl Quilts {
         }
         let by_strategy = Box::pin(self.index_by_strategy(id, account, patience));
         self.index_from_regions_or(id, account, by_strategy).await
-    }
-
-    async fn index_by_strategy(
-        &self,
-        id: BlobId,
-        account: &Account,
-        patience: Duration,
-    ) -> Sourced<Arc<CachedQuiltIndex>> {
-        let started_at = Instant::now();
-        let from_whole = || Box::pin(self.index_from_whole(id, account, patience));
-        let Strategy::Columns(layout) = self.strategy(id, account, patience).await? else {
-            return from_whole().await;
-        };
-        let by_columns = Box::pin(async {
-            match self.index(&layout, account, patience).await? {
-                Some(indexed) => Ok((indexed, ServedFrom::Walrus)),
-                None => from_whole().await,
-            }
-        });
-        hedged(by_columns, from_whole(), self.hedge_time(&layout, started_at)).await
     }
 }
 

@@ -63,8 +63,15 @@ pub(super) struct Request {
     /// The HTTP/2 stream.
     pub(super) stream: Option<Arc<Stream>>,
     pub(super) log: Option<Box<Pending>>,
-    /// The tier that supplied a quilt's index, if the request waited for one.
-    pub(super) index_source: OnceLock<ServedFrom>,
+    /// Set if the request waited for a quilt's index.
+    pub(super) index_read: OnceLock<IndexRead>,
+}
+
+/// The read of a quilt's index that resolved a file's name.
+#[derive(Debug)]
+pub(super) struct IndexRead {
+    pub(super) started_at: tokio::time::Instant,
+    pub(super) source: ServedFrom,
 }
 
 impl Request {
@@ -97,7 +104,7 @@ impl Request {
             key,
             stream: None,
             log: None,
-            index_source: OnceLock::new(),
+            index_read: OnceLock::new(),
         }
     }
 

@@ -7,6 +7,7 @@ use std::{
 };
 
 use futures_util::stream;
+use tokio::time::Instant;
 use wcdn_types::{ContentId, QuiltPatchId};
 
 use super::{
@@ -50,10 +51,13 @@ pub(super) async fn open(
         }
         None => {}
     }
-    let (file, mut source) = edge.quilts.fetch_file(patch, account, edge.patience).await?;
+    let index_read = read.index_read.and_then(OnceLock::get);
+    let started_at = index_read.map_or_else(Instant::now, |index| index.started_at);
+    let (file, mut source) =
+        edge.quilts.fetch_file(patch, account, edge.patience, started_at).await?;
     if source == ServedFrom::Memory {
         // This request may have loaded the quilt to resolve the file's name.
-        source = read.index_source.and_then(OnceLock::get).copied().unwrap_or(source);
+        source = index_read.map_or(source, |index| index.source);
     }
     match file {
         File::Entry(entry) => {

@@ -19,7 +19,7 @@ use crate::{
     content::ServedFrom,
     edge::{
         context::Edge,
-        request::Request,
+        request::{IndexRead, Request},
         response::{About, CacheResult, Facts},
         selection::ByteSelection,
     },
@@ -34,8 +34,8 @@ pub(in crate::edge) struct ReadRequest<'a> {
     pub(in crate::edge) account: &'a Account,
     /// The bytes that the response is expected to need. They decide which source is used, and what it fetches first.
     pub(in crate::edge) bytes: ByteSelection<'a>,
-    /// The request's [`Request::index_source`].
-    pub(super) index_source: Option<&'a OnceLock<ServedFrom>>,
+    /// The request's [`Request::index_read`].
+    pub(super) index_read: Option<&'a OnceLock<IndexRead>>,
 }
 
 impl<'a> ReadRequest<'a> {
@@ -45,7 +45,7 @@ impl<'a> ReadRequest<'a> {
         request: &'a Request,
         bytes: ByteSelection<'a>,
     ) -> Self {
-        Self { edge, account: request.account(), bytes, index_source: Some(&request.index_source) }
+        Self { edge, account: request.account(), bytes, index_read: Some(&request.index_read) }
     }
 
     /// Returns the same client's read of other bytes.

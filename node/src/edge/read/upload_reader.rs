@@ -103,7 +103,7 @@ impl UploadReader {
         range: Range<u64>,
     ) -> Option<PayloadSource> {
         let read = ReadRequest {
-            index_source: None,
+            index_read: None,
             edge,
             account: &self.account,
             bytes: ByteSelection::Exact(range.clone()),

@@ -5,6 +5,7 @@
 
 use std::ops::ControlFlow;
 
+use tokio::time::Instant;
 use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::resolver::{Failure, Loading, Resolution, Resolver};
@@ -14,7 +15,7 @@ use crate::{
         authorize::{self, Addressing, Identity},
         context::Edge,
         error::{Code, ServeError},
-        request::Request,
+        request::{IndexRead, Request},
         resource::{Resource, ResourceKind},
     },
     names::{FormerFile, NameResolution},
@@ -141,9 +142,10 @@ impl Resolver for QuiltFileUrl<'_> {
             if self.follow_cached_move().is_continue()
                 && let Address::Identifier(quilt, identifier) = address
             {
+                let started_at = Instant::now();
                 let (index, source) =
                     edge.quilts.list_with_source(quilt, request.account(), edge.patience).await?;
-                request.index_source.get_or_init(|| source);
+                request.index_read.get_or_init(|| IndexRead { started_at, source });
                 let id =
                     index.find_patch_id(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch)?;
                 self.location = Location::InPlace(id);

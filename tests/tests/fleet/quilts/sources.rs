@@ -57,7 +57,7 @@ async fn a_file_that_any_peer_fetched_is_shared_until_it_is_purged() {
 async fn a_file_with_silent_columns_is_hedged_with_the_whole_quilt() {
     let fleet = Fleet::single(|_| {}).await;
     let quilt = large_quilt(&fleet).await;
-    assert_eq!(source_of(&fleet, 0, quilt, "a").await, "walrus");
+    assert_eq!(fleet.get(&format!("/v1/quilts/{quilt}/patches")).await.status, 200);
     fleet.fault_all(json!({"dead_rows": 1.0})).await;
     assert_eq!(source_of(&fleet, 0, quilt, "b").await, "walrus");
     assert_eq!(source_of(&fleet, 0, quilt, "c").await, "memory");
