@@ -6,6 +6,7 @@ mod file_entry;
 mod for_peers;
 mod from_disk;
 mod from_peers;
+mod from_slices;
 mod large_file;
 mod part_source;
 mod prefetch;
@@ -14,10 +15,7 @@ mod stored_quilt;
 mod strategy;
 mod whole_quilt;
 
-use std::{
-    sync::Arc,
-    time::{Duration, SystemTime},
-};
+use std::{sync::Arc, time::Duration};
 
 use tokio::time::{Instant, timeout};
 use wcdn_types::{BlobId, Position, QuiltPatchId};
@@ -71,6 +69,8 @@ enum Load {
     PeerIndex(BlobId),
     PeerFile(QuiltPatchId),
     RegionPart(Key),
+    /// Reading a file, or the index for `Part::Whole`, out of cached slices.
+    Slices(Key),
 }
 
 /// The result of a read, with the tier that supplied the bytes.
@@ -213,18 +213,11 @@ impl Quilts {
         patience: Duration,
         started_at: Instant,
     ) -> Sourced<File> {
-        let requested_at = SystemTime::now();
         for _ in 0..MAX_OVERTAKEN {
             let finding = timeout(patience, Box::pin(self.find(id, account, patience, started_at)));
-            let (file, mut source) = finding.await.map_err(|_| timeout_error(patience))??;
+            let (file, source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
-                File::Entry(entry) => {
-                    // Another request fetched the quilt while this one waited.
-                    if source == ServedFrom::Memory && entry.record().inserted > requested_at {
-                        source = ServedFrom::Walrus;
-                    }
-                    entry.record().token
-                }
+                File::Entry(entry) => entry.record().token,
                 File::Large(file) => file.log_position(),
             };
             if self.admits(&id.quilt(), token) {

@@ -25,7 +25,7 @@ const MAX_RESPONSE_BYTES: u64 = MAX_RANGE_BYTES + (1 << 20);
 /// Timeout for a peer's first response about a part. An aggregator would take about as long.
 pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A request for a file or an index.
+/// A request for a file, an index or part of a row.
 #[derive(Clone, Message)]
 pub(crate) struct PartRequest {
     #[prost(bytes = "vec", tag = "1")]
@@ -41,6 +41,9 @@ pub(crate) struct PartRequest {
     /// bytes of a larger one.
     #[prost(uint64, tag = "5")]
     pub(crate) length: u64,
+    /// If set, `offset` and `length` select bytes of the quilt itself, which has this length.
+    #[prost(uint64, optional, tag = "6")]
+    pub(crate) quilt_length: Option<u64>,
 }
 
 /// Bytes of a part that the peer has verified.

@@ -44,6 +44,10 @@ impl Quilts {
             return None;
         }
         let range = request.offset..request.offset.checked_add(request.length)?;
+        if let Some(total) = request.quilt_length {
+            let (entry, within, _) = self.held_row(quilt, total, range).await?;
+            return self.respond_with_entry(entry, within).await;
+        }
         if request.end_column == 0 {
             let index = Box::pin(self.held_index(quilt)).await?;
             return self.respond_with_entry(Arc::new(self.index_entry(&index)?), range).await;
@@ -110,7 +114,7 @@ impl Quilts {
         Some(quilt)
     }
 
-    fn verified_in_memory(&self, key: &Key) -> Option<Arc<Entry>> {
+    pub(super) fn verified_in_memory(&self, key: &Key) -> Option<Arc<Entry>> {
         match self.cache().lookup(key) {
             Lookup::Hit(entry) if entry.record().level.is_verified() => Some(entry),
             _ => None,
@@ -153,7 +157,7 @@ impl Quilts {
     }
 }
 
-async fn append(bytes: &mut BytesMut, mut payload: PayloadSource) -> Option<()> {
+pub(super) async fn append(bytes: &mut BytesMut, mut payload: PayloadSource) -> Option<()> {
     while let Some(chunk) = poll_fn(|cx| payload.poll_chunk(usize::MAX, cx)).await {
         bytes.put(chunk.ok()?);
     }

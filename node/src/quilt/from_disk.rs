@@ -25,7 +25,10 @@ use crate::{
     },
     clients::Account,
     content::{OwnerMetadata, etag, media_type::MediaType},
-    entry::{self, Entry, Level, quilt_index::IndexWithoutReservation},
+    entry::{
+        self, Entry, Level,
+        quilt_index::{IndexWithoutReservation, QuiltLayout},
+    },
     overload::ShedReason,
 };
 
@@ -163,9 +166,21 @@ impl Quilts {
         index: QuiltIndex,
         token: Position,
     ) -> Option<Arc<CachedQuiltIndex>> {
+        self.cache_index_with_layout(id, index, token, None)
+    }
+
+    /// Like [`Self::cache_index`]. With a layout, later column reads need no request for hashes.
+    pub(super) fn cache_index_with_layout(
+        &self,
+        id: BlobId,
+        index: QuiltIndex,
+        token: Position,
+        layout: Option<QuiltLayout>,
+    ) -> Option<Arc<CachedQuiltIndex>> {
         let index = IndexWithoutReservation::new(index, id);
-        let memory = self.cache().reserve(index.weight())?;
-        let index = Arc::new(index.with_reservation(token, None, None, memory));
+        let hashes = if layout.is_some() { self.context.encoding.n_shards() } else { 0 };
+        let memory = self.cache().reserve(index.weight() + 64 * u64::from(hashes))?;
+        let index = Arc::new(index.with_reservation(token, layout, None, memory));
         self.cache().indexes().insert(id, Arc::clone(&index));
         Some(index)
     }

@@ -15,7 +15,9 @@ use super::{CachedQuiltIndex, Load, Quilts, StoredFile, from_disk::Location, key
 use crate::{
     cache::{Lookup, disk::Stored, payload::PayloadSource},
     clients::Account,
-    entry::{self, Entry, Level, Record, SLICE, budget::Reservation, quilt_index::QuiltLayout},
+    entry::{
+        self, Entry, Key, Level, Record, SLICE, budget::Reservation, quilt_index::QuiltLayout,
+    },
     event_log::metrics::Tier,
     peer::{
         client::Peer,
@@ -24,7 +26,7 @@ use crate::{
 };
 
 /// Time after which no further peer is queried. One silent keeper leaves time for the other.
-const SEARCH_TIMEOUT: Duration = LOOKUP_TIMEOUT.saturating_mul(2);
+pub(super) const SEARCH_TIMEOUT: Duration = LOOKUP_TIMEOUT.saturating_mul(2);
 
 /// Timeout for the hashes of a background verification.
 const RECHECK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -116,6 +118,23 @@ impl Quilts {
         let received = self.query_peers(id.quilt(), &request).await?;
         range.start += length;
         Some(PayloadSource::Reserved(received.bytes, Arc::new(received.memory)))
+    }
+
+    /// Reads `range` of a quilt of `total` bytes from a peer that has this slice.
+    pub(super) async fn row_from_peers(
+        &self,
+        slice: Key,
+        total: u64,
+        range: Range<u64>,
+    ) -> Option<Bytes> {
+        let request = PartRequest {
+            offset: range.start,
+            length: range.end - range.start,
+            quilt_length: Some(total),
+            ..index_request(slice.id)
+        };
+        let holders = self.fills().trusted_peers()?.likely_holders(&slice);
+        Some(self.query_in_turn(holders, slice.id, &request).await?.bytes)
     }
 
     /// Runs `search` for one request at a time. Waiting requests share a miss, and find a hit in the cache.

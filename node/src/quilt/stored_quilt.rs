@@ -14,6 +14,7 @@ use super::{
     QuiltReadContext, Quilts,
     file_entry::{self, Provenance},
     from_disk::{Location, StoredFile},
+    from_slices::CachedSlices,
     whole,
 };
 use crate::{
@@ -31,12 +32,14 @@ const ROW_READ_BYTES: u64 = 64 << 10;
 /// Number of rows that one reader has in flight.
 const CONCURRENT_ROWS: usize = 8;
 
-/// A verified quilt on disk.
+/// A verified quilt on disk, or in the slices that the region has cached.
 #[derive(Debug)]
 pub(super) struct StoredQuilt {
-    id: BlobId,
-    shape: Shape,
-    provenance: Provenance,
+    pub(super) id: BlobId,
+    pub(super) shape: Shape,
+    pub(super) provenance: Provenance,
+    /// The source of the rows, unless all are on this edge's disk.
+    pub(super) slices: Option<Arc<CachedSlices>>,
 }
 
 impl Quilts {
@@ -54,7 +57,8 @@ impl Quilts {
             disk.describe(Object::blob(id)).await?.record;
         let shape = Shape::of(self.context.encoding, total).ok()?;
         let provenance = Provenance { level, token, inserted };
-        disk.contains(Object::blob(id), 0..total).then_some(StoredQuilt { id, shape, provenance })
+        let quilt = StoredQuilt { id, shape, provenance, slices: None };
+        disk.contains(Object::blob(id), 0..total).then_some(quilt)
     }
 
     /// Finds a file in the index of such a quilt.
@@ -168,7 +172,9 @@ impl StoredQuilt {
     ) -> Option<(Bytes, Reservation)> {
         let (cache, encoding, column_len) =
             (&context.cache, context.encoding, self.shape.column_len());
-        let disk = cache.disk().filter(|_| columns.end <= encoding.columns())?;
+        if columns.end > encoding.columns() {
+            return None;
+        }
         let memory = cache.reserve(self.size_of(&columns))?;
         let symbol = column_len / usize::from(encoding.rows());
         let offset = |row: u16, column: u16| {
@@ -176,18 +182,38 @@ impl StoredQuilt {
         };
         let read_row = |row| {
             let range = offset(row, columns.start)..offset(row, columns.end);
-            disk.load(Object::blob(self.id), Some(range), |bytes| cache.reserve(bytes))
+            self.read_row(context, range)
         };
         let mut rows = pin!(
             stream::iter(0..encoding.rows()).map(read_row).buffered(CONCURRENT_ROWS).enumerate()
         );
         let mut bytes = BytesMut::zeroed(columns.len() * column_len);
         while let Some((n, row)) = rows.next().await {
-            let row = row?.slices().concat();
+            let row = row?;
             for (column, part) in bytes.chunks_mut(column_len).zip(row.chunks(symbol)) {
                 column[n * symbol..][..symbol].copy_from_slice(part);
             }
         }
-        Some((bytes.freeze(), memory))
+        let bytes = bytes.freeze();
+        if let Some(slices) = &self.slices
+            && let Some(hashes) = &slices.layout.hashes
+        {
+            let is_valid =
+                context.verify_columns(hashes, columns.clone(), vec![bytes.clone()]).await;
+            context.record_column_verification(is_valid);
+            if !is_valid {
+                return None;
+            }
+        }
+        Some((bytes, memory))
+    }
+
+    async fn read_row(&self, context: &QuiltReadContext, range: Range<u64>) -> Option<Bytes> {
+        if let Some(slices) = &self.slices {
+            return Box::pin(slices.read_row(range)).await;
+        }
+        let reserve = |bytes| context.cache.reserve(bytes);
+        let row = context.cache.disk()?.load(Object::blob(self.id), Some(range), reserve).await?;
+        Some(Bytes::from(row.slices().concat()))
     }
 }

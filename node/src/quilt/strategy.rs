@@ -1,6 +1,9 @@
 //! The choice between reading a whole quilt and reading its columns.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use tokio::time::Instant;
 use wcdn_types::{BlobId, QuiltPatchId};
@@ -31,10 +34,24 @@ impl Quilts {
         patience: Duration,
         started_at: Instant,
     ) -> Sourced<File> {
+        let requested_at = SystemTime::now();
         let from_whole = Box::pin(self.file_from_whole(id, account, patience));
         match self.strategy(id.quilt(), account, patience).await? {
-            Strategy::Whole => from_whole.await,
+            Strategy::Whole => match from_whole.await? {
+                // Another request fetched the quilt while this one waited.
+                (File::Entry(entry), ServedFrom::Memory)
+                    if entry.record().inserted > requested_at =>
+                {
+                    Ok((File::Entry(entry), ServedFrom::Walrus))
+                }
+                read => Ok(read),
+            },
             Strategy::Columns(layout) => {
+                if let Some((entry, source)) =
+                    Box::pin(self.file_from_slices(&layout, id, account)).await
+                {
+                    return Ok((File::Entry(entry), source));
+                }
                 let by_columns =
                     Box::pin(self.fetch_file_by_columns(&layout, id, account, patience));
                 hedged(by_columns, from_whole, self.hedge_time(&layout, started_at)).await
@@ -91,6 +108,9 @@ impl Quilts {
         let Strategy::Columns(layout) = self.strategy(id, account, patience).await? else {
             return from_whole().await;
         };
+        if let Some(read) = Box::pin(self.index_from_slices(&layout, account)).await {
+            return Ok(read);
+        }
         let by_columns = Box::pin(async {
             match self.index(&layout, account, patience).await? {
                 Some(indexed) => Ok((indexed, ServedFrom::Walrus)),

@@ -1,8 +1,9 @@
 //! The sources of a file in a quilt that is too large to be fetched whole by default.
 
 use serde_json::json;
-use wcdn_proto::{BlobId, Span};
+use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{Fleet, bytes, eventually, redis::Redis, region};
+use wcdn_walrus::Encoding;
 
 async fn large_quilt(fleet: &Fleet) -> BlobId {
     let files = [
@@ -80,4 +81,25 @@ async fn memory_hits_on_a_file_restore_its_quilt_to_redis() {
         .await;
         redis.ask::<()>(&redis::cmd("FLUSHALL")).await;
     }
+}
+
+#[tokio::test]
+async fn files_come_from_the_cached_slices_of_an_oversized_quilt_until_it_is_purged() {
+    let fleet = region::peered(|topology| {
+        topology.regions = 1;
+        // Slices can be verified only with enough shards.
+        topology.encoding = Encoding::new(200).unwrap();
+        topology.edge.verify.max = ByteSize::mib(2);
+        topology.edge.verify.wait = Span::secs(60);
+        topology.edge.fetch.slice = ByteSize::mib(1);
+    })
+    .await;
+    let quilt = large_quilt(&fleet).await;
+    assert!(fleet.get(&format!("/cdn/{quilt}")).await.complete);
+    for (edge, name) in [(1, "a"), (2, "b")] {
+        let source = source_of(&fleet, edge, quilt, name).await;
+        assert!(["peer", "memory"].contains(&source.as_str()), "{name} came from {source}");
+    }
+    fleet.operator().purge(&[quilt]).await;
+    assert_eq!(source_of(&fleet, 1, quilt, "a").await, "walrus");
 }
