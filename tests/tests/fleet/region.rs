@@ -217,3 +217,33 @@ async fn a_restarted_redis_is_given_back_what_nodes_hold() {
         assert!(reply.body == bytes(seed, 30_000));
     }
 }
+
+#[tokio::test]
+async fn a_redis_hit_renews_the_ttl() {
+    let redis = Redis::start().await;
+    let fleet = fleet(&redis, |topology| {
+        topology.regions = 1;
+        topology.edge.redis.ttl = wcdn_proto::Span::secs(8);
+    })
+    .await;
+    let id = shared(&fleet, &redis, 8, 700).await;
+    let record = record_key(&id);
+    let slice = slice_key(&id, 0);
+    // Without a TTL, the keys outlast any delay, and a renewal is easy to detect.
+    for key in [&record, &slice] {
+        assert!(redis.ask::<bool>(redis::cmd("PERSIST").arg(key)).await);
+    }
+    // A key with a TTL serves as the clock.
+    redis.ask::<()>(redis::cmd("SETEX").arg("timer").arg(2).arg("")).await;
+    eventually("the blob is older than a quarter of the TTL", || async {
+        redis.get("timer").await.is_none()
+    })
+    .await;
+    assert_eq!(get(&fleet, 1, &id).await.header("x-source"), "redis");
+    for key in [&record, &slice] {
+        eventually("the key has a TTL again", || async {
+            redis.ask::<i64>(redis::cmd("TTL").arg(key)).await > 0
+        })
+        .await;
+    }
+}

@@ -174,8 +174,8 @@ async fn files_are_read_out_of_a_large_quilt_that_is_on_disk() {
 }
 
 #[tokio::test]
-async fn files_come_from_a_peers_disk_or_memory_while_walrus_is_down() {
-    let fleet = DiskFleet::start(|topology| {
+async fn files_come_from_a_peers_disk_while_walrus_is_down() {
+    let mut fleet = DiskFleet::start(|topology| {
         small_memory(topology);
         region::reading_through_each_other(topology);
         topology.regions = 1;
@@ -186,10 +186,14 @@ async fn files_come_from_a_peers_disk_or_memory_while_walrus_is_down() {
     let (large, _) = large_quilt(&fleet).await;
     let files = vec![file("a.bin", "image/png", bytes(4, 1_100_000))];
     let (small, _) = fleet.store_built(files, |_, _| {}).await;
-    let operator = fleet.operator();
-    operator.hold(&[large]).await;
     let owner = region::owners(&small)[0];
-    assert!(fleet.client.get(&fleet.edge(owner, &format!("/cdn/{small}"))).await.complete);
+    let url = fleet.edge(owner, &format!("/cdn/{small}"));
+    assert!(fleet.client.get(&url).await.complete);
+    // After a restart, the only copy of the small quilt is on its owner's disk.
+    fleet.wait_until_written(owner, 2).await;
+    fleet.restart(owner, |_| {}).await;
+    region::know_each_other(&fleet).await;
+    fleet.operator().hold(&[large]).await;
     fault_origins(&fleet, json!({"status": 500})).await;
 
     for (quilt, name, content) in [
