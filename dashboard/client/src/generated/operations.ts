@@ -934,7 +934,7 @@ export interface Operations {
     body: Api.NewKeyTransfer;
   }; gives: Api.KeyTransfer };
   /**
-   * Set a traffic cap or a storage budget
+   * Set a traffic cap, a storage budget or a warm allowance
    *
    * Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
    * exceed a budget wait.
@@ -1695,6 +1695,30 @@ export interface Operations {
     body: Api.NewInvitation;
   }; gives: Api.MadeInvitation };
   /**
+   * Get the warm status of a vault or site
+   *
+   * Returns the setting, the owner's allowance, the share that is warm in each region, and why the rest is not.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  getKeepWarm: { takes: {
+    /** Vault ID or name. For a site, pass its `vaultId`. */
+    id: string;
+  }; gives: Api.KeepWarmStatus };
+  /**
+   * Keep a vault or site warm
+   *
+   * Edges keep the current files and their names on disk, so that reads do not wait for Walrus. They fetch the files in the
+   * background, up to the owner's allowance. The request replaces the previous setting.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  setKeepWarm: { takes: {
+    /** Vault ID or name. For a site, pass its `vaultId`. */
+    id: string;
+    body: Api.KeepWarmSetting;
+  }; gives: Api.KeepWarmStatus };
+  /**
    * Revoke a vault's signed URLs
    *
    * Rotates the vault's signing secret. Existing signed URLs stop working immediately, or after an optional grace
@@ -2098,6 +2122,8 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   deleteInvitation: ["DELETE", "/vaults/{id}/invitations", ["files:write"]],
   listInvitations: ["GET", "/vaults/{id}/invitations", ["files:write"]],
   createInvitation: ["POST", "/vaults/{id}/invitations", ["files:write"]],
+  getKeepWarm: ["GET", "/vaults/{id}/keep-warm", ["files:read"]],
+  setKeepWarm: ["PUT", "/vaults/{id}/keep-warm", ["files:write"]],
   rotateLinkKey: ["POST", "/vaults/{id}/link-key/rotate", ["files:write"]],
   getLinkSecret: ["GET", "/vaults/{id}/link-secret", ["files:write"]],
   removeMember: ["DELETE", "/vaults/{id}/members", ["files:write","files:read"]],

@@ -350,7 +350,7 @@ export type ChangedVault = Vault & {
 export type Check = {
   /** Description of the check's result. */
   message: string;
-  /** The kind of check, such as `read` or `certificate`. */
+  /** The kind of check, such as `read`, `certificate` or `drain`. */
   name: string;
   /** Suggested fix for the operator. Null if the check passed. */
   nextStep?: string | null;
@@ -368,6 +368,19 @@ export type CoinBalance = {
   spendable: number;
   /** The amount that arrived as a Sui address balance. The publisher cannot spend it until it is converted to coins. */
   unspendable: number;
+};
+
+/** Content that is not warm in a region for one reason. */
+export type ColdContent = {
+  /** The size of the affected content. 0 if unknown. */
+  bytes: number;
+  /** A human-readable cause, with the next step if there is one. */
+  message: string;
+  /**
+   * `pending`, `over_allowance`, `no_disk`, `disk_full`, `fetching`, `fetch_failed`, `blocked`, `names_not_loaded`,
+   * `edge_too_old` or `unknown_region`. Later versions may add reasons.
+   */
+  reason: string;
 };
 
 /** Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content. */
@@ -1101,6 +1114,35 @@ export type Joined = {
   vaultId: string;
 };
 
+/** The regions in which edges keep a vault on disk. */
+export type KeepWarmSetting = {
+  /**
+   * Whether to keep the vault warm. If null or omitted, a site follows the operator's `sites.keep_warm`, and other
+   * vaults are not warm.
+   */
+  enabled?: boolean | null;
+  /** Up to 100 regions in which to keep the vault warm. Requires `enabled`. Default: all regions. */
+  regions?: string[];
+};
+
+/** The keep-warm setting of a vault, and its progress. */
+export type KeepWarmStatus = {
+  /** The bytes that the owner may keep warm in each region. */
+  allowanceBytes: number;
+  /** Whether the vault is kept warm. */
+  enabled: boolean;
+  /** Whether the vault has no setting of its own. */
+  isDefault: boolean;
+  /** The owner (tenant) whose allowance applies. */
+  owner: string;
+  /** The progress in each region that should hold the vault. */
+  progress: WarmRegion[];
+  /** The chosen regions. Empty for all regions, including those that are added later. */
+  regions: string[];
+  /** The part of the allowance that all of the owner's vaults use. */
+  usedBytes: number;
+};
+
 /** An API key, without its secret. */
 export type Key = {
   createdAt?: string | null;
@@ -1562,6 +1604,11 @@ export type NewLimits = {
   trafficCapBytes?: number | null;
   /** The name or ID of a vault, or a named, signed or S3 URL in it. */
   vault?: string;
+  /**
+   * The bytes that an owner may keep warm in each region. With 0, nothing is warm. Null restores the deployment's
+   * default. Requires an unrestricted API key.
+   */
+  warmAllowanceBytes?: number | null;
 };
 
 /** Settings for a new signed URL: the files that it gives access to, and when it expires. */
@@ -2531,6 +2578,8 @@ export type TenantLimits = {
   trafficBytes: number;
   /** The number of vaults that the subject covers, including those of sites. */
   vaults: number;
+  /** The bytes that the owner may keep warm in each region. Omitted if the deployment's default applies. */
+  warmAllowanceBytes?: number;
 };
 
 /** One entry in a traffic ranking. */
@@ -2683,7 +2732,7 @@ export type UsageSummary = {
   /** The 20 vaults whose files expire first, in that order. */
   expiries: NextExpiry[];
   funding?: Funding | null;
-  /** Up to 10,000 subjects that are suspended, or have a cap or a budget. */
+  /** Up to 10,000 subjects that are suspended, or have a cap, a budget or a warm allowance. */
   limits: TenantLimits[];
   /** The current month (UTC). */
   month: string;
@@ -2864,6 +2913,11 @@ export type Version = {
   needsPin?: boolean;
   /** Time of the next attempt to store the version. Null if no retry is scheduled. */
   nextTryAt?: string | null;
+  /**
+   * Regions in `served` that did not preload this version, because it exceeded a preload limit or preloading is off.
+   * Omitted if empty.
+   */
+  preloadSkipped?: string[];
   /** Reason why storing the version on Walrus is delayed or has failed. */
   problem?: string | null;
   /** Name of the publisher (upload server) that wrote the version to Walrus. */
@@ -2873,7 +2927,7 @@ export type Version = {
    * Omitted if there is no such problem.
    */
   renewalProblem?: string;
-  /** Regions that have fetched this version. */
+  /** Regions that can serve this version. They have fetched it, unless they are in `preloadSkipped`. */
   served: string[];
   /**
    * True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
@@ -2964,6 +3018,17 @@ export type WalrusSites = {
   items: WalrusSite[];
   /** Value to send as `cursor` to get the next page. Null on the last page. */
   next?: string | null;
+};
+
+/** The part of a vault that one region holds. */
+export type WarmRegion = {
+  /** The reasons why the rest is not warm. Empty if the whole vault is warm. */
+  cold: ColdContent[];
+  region: string;
+  /** The size of the warm content. A quilt counts with its whole size. */
+  warmBytes: number;
+  /** The share of the vault that is warm, from 0 to 1. */
+  warmShare: number;
 };
 
 /** A webhook: a URL that receives events. */

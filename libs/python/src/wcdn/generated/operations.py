@@ -1269,7 +1269,7 @@ class Operations(BaseClient):
         return result
 
     def set_limits(self, body: api.NewLimits) -> api.ChangedLimits:
-        """Set a traffic cap or a storage budget
+        """Set a traffic cap, a storage budget or a warm allowance
 
         Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
         exceed a budget wait.
@@ -2203,6 +2203,35 @@ class Operations(BaseClient):
         result: api.MadeInvitation = self._call(
             "POST",
             f"/vaults/{quote_segment(id)}/invitations",
+            body=body,
+        )
+        return result
+
+    def get_keep_warm(self, id: str) -> api.KeepWarmStatus:
+        """Get the warm status of a vault or site
+
+        Returns the setting, the owner's allowance, the share that is warm in each region, and why the rest is not.
+
+        Requires an API key with the scope `files:read`.
+
+        - `id`: Vault ID or name. For a site, pass its `vaultId`.
+        """
+        result: api.KeepWarmStatus = self._call("GET", f"/vaults/{quote_segment(id)}/keep-warm")
+        return result
+
+    def set_keep_warm(self, id: str, body: api.KeepWarmSetting) -> api.KeepWarmStatus:
+        """Keep a vault or site warm
+
+        Edges keep the current files and their names on disk, so that reads do not wait for Walrus. They fetch the files in the
+        background, up to the owner's allowance. The request replaces the previous setting.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name. For a site, pass its `vaultId`.
+        """
+        result: api.KeepWarmStatus = self._call(
+            "PUT",
+            f"/vaults/{quote_segment(id)}/keep-warm",
             body=body,
         )
         return result

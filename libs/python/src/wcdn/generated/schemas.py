@@ -437,6 +437,10 @@ class Version(TypedDict):
     """
     nextTryAt: NotRequired[str | None]
     """Time of the next attempt to store the version. Null if no retry is scheduled."""
+    preloadSkipped: NotRequired[list[str]]
+    """Regions in `served` that did not preload this version, because it exceeded a preload limit or preloading is off.
+    Omitted if empty.
+    """
     problem: NotRequired[str | None]
     """Reason why storing the version on Walrus is delayed or has failed."""
     publisher: NotRequired[str | None]
@@ -446,7 +450,7 @@ class Version(TypedDict):
     Omitted if there is no such problem.
     """
     served: list[str]
-    """Regions that have fetched this version."""
+    """Regions that can serve this version. They have fetched it, unless they are in `preloadSkipped`."""
     serverSideEncryption: NotRequired[bool]
     """True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
     only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
@@ -645,7 +649,7 @@ class Check(TypedDict):
     message: str
     """Description of the check's result."""
     name: str
-    """The kind of check, such as `read` or `certificate`."""
+    """The kind of check, such as `read`, `certificate` or `drain`."""
     nextStep: NotRequired[str | None]
     """Suggested fix for the operator. Null if the check passed."""
     status: CheckStatus
@@ -664,6 +668,19 @@ class CoinBalance(TypedDict):
     """The amount that the publisher can spend."""
     unspendable: int
     """The amount that arrived as a Sui address balance. The publisher cannot spend it until it is converted to coins."""
+
+
+class ColdContent(TypedDict):
+    """Content that is not warm in a region for one reason."""
+
+    bytes: int
+    """The size of the affected content. 0 if unknown."""
+    message: str
+    """A human-readable cause, with the next step if there is one."""
+    reason: str
+    """`pending`, `over_allowance`, `no_disk`, `disk_full`, `fetching`, `fetch_failed`, `blocked`, `names_not_loaded`,
+    `edge_too_old` or `unknown_region`. Later versions may add reasons.
+    """
 
 
 class Committee(TypedDict):
@@ -1332,6 +1349,36 @@ class Joined(TypedDict):
     vaultId: str
 
 
+class KeepWarmSetting(TypedDict):
+    """The regions in which edges keep a vault on disk."""
+
+    enabled: NotRequired[bool | None]
+    """Whether to keep the vault warm. If null or omitted, a site follows the operator's `sites.keep_warm`, and other
+    vaults are not warm.
+    """
+    regions: NotRequired[list[str]]
+    """Up to 100 regions in which to keep the vault warm. Requires `enabled`. Default: all regions."""
+
+
+class KeepWarmStatus(TypedDict):
+    """The keep-warm setting of a vault, and its progress."""
+
+    allowanceBytes: int
+    """The bytes that the owner may keep warm in each region."""
+    enabled: bool
+    """Whether the vault is kept warm."""
+    isDefault: bool
+    """Whether the vault has no setting of its own."""
+    owner: str
+    """The owner (tenant) whose allowance applies."""
+    progress: list[WarmRegion]
+    """The progress in each region that should hold the vault."""
+    regions: list[str]
+    """The chosen regions. Empty for all regions, including those that are added later."""
+    usedBytes: int
+    """The part of the allowance that all of the owner's vaults use."""
+
+
 class Key(TypedDict):
     """An API key, without its secret."""
 
@@ -1808,6 +1855,10 @@ class NewLimits(TypedDict):
     """
     vault: NotRequired[str]
     """The name or ID of a vault, or a named, signed or S3 URL in it."""
+    warmAllowanceBytes: NotRequired[int | None]
+    """The bytes that an owner may keep warm in each region. With 0, nothing is warm. Null restores the deployment's
+    default. Requires an unrestricted API key.
+    """
 
 
 class NewLink(TypedDict):
@@ -2767,6 +2818,8 @@ class TenantLimits(TypedDict):
     """The traffic of the current month (UTC)."""
     vaults: int
     """The number of vaults that the subject covers, including those of sites."""
+    warmAllowanceBytes: NotRequired[int]
+    """The bytes that the owner may keep warm in each region. Omitted if the deployment's default applies."""
 
 
 class Top(TypedDict):
@@ -2930,7 +2983,7 @@ class UsageSummary(TypedDict):
     """The 20 vaults whose files expire first, in that order."""
     funding: NotRequired[Funding | None]
     limits: list[TenantLimits]
-    """Up to 10,000 subjects that are suspended, or have a cap or a budget."""
+    """Up to 10,000 subjects that are suspended, or have a cap, a budget or a warm allowance."""
     month: str
     """The current month (UTC)."""
     renewals: RenewalForecast
@@ -3048,6 +3101,18 @@ class WalrusSites(TypedDict):
     items: list[WalrusSite]
     next: NotRequired[str | None]
     """Value to send as `cursor` to get the next page. Null on the last page."""
+
+
+class WarmRegion(TypedDict):
+    """The part of a vault that one region holds."""
+
+    cold: list[ColdContent]
+    """The reasons why the rest is not warm. Empty if the whole vault is warm."""
+    region: str
+    warmBytes: int
+    """The size of the warm content. A quilt counts with its whole size."""
+    warmShare: float
+    """The share of the vault that is warm, from 0 to 1."""
 
 
 class Webhook(TypedDict):
