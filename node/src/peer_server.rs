@@ -45,7 +45,7 @@ use crate::{
         keepers::parse_status_path,
         metadata::MetadataQuery,
         metrics::PeerMetrics,
-        wire::{Ask, Found, Refusal},
+        wire::{Ask, Found, Priority, Refusal},
     },
 };
 
@@ -150,13 +150,14 @@ impl Server {
                 return self.refuse(&Refusal::Malformed);
             }
         };
-        match self.find(&ask, &node).await {
+        let priority = Priority::read(&head.headers);
+        match self.find(&ask, &node, priority).await {
             Ok(answer) => self.give(ask.key, answer),
             Err(refusal) => self.refuse(&refusal),
         }
     }
 
-    async fn find(&self, ask: &Ask, node: &NodeId) -> Result<Answer, Refusal> {
+    async fn find(&self, ask: &Ask, node: &NodeId, priority: Priority) -> Result<Answer, Refusal> {
         let guard = BlocklistGuard::new(&self.log, ContentId::Blob(ask.key.id));
         let guard = guard.map_err(|_| Refusal::Withheld)?;
         if self.log.confirmation() == LogFreshness::Fenced {
@@ -173,7 +174,7 @@ impl Server {
         let place = self.accounts.enter(node).ok_or(Refusal::Busy(None))?;
         let (found, held, begins) = match self.at_hand(ask) {
             Some(entry) => of_entry(ask, entry, Source::Memory)?,
-            None => self.fetch(ask, &place).await?,
+            None => self.fetch(ask, &place, priority).await?,
         };
         let part = ask.key.part.range(found.total, ask.slice);
         let from = part.start.saturating_add(ask.start);
@@ -193,10 +194,15 @@ impl Server {
         })
     }
 
-    async fn fetch(&self, ask: &Ask, place: &Place) -> Result<Obtained, Refusal> {
+    async fn fetch(
+        &self,
+        ask: &Ask,
+        place: &Place,
+        priority: Priority,
+    ) -> Result<Obtained, Refusal> {
         self.known(ask)?;
         let ask = Ask { patience: ask.patience.min(self.patience), ..ask.clone() };
-        let had = self.fills.obtain_for_peer(&ask, place.account()).await;
+        let had = self.fills.obtain_for_peer(&ask, place.account(), priority).await;
         match had.map_err(|error| self.refusal(&ask.key.id, &error))? {
             fill::Obtained::Hit(entry) => of_entry(&ask, entry, Source::Memory),
             fill::Obtained::Filled { ready, reader, .. } => match ready {

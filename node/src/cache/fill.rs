@@ -86,7 +86,7 @@ use crate::{
     event_log::Log,
     origin::Pool,
     overload::ShedReason,
-    peer::{Peers, notes::Notes, regions::Regions},
+    peer::{Peers, notes::Notes, regions::Regions, wire::Priority},
     storage_nodes::{PendingHashes, StorageNodes},
     verify::Verifier,
 };
@@ -161,6 +161,23 @@ struct Fill {
     /// Cancelled once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
     /// take each other for the owner would wait for each other.
     by_itself: CancellationToken,
+    /// Cancelled when the first request with [`Priority::Viewer`] joins.
+    viewer_joined: CancellationToken,
+}
+
+impl Fill {
+    fn record_request(&self, request: &FillRequest) {
+        if request.is_from_peer {
+            self.by_itself.cancel();
+        }
+        if request.priority == Priority::Viewer {
+            self.viewer_joined.cancel();
+        }
+    }
+
+    fn priority(&self) -> Priority {
+        if self.viewer_joined.is_cancelled() { Priority::Viewer } else { Priority::Background }
+    }
 }
 
 /// How a key that was missed can be had.
@@ -246,9 +263,7 @@ impl Fills {
         let mut table = self.shared.table.lock();
         if let Some(fill) = table.get(&key) {
             fill.needs_whole_body.fetch_or(request.want == Want::Whole, Relaxed);
-            if request.is_from_peer {
-                fill.by_itself.cancel();
-            }
+            fill.record_request(request);
             let reader = Reader::new(Arc::clone(fill), request);
             return Ok(Joined::Reader { reader, collapsed: true });
         }
@@ -274,10 +289,9 @@ impl Fills {
             demand: Demand::default(),
             needs_whole_body: AtomicBool::new(request.want == Want::Whole),
             by_itself: CancellationToken::new(),
+            viewer_joined: CancellationToken::new(),
         });
-        if request.is_from_peer {
-            fill.by_itself.cancel();
-        }
+        fill.record_request(request);
         let reader = Reader::new(Arc::clone(&fill), request);
         table.insert(key, Arc::clone(&fill));
         let task = Task::new(Arc::clone(&self.shared), fill, request, charge, handover);

@@ -24,7 +24,7 @@ use super::{
     cached::{self, Cached},
     connection::{Connection, Dialer, Windows},
     error::PeerError,
-    wire::{self, Ask, Found},
+    wire::{self, Ask, Found, Priority},
 };
 use crate::{
     config::Fetch,
@@ -159,8 +159,17 @@ impl Peer {
     /// # Errors
     /// [`PeerError`]
     pub async fn open(self: Arc<Self>, ask: Ask) -> Result<Download, PeerError> {
+        self.open_with_priority(ask, Priority::Viewer).await
+    }
+
+    /// Like [`Self::open`], and sets the priority of the peer's fill.
+    pub(crate) async fn open_with_priority(
+        self: Arc<Self>,
+        ask: Ask,
+        priority: Priority,
+    ) -> Result<Download, PeerError> {
         let asked = Instant::now();
-        let opened = Arc::clone(&self).head(&ask).await;
+        let opened = Arc::clone(&self).head(&ask, priority).await;
         match &opened {
             Ok(_) => {
                 self.context.hedging.lock().head(asked.elapsed());
@@ -224,10 +233,11 @@ impl Peer {
         sender.send_request(request).await.ok()
     }
 
-    async fn head(self: Arc<Self>, ask: &Ask) -> Result<Download, PeerError> {
+    async fn head(self: Arc<Self>, ask: &Ask, priority: Priority) -> Result<Download, PeerError> {
         let request = self.take()?;
-        let response =
-            self.send(&self.connection, ask.to_request(&self.context.me), ask.patience).await?;
+        let mut message = ask.to_request(&self.context.me);
+        priority.write(message.headers_mut());
+        let response = self.send(&self.connection, message, ask.patience).await?;
         Download::new(request, ask, response)
     }
 

@@ -8,6 +8,7 @@
 //!     wcdn-slice: 4194304           bytes of a slice, of which both must think alike
 //!     wcdn-total: 9000000           bytes of the blob, where they are known
 //!     wcdn-patience-ms: 15000       after that nobody waits for the head of the answer any more
+//!     wcdn-background: 1            no viewer waits; older edges ignore it
 //!
 //! 200 wcdn-total, wcdn-token: 1795653825153.18, wcdn-age-ms: 12, wcdn-source: memory|redis|walrus
 //!     the bytes from `wcdn-start` on; then, as a trailer, wcdn-attestation, in hexadecimal digits
@@ -31,6 +32,30 @@ use crate::{
     content::{Source, UnavailableReason},
     entry::{Key, Part},
 };
+
+/// Header that marks a request with [`Priority::Background`].
+const BACKGROUND: &str = "wcdn-background";
+
+/// Whether a fetch minimizes latency or aggregator traffic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Priority {
+    /// Slow sources are raced against others.
+    Viewer,
+    /// One source is read at a time.
+    Background,
+}
+
+impl Priority {
+    pub(crate) fn read(headers: &HeaderMap) -> Self {
+        if headers.contains_key(BACKGROUND) { Self::Background } else { Self::Viewer }
+    }
+
+    pub(super) fn write(self, headers: &mut HeaderMap) {
+        if self == Self::Background {
+            headers.insert(BACKGROUND, HeaderValue::from_static("1"));
+        }
+    }
+}
 
 /// What is asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]

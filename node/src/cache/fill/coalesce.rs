@@ -13,7 +13,7 @@ use super::{
 use crate::{
     clients::Account,
     entry::{Entry, Key},
-    peer::wire::Ask,
+    peer::wire::{Ask, Priority},
 };
 
 /// A key that was missed, and can be answered now.
@@ -55,6 +55,22 @@ impl Fills {
             .await
     }
 
+    /// Like [`Self::obtain`] for a whole body that no viewer waits for.
+    pub(super) async fn obtain_in_background(
+        &self,
+        key: Key,
+        total: Option<u64>,
+        account: &Account,
+        timeout: Duration,
+    ) -> Result<Obtained, Arc<FillError>> {
+        // Operators enable fills between regions to read each blob from Walrus only once.
+        let priority =
+            if self.regions().is_some() { Priority::Background } else { Priority::Viewer };
+        let request = FillRequest::for_viewer(key, total, &self.way);
+        let request = FillRequest { read: Some(WHOLE_BODY), priority, ..request };
+        self.obtain_as(&request, account, Want::Whole, timeout).await
+    }
+
     /// Like [`Self::obtain`] for a range request. The fill fetches `range` first.
     pub(crate) async fn obtain_range(
         &self,
@@ -78,6 +94,7 @@ impl Fills {
         &self,
         ask: &Ask,
         account: &Account,
+        priority: Priority,
     ) -> Result<Obtained, Arc<FillError>> {
         let Ask { key, total, least, patience, start, .. } = *ask;
         let request = FillRequest {
@@ -90,6 +107,7 @@ impl Fills {
             read: Some(start..WHOLE_BODY.end),
             is_range_request: false,
             want: Want::Beginning,
+            priority,
         };
         self.obtain_as(&request, account, Want::Beginning, patience).await
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use tokio::time::timeout;
+use tokio::time::sleep;
 use wcdn_types::{ContentId, Position};
 
 use super::{
@@ -122,7 +122,7 @@ impl Task {
             Some(patience) => {
                 // Most of a peer's responses are hits, but this one may be waiting for an origin.
                 let miss = self.shared.pool.fastest().latency * 3 / 2;
-                timeout(patience.max(miss), first.as_mut()).await.ok()
+                self.until_hedge_is_due(patience.max(miss), first.as_mut()).await
             }
             None => Some(first.as_mut().await),
         };
@@ -168,6 +168,23 @@ impl Task {
         }
     }
 
+    /// Runs `step`. Returns `None` once `delay` has passed and a viewer has joined, so `step` needs its own timeout.
+    pub(super) async fn until_hedge_is_due<T>(
+        &self,
+        delay: Duration,
+        step: impl Future<Output = T>,
+    ) -> Option<T> {
+        let due = async {
+            sleep(delay).await;
+            self.fill.viewer_joined.cancelled().await;
+        };
+        tokio::select! {
+            biased;
+            output = step => Some(output),
+            () = due => None,
+        }
+    }
+
     pub(super) async fn ask(&self, peer: Arc<Peer>, got: u64) -> Opened {
         let (log, key) = (self.shared.cache.log(), self.fill.key);
         let least = log.removed.least(&key.id).max(self.least);
@@ -180,7 +197,7 @@ impl Task {
             least: if got > 0 { least.max(self.token()) } else { least },
             patience: self.patience(got),
         };
-        match Arc::clone(&peer).open(ask).await {
+        match Arc::clone(&peer).open_with_priority(ask, self.fill.priority()).await {
             Ok(download) => {
                 let source = download.found().source;
                 // An owner reports another region as a peer.

@@ -10,9 +10,9 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use wcdn_types::Position;
+use wcdn_types::{BlobId, Position};
 
 use super::{
     Fills, Reader, Shared,
@@ -29,9 +29,10 @@ use crate::{
     entry::{Entry, Key, Part, budget::Reservation},
     event_log::metrics::Tier,
     peer::{
+        cached::Cached,
         client,
         regions::{MAX_INLINE_BYTES, Offer, Regions, Turn},
-        wire::Ask,
+        wire::{Ask, Priority},
     },
     verify::Verdict,
 };
@@ -60,6 +61,14 @@ enum RegionCopy {
     },
 }
 
+/// The next step of a background fetch.
+pub(super) enum PrefetchPlan {
+    /// Start a fill. Other regions wait for it if it has a turn.
+    Fill(Option<Turn>),
+    /// Fetch the blob in slices. Its length is verified.
+    Slices { total: u64 },
+}
+
 /// How many more head starts a region gets after it has offered the blob.
 const OFFER_HEAD_STARTS: u32 = 5;
 
@@ -85,13 +94,27 @@ impl Fills {
         self.shared.region_request(regions, key, total)
     }
 
-    /// Delays a background fetch while another region fetches the same content. No fill exists during the wait, so
-    /// viewers cannot join it.
-    pub(super) async fn wait_for_turn(&self, key: Key, total: Option<u64>) -> Option<Turn> {
-        let regions = self.regions()?;
+    /// Chooses the next step of a background fetch, and waits while another region fetches the same content. No fill
+    /// exists during the wait, so viewers cannot join it.
+    pub(super) async fn plan_prefetch(&self, key: Key, total: Option<u64>) -> PrefetchPlan {
+        let Some(regions) = self.regions() else { return PrefetchPlan::Fill(None) };
         let ask = self.shared.region_request(regions, key, total);
-        if self.find_in_region(&ask, 0).await.is_found() {
-            return None;
+        let held_length = match self.find_in_region(&ask, 0).await {
+            Cached::Body(body) => Some(body.found.total),
+            Cached::Held { total } => Some(total),
+            Cached::Fetching | Cached::Throttled | Cached::Missing => None,
+        };
+        // A fill would learn the length by requesting the whole blob, and discard what arrives after the first slice.
+        if key.part == Part::Whole
+            && self.checks()
+            && self.proves_slices()
+            && let Some(total) = self.verified_length(key.id, held_length).await
+            && total > self.whole()
+        {
+            return PrefetchPlan::Slices { total };
+        }
+        if held_length.is_some() {
+            return PrefetchPlan::Fill(None);
         }
         let turn = regions.wait_for_turn(&ask).await;
         if turn.is_none()
@@ -100,7 +123,16 @@ impl Fills {
             // Otherwise the fill would compute the ID, or give up on the other region, to save time that no viewer needs.
             hashes.within(LONG_PROOF_PATIENCE).await;
         }
-        turn
+        PrefetchPlan::Fill(turn)
+    }
+
+    /// Returns a blob's length without an aggregator request. `held_length` comes from a copy in this region.
+    async fn verified_length(&self, id: BlobId, held_length: Option<u64>) -> Option<u64> {
+        match held_length {
+            // Copying these from a peer needs no hashes, so it must not wait for storage nodes.
+            Some(total) if total <= self.whole() || self.log().warm.contains(&id) => Some(total),
+            _ => Some(self.request_hashes(id)?.within(LONG_PROOF_PATIENCE).await?.length()),
+        }
     }
 
     /// Releases the turn of a successful fetch.
@@ -227,7 +259,10 @@ impl Task {
         // The hashes take about as long as the lookup, so both start now.
         self.coming();
         let is_handed_over = self.handed_over.lock().is_some();
-        if is_handed_over || regions.has_missed_other_part(key) {
+        // Background fetches take turns for each slice, so one miss does not predict the next.
+        let expects_miss =
+            self.fill.priority() == Priority::Viewer && regions.has_missed_other_part(key);
+        if is_handed_over || expects_miss {
             self.region_lookup.released.cancel();
         }
         let offer = self.release_after(regions.head_start, Box::pin(regions.find(&ask))).await?;
@@ -254,10 +289,10 @@ impl Task {
         state.got == 0 && state.head.is_none() && state.ahead.is_empty()
     }
 
-    /// Runs `step` to its end, and lets aggregator requests start if it takes longer than `delay`.
+    /// Runs `step` to its end, and lets aggregator requests start after `delay` if a viewer waits.
     async fn release_after<T>(&self, delay: Duration, step: impl Future<Output = T>) -> T {
         let mut step = pin!(step);
-        if let Ok(output) = timeout(delay, step.as_mut()).await {
+        if let Some(output) = self.until_hedge_is_due(delay, step.as_mut()).await {
             return output;
         }
         self.region_lookup.released.cancel();

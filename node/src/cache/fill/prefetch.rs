@@ -6,7 +6,7 @@ use tokio::{sync::Semaphore, time::sleep};
 use wcdn_disk::State;
 use wcdn_types::BlobId;
 
-use super::{Fills, Obtained, Ready, Want, error::FillError};
+use super::{Fills, Obtained, Ready, error::FillError, from_regions::PrefetchPlan};
 use crate::{
     cache::disk::{DiskTier, Object},
     clients::Account,
@@ -150,8 +150,11 @@ impl Prefetcher {
             {
                 sleep(PAUSE).await;
             }
-            let turn = Box::pin(self.fills.wait_for_turn(key, total)).await;
-            let had = self.fills.obtain(key, total, &self.account, Want::Whole, PATIENCE).await;
+            let turn = match Box::pin(self.fills.plan_prefetch(key, total)).await {
+                PrefetchPlan::Fill(turn) => turn,
+                PrefetchPlan::Slices { total } => return Ok(Fetched::Large { total }),
+            };
+            let had = self.fills.obtain_in_background(key, total, &self.account, PATIENCE).await;
             if let Some(turn) = turn.filter(|_| had.is_ok()) {
                 self.fills.finish_turn(turn);
             }

@@ -32,6 +32,7 @@ use crate::{
         self, Need, Origin, Permit,
         attempt::{AttemptError, Download},
     },
+    peer::wire::Priority,
 };
 
 /// Progress of one run.
@@ -194,7 +195,10 @@ impl<'a> ParallelDownload<'a> {
                 return Ok(());
             }
             let (reads, now) = (task.fill.reads.newest(), Instant::now());
-            self.send_requests(&reads, now);
+            // Ranges that race the whole blob fetch bytes twice, which only helps a viewer.
+            if task.fill.priority() == Priority::Viewer || !self.plan.has_whole_blob_run() {
+                self.send_requests(&reads, now);
+            }
             let is_idle = self.plan.is_idle() && !self.plan.has_overdue_blocks();
             idle_since = (is_idle && !reads.is_empty()).then(|| idle_since.unwrap_or(now));
             if is_idle && !self.plan.has_usable_origin()

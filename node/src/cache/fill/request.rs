@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use wcdn_types::Position;
 
-use crate::{entry::Key, ipfs};
+use crate::{entry::Key, ipfs, peer::wire::Priority};
 
 /// A request to fill one cache entry.
 #[derive(Debug, Clone)]
@@ -25,6 +25,7 @@ pub(super) struct FillRequest {
     pub(super) is_range_request: bool,
     /// How much of the body the requester waits for.
     pub(super) want: Want,
+    pub(super) priority: Priority,
 }
 
 /// How much of a fill is waited for.
@@ -60,6 +61,7 @@ impl FillRequest {
             read: None,
             is_range_request: false,
             want: Want::Beginning,
+            priority: Priority::Viewer,
         }
     }
 }

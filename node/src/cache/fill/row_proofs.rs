@@ -17,7 +17,10 @@ use super::{
     upstream::Download,
     verification::LONG_PROOF_PATIENCE,
 };
-use crate::{cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason};
+use crate::{
+    cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason,
+    peer::wire::Priority,
+};
 
 /// Hashes that verify a body, and the block that is being received from one source.
 pub(super) struct RowVerifier {
@@ -155,10 +158,11 @@ impl Task {
         else {
             return Ok(None);
         };
-        // Readers of a verified blob expect every slice to be verified.
+        // Readers of a verified blob expect every slice to be verified, and background fetches discard others.
         let must_verify = matches!(self.fill.key.part, Part::Slice(_))
-            && length::cached(&self.shared.cache, self.fill.key.id)
-                .is_some_and(|(_, level)| level.is_verified());
+            && (self.fill.priority() == Priority::Background
+                || length::cached(&self.shared.cache, self.fill.key.id)
+                    .is_some_and(|(_, level)| level.is_verified()));
         let timeout = if must_verify { LONG_PROOF_PATIENCE } else { limits.hash_wait };
         match pending_hashes.wait_until_overdue(timeout).await {
             // `/byte-range` does not state the length, so a slice's wrong length came from another origin.

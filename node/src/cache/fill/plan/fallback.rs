@@ -96,6 +96,11 @@ impl Plan {
         self.blocks[block] = BlockState::Overdue;
     }
 
+    /// Returns whether a request for the whole blob is in flight.
+    pub(in crate::cache::fill) fn has_whole_blob_run(&self) -> bool {
+        self.runs.iter().any(|run| run.is_whole_blob())
+    }
+
     /// Stops using storage nodes.
     pub(in crate::cache::fill) fn disable_recovery(&mut self) {
         self.can_recover = false;
