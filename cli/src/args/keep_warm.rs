@@ -8,6 +8,12 @@ JSON output:
   {enabled, regions, isDefault, owner, allowanceBytes, usedBytes, \
   progress: [{region, warmShare, warmBytes, cold: [{reason, bytes, message}]}]}";
 
+/// Words that read as a setting. As a region name, `off` would enable keep-warm.
+const SETTING_WORDS: &[&str] = &[
+    "true", "false", "default", "on", "off", "yes", "no", "all", "none", "null", "enable",
+    "disable", "enabled", "disabled", "0", "1",
+];
+
 #[derive(Debug, ClapArgs)]
 pub(crate) struct KeepWarmArgs {
     /// Keep the current files and their names on the edges' disks, so that reads do not wait for Walrus. Applies to all
@@ -56,10 +62,20 @@ fn parse_setting(text: &str) -> Result<WarmSetting, String> {
         "false" => Ok(WarmSetting::Off),
         "default" => Ok(WarmSetting::Default),
         list => {
-            let regions: Result<Vec<_>, _> = list.split(',').map(str::parse::<Region>).collect();
-            regions.map(WarmSetting::Regions).map_err(|error| error.to_string())
+            let regions: Result<Vec<_>, _> = list.split(',').map(parse_region).collect();
+            regions.map(WarmSetting::Regions)
         }
     }
+}
+
+fn parse_region(name: &str) -> Result<Region, String> {
+    if SETTING_WORDS.iter().any(|word| word.eq_ignore_ascii_case(name)) {
+        return Err(format!(
+            "{name:?} is not accepted as a region name; pass either a list of regions, \
+             or one of `true`, `false` and `default`"
+        ));
+    }
+    name.parse::<Region>().map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -74,5 +90,13 @@ mod tests {
         assert_eq!(parse_setting("eu,us"), Ok(WarmSetting::Regions(regions)));
         // An unset shell variable must not select all regions.
         assert!(parse_setting("").is_err());
+    }
+
+    #[test]
+    fn words_that_read_as_a_setting_are_not_regions() {
+        for text in ["off", "no", "False", "all", "0", "eu-west,false"] {
+            assert!(parse_setting(text).unwrap_err().contains("`false`"), "{text}");
+        }
+        assert!(matches!(parse_setting("no-oslo"), Ok(WarmSetting::Regions(_))));
     }
 }

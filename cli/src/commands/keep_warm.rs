@@ -1,6 +1,6 @@
 //! The `--keep-warm` option and the `warm-status` subcommand of `wcdn vaults` and `wcdn sites`.
 
-use wcdn_json::keep_warm as json;
+use wcdn_json::{keep_warm as json, word};
 use wcdn_proto::pb::admin::v1::{
     ColdContent, ColdReason, GetKeepWarmRequest, KeepWarmStatus, SetKeepWarmRequest, WarmRegion,
 };
@@ -59,9 +59,7 @@ pub(super) async fn show(
     output: &Output,
     vault: String,
 ) -> Result<CommandOutcome, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.keep_warm.get_keep_warm(request).await;
-    let response = client.call(LABEL, GetKeepWarmRequest { vault }, rpc).await?;
-    let status = client.present(LABEL, response.status, "no status")?;
+    let status = fetch_status(client, vault).await?;
     if output.is_json() {
         output.document(&json::KeepWarmStatus::from(status))?;
         return Ok(CommandOutcome::Done);
@@ -70,20 +68,46 @@ pub(super) async fn show(
         "{}; owner {:?} uses {} of its {} allowance",
         describe_setting(&status),
         status.owner,
-        text::bytes(status.used_bytes),
-        text::bytes(status.allowance_bytes)
+        output.size(status.used_bytes),
+        output.size(status.allowance_bytes)
     ))?;
     output.uncut_table(&progress_table(output, &status.progress))?;
     Ok(CommandOutcome::Done)
 }
 
+/// Returns the setting for the text output of `vaults show` and `sites show`. Errors are ignored, because those commands
+/// must work with an older control plane, and with a key that cannot read the setting.
+pub(super) async fn fetch_summary(
+    client: &mut Client,
+    output: &Output,
+    vault: &str,
+) -> Option<String> {
+    if output.is_json() || output.is_quiet() {
+        return None;
+    }
+    let status = Box::pin(fetch_status(client, vault.to_owned())).await.ok()?;
+    Some(if status.enabled { describe_regions(&status) } else { "no".to_owned() })
+}
+
+async fn fetch_status(client: &mut Client, vault: String) -> Result<KeepWarmStatus, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.keep_warm.get_keep_warm(request).await;
+    let response = client.call(LABEL, GetKeepWarmRequest { vault }, rpc).await?;
+    client.present(LABEL, response.status, "no status")
+}
+
 fn describe_setting(status: &KeepWarmStatus) -> String {
-    if !status.enabled {
-        "not kept warm".to_owned()
-    } else if status.regions.is_empty() {
-        "kept warm in all regions".to_owned()
+    if status.enabled {
+        format!("kept warm in {}", describe_regions(status))
     } else {
-        format!("kept warm in {}", text::plain(&status.regions.join(", ")))
+        "not kept warm".to_owned()
+    }
+}
+
+fn describe_regions(status: &KeepWarmStatus) -> String {
+    if status.regions.is_empty() {
+        "all regions".to_owned()
+    } else {
+        text::plain(&status.regions.join(", "))
     }
 }
 
@@ -93,13 +117,16 @@ fn is_in_progress(cold: &ColdContent) -> bool {
 }
 
 fn progress_table(output: &Output, regions: &[WarmRegion]) -> Table<4> {
-    let mut table = Table::new(["REGION", "WARM", "SIZE", "NOT WARM"]);
+    let mut table = Table::new(["REGION", "WARM", "WARM SIZE", "NOT WARM"]);
     for progress in regions {
         // Rounded down, so that 100% means every file.
         let percent = format!("{}%", (progress.warm_share * 100.0).floor());
         let (tone, reasons) = match progress.cold.as_slice() {
             [] => (Tone::Good, NOTHING.to_owned()),
-            cold => (Tone::Doubtful, Vec::from_iter(cold.iter().map(describe_cold)).join(". ")),
+            cold => {
+                let reasons = cold.iter().map(|content| describe_cold(output, content));
+                (Tone::Doubtful, Vec::from_iter(reasons).join(". "))
+            }
         };
         table.row([
             (&progress.region).into(),
@@ -111,9 +138,10 @@ fn progress_table(output: &Output, regions: &[WarmRegion]) -> Table<4> {
     table
 }
 
-fn describe_cold(cold: &ColdContent) -> String {
+fn describe_cold(output: &Output, cold: &ColdContent) -> String {
+    let reason = word(cold.reason().as_str_name(), "COLD_REASON_");
     match cold.bytes {
-        0 => cold.message.clone(),
-        bytes => format!("{}: {}", text::bytes(bytes), cold.message),
+        0 => format!("{reason}: {}", cold.message),
+        bytes => format!("{reason} ({}): {}", output.size(bytes), cold.message),
     }
 }

@@ -248,7 +248,11 @@ async fn show(client: &mut Client, output: &Output, name: &str) -> Result<Comman
         output.document(&SiteDetailsJson { site: site.into(), limits })?;
         return Ok(CommandOutcome::Done);
     }
+    let warm = keep_warm::fetch_summary(client, output, &site.vault_id).await;
     print_site(output, site)?;
+    if let Some(warm) = warm {
+        output.line(&format!("keep warm  {warm}"))?;
+    }
     output.remark("")?;
     match limits {
         _ if output.is_quiet() => {}

@@ -75,7 +75,11 @@ pub(super) async fn run(
         C::Recover { vault } => secrets::recover_vault_keys(client, output, &vault).await,
         C::Show { vault } => {
             let vault = fetch_vault(client, vault).await?;
+            let warm = keep_warm::fetch_summary(client, output, &vault.id).await;
             print_vault(output, vault, None)?;
+            if let Some(warm) = warm {
+                output.line(&format!("keep warm       {warm}"))?;
+            }
             Ok(CommandOutcome::Done)
         }
         C::WarmStatus { vault } => keep_warm::show(client, output, vault).await,

@@ -36,6 +36,7 @@ async fn vault_is_created_with_the_given_settings() {
     let told = shell.run("vaults show photos").await.done();
     assert!(told.contains("\nsize            3 MiB (quota: 50 GiB)\n"), "{told}");
     assert!(told.contains("\nstorage epochs  10\n"), "{told}");
+    assert!(!told.contains("keep warm"), "this control plane has no KeepWarmService: {told}");
 }
 
 #[tokio::test]

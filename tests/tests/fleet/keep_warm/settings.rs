@@ -62,6 +62,10 @@ async fn only_chosen_regions_fetch_files_and_only_within_the_allowance() {
     operator.run("vaults update library --keep-warm=eu-west,mars").await;
     let reasons = json!({"eu-west": [], "mars": ["unknown_region"]});
     wait_for_cold_reasons(rest, "library", reasons).await;
+    let shown = operator.run("vaults show library").await;
+    assert!(shown.contains("keep warm       eu-west, mars"), "{shown}");
+    let shown = operator.run("vaults warm-status library").await;
+    assert!(shown.contains("unknown_region"), "{shown}");
     assert_eq!(fleet.fetches(&admitted).await, 2);
 
     Box::pin(fleet.restart_edge(0, disable_disk)).await;
