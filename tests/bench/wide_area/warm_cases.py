@@ -53,8 +53,7 @@ def keep_warm(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     table = Table(f"{len(files)} warm files of 10 KiB on nine restarted edges, {links}")
     spread = f"p50 {median(millis):.2f} ms, max {max(millis):.2f} ms"
     table.add("first read, p99", [quantile(millis, 0.99)], "Millis", 20, spread)
-    outgoing = outgoing_requests(deployment) - before
-    table.add("requests that left a region", [outgoing], "Count", 0, "with verify.recheck = 0")
+    table.add("requests that left a region", [outgoing_requests(deployment) - before], "Count", 0)
     yield table
 
 
@@ -92,8 +91,6 @@ def start_regions(deployment: Deployment) -> str:
     deployment.start(latency="mainnet")
     # One client stands for all viewers.
     shared = ["limits.misses_per_client = 0"]
-    # No viewer waits for these spot checks, but they would count as requests to storage nodes.
-    shared.append("verify.recheck = 0.0")
     for region in REGIONS:
         addresses = [f"{ADDRESSES[region]}:{port}" for port in FILL_PORTS]
         shared.append(f"region_fills.regions.{region} = {json.dumps(addresses)}")
