@@ -53,6 +53,13 @@ struct BackupJob {
     round_ended: Notify,
 }
 
+/// The result of a catalog round.
+enum Round {
+    Complete,
+    /// Changes are not captured yet, so a snapshot would be followed by a gap in the catalog.
+    NoRecoveryFile,
+}
+
 /// Starts backups if a destination is configured, and otherwise stops capturing changes for them.
 pub async fn start(
     config: &Config,
@@ -144,11 +151,15 @@ impl BackupJob {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            if let Err(error) = Box::pin(self.run_catalog_round(fence)).await {
-                let problem = describe(&error);
-                tracing::warn!(problem, "cannot back up the catalog; will retry");
-                let record = || self.store.record_catalog_result(fence, Err(&problem));
-                self.store.retry_forever("record backup failure", record).await;
+            match Box::pin(self.run_catalog_round(fence)).await {
+                Ok(Round::Complete) => {}
+                Ok(Round::NoRecoveryFile) => continue,
+                Err(error) => {
+                    let problem = describe(&error);
+                    tracing::warn!(problem, "cannot back up the catalog; will retry");
+                    let record = || self.store.record_catalog_result(fence, Err(&problem));
+                    self.store.retry_forever("record backup failure", record).await;
+                }
             }
             self.round_ended.notify_one();
         }
@@ -171,11 +182,15 @@ impl BackupJob {
         Ok(store.leave_job(fence).await?)
     }
 
-    async fn run_catalog_round(&self, fence: FencingToken) -> Result<()> {
+    async fn run_catalog_round(&self, fence: FencingToken) -> Result<Round> {
         let store = &self.store;
+        // Read first, because `enable_backups` starts no capture for a recovery file that appears after it.
+        let had_recovery_file = self.state().await?.recipient.is_some();
         store.enable_backups(fence, &self.destination.to_string()).await?;
         let state = self.state().await?;
-        let Some(recipient) = &state.recipient else { return Ok(()) };
+        let Some(recipient) = state.recipient.as_ref().filter(|_| had_recovery_file) else {
+            return Ok(Round::NoRecoveryFile);
+        };
         let started_ms = now_ms();
         let has_failed = !state.catalog_problem.is_empty();
         // An empty segment proves that the destination works, and that nothing has changed.
@@ -195,7 +210,8 @@ impl BackupJob {
                 .await?;
             store.finish_segment(fence, id).await?;
         }
-        Ok(store.record_catalog_result(fence, Ok(started_ms)).await?)
+        store.record_catalog_result(fence, Ok(started_ms)).await?;
+        Ok(Round::Complete)
     }
 
     /// Takes snapshots and applies retention. PostgreSQL only needs the latter.
