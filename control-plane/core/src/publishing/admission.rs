@@ -31,6 +31,8 @@ impl PublishingLeader {
             return Err(waiting(WALLET_RESERVED_PROBLEM, true));
         }
         let store = self.store();
+        // Read before the check, so that a change after the check is always noticed.
+        let budget = self.owner_budget(attempt.payer).await;
         let begin = || store.begin_attempt(self.fence, attempt);
         // Waiting does not help a blob that costs more than a whole day's budget.
         Err(match store.retry_forever("begin attempt", begin).await {
@@ -38,11 +40,10 @@ impl PublishingLeader {
             BeginAttemptOutcome::OverBudget => {
                 waiting(BUDGET_PROBLEM, frost > attempt.max_frost_per_day)
             }
-            BeginAttemptOutcome::OverOwnerBudget => {
-                let read = || store.payer_budget(attempt.payer);
-                let budget = store.retry_forever("read owner's budget", read).await;
-                waiting(OWNER_BUDGET_PROBLEM, budget > 0 && frost > budget)
-            }
+            BeginAttemptOutcome::OverOwnerBudget => PublishFailure {
+                retry: RetrySchedule::WithinOwnerBudget { checked_frost: budget },
+                ..waiting(OWNER_BUDGET_PROBLEM, budget > 0 && frost > budget)
+            },
             BeginAttemptOutcome::Reserved => waiting(RESERVED_PROBLEM, false),
             BeginAttemptOutcome::Outdated => {
                 PublishFailure { retry: RetrySchedule::Replan, ..PublishFailure::default() }
@@ -54,6 +55,12 @@ impl PublishingLeader {
                 attempts_made: 1,
             },
         })
+    }
+
+    /// Returns the daily budget of a vault's owner, or 0 if it has none.
+    pub(super) async fn owner_budget(&self, vault: &str) -> u64 {
+        let read = || self.store().payer_budget(vault);
+        self.store().retry_forever("read owner's budget", read).await
     }
 }
 

@@ -47,6 +47,10 @@ pub(super) enum RetrySchedule {
     LongBackoff,
     /// Retry once an earlier payment has left the daily budget window.
     WithinBudget,
+    /// Like `WithinBudget`, but retry now if the owner's budget is no longer `checked_frost`.
+    WithinOwnerBudget {
+        checked_frost: u64,
+    },
     /// Plan the uploads again now, because they have changed since the request was built.
     Replan,
 }

@@ -277,14 +277,21 @@ impl PublishingLeader {
         let is_exhausted = age >= config.give_up_after.duration()
             && attempts.saturating_add(*attempts_made)
                 >= min_attempts(config.give_up_after.duration());
-        let is_waiting = matches!(retry, RetrySchedule::WithinBudget | RetrySchedule::Replan);
+        let is_waiting = matches!(
+            retry,
+            RetrySchedule::WithinBudget
+                | RetrySchedule::WithinOwnerBudget { .. }
+                | RetrySchedule::Replan
+        );
         if *retry == RetrySchedule::Never || (is_exhausted && !is_waiting) {
             tracing::warn!(%blob, problem, "upload failed permanently");
             return self.give_up_uploads(blob, blobs, problem).await;
         }
         let pause = match retry {
             RetrySchedule::Replan => Duration::ZERO,
-            RetrySchedule::WithinBudget => MAX_BACKOFF / 3,
+            RetrySchedule::WithinBudget | RetrySchedule::WithinOwnerBudget { .. } => {
+                MAX_BACKOFF / 3
+            }
             RetrySchedule::Refused | RetrySchedule::LongBackoff => {
                 backoff_delay(config.retry_after.duration() * COSTLY_RETRY_BACKOFF_FACTOR, attempts)
             }
@@ -302,8 +309,14 @@ impl PublishingLeader {
             return self.store().retry_forever("postpone", refusing).await;
         }
         let postponing =
-            || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, next_at_ms);
-        self.store().retry_forever("postpone", postponing).await;
+            |at_ms| self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, at_ms);
+        self.store().retry_forever("postpone", || postponing(next_at_ms)).await;
+        // A new budget wakes only the uploads that were already postponed.
+        if let RetrySchedule::WithinOwnerBudget { checked_frost } = *retry
+            && self.owner_budget(&blobs[0].vault).await != checked_frost
+        {
+            self.store().retry_forever("postpone", || postponing(now)).await;
+        }
     }
 
     /// Gives up on the uploads. Their data is retained for a retry.

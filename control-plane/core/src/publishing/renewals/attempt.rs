@@ -55,7 +55,7 @@ const UNKNOWN_EXPIRY_RENEWAL_LEAD_MS: u64 = 6 * 3_600_000;
 impl From<PublishFailure> for RenewalError {
     fn from(failure: PublishFailure) -> Self {
         match failure.retry {
-            RetrySchedule::WithinBudget => Self::Budget,
+            RetrySchedule::WithinBudget | RetrySchedule::WithinOwnerBudget { .. } => Self::Budget,
             RetrySchedule::Refused | RetrySchedule::Never => Self::Rejected(failure.problem),
             RetrySchedule::ShortBackoff | RetrySchedule::Replan => {
                 Self::Publishers(failure.problem)
