@@ -5,6 +5,14 @@ use std::{collections::BTreeSet, env, fs, path::PathBuf};
 use prost::Message as _;
 use protox::prost_reflect::{DescriptorPool, Kind, MessageDescriptor};
 
+/// Messages that implement `Eq` and `Hash` although they contain a list of messages, for which prost derives neither.
+const HASHABLE: &[&str] = &[
+    ".wcdn.edge.v1.ManifestFile",
+    ".wcdn.event.v1.FileDetails",
+    ".wcdn.event.v1.Name",
+    ".wcdn.event.v1.SplitFile",
+];
+
 /// Generates the code for `files`, which are relative to `root`.
 pub(crate) fn generate(root: &str, files: &[&str]) {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo gives a folder"));
@@ -21,6 +29,9 @@ pub(crate) fn generate(root: &str, files: &[&str]) {
         .expect("the folder is writable");
     let mut config = tonic_prost_build::Config::new();
     config.enable_type_names();
+    for message in HASHABLE {
+        config.message_attribute(message, "#[derive(Eq, Hash)]");
+    }
     let builder = tonic_prost_build::configure().bytes(".").codec_path("crate::pb::Codec");
     builder.compile_fds_with_config(files, config).expect("the files make sense");
 }

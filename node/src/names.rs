@@ -2,6 +2,7 @@
 //!
 //! - `files`: the latest known target of each name
 //! - `version`: the file version that a name resolves to
+//! - `split`: the parts of a version that is stored as several blobs
 //! - `certifications`: notifying downloads that their pending version is on Walrus
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
@@ -47,6 +48,7 @@ mod repacked;
 mod replica;
 mod response;
 mod routes;
+mod split;
 #[cfg(test)]
 mod tests;
 mod vault;
@@ -92,6 +94,7 @@ pub(crate) use self::{
     repacked::FormerFile,
     response::LookupResponse,
     routes::RouteWork,
+    split::{PartRange, SplitFile},
     vault::VaultSettings,
     version::{FileVersion, StoredHeaders, Upload},
     view::{NameCacheView, NameResolution},
@@ -251,6 +254,10 @@ impl NameCache {
             let leads_to = match leads_to {
                 None => None,
                 Some(NameTarget::File(file)) => Some(Arc::new(FileVersion::from(file))),
+                Some(NameTarget::Detailed(_, details)) if details.omits_parts() => {
+                    self.files.invalidate(key, at);
+                    continue;
+                }
                 Some(NameTarget::Detailed(file, details)) => {
                     let mut file = FileVersion::with_details(file.as_ref(), details);
                     if let Some(file) = &file {

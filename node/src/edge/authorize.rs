@@ -14,7 +14,7 @@ mod content_policy;
 pub(super) mod password;
 pub(super) mod vault;
 
-use std::ops::Deref;
+use std::{ops::Deref, sync::Arc};
 
 use wcdn_ipfs::Cid;
 use wcdn_types::{BlobId, ContentId};
@@ -23,9 +23,12 @@ use self::content_policy::ContentPolicy;
 use super::{
     api_key, cache_key::blob_key, context::Edge, error::ServeError, path::Target, request::Request,
 };
-use crate::event_log::{
-    Log, LogFreshness,
-    guard::{self, BlocklistGuard},
+use crate::{
+    event_log::{
+        Log, LogFreshness,
+        guard::{self, BlocklistGuard},
+    },
+    names::{FileVersion, SplitFile},
 };
 
 /// The content of a resource, and how its URL refers to it.
@@ -34,6 +37,8 @@ pub(super) struct Identity {
     pub(super) content: ContentId,
     /// Another ID by which the content can be blocked.
     pub(super) alias: Option<BlobId>,
+    /// The blobs that store a split file. Blocks and `content.only` apply to each.
+    pub(super) split: Option<Arc<SplitFile>>,
     pub(super) addressing: Addressing,
 }
 
@@ -46,7 +51,17 @@ pub(super) enum Addressing {
 
 impl Identity {
     pub(super) fn new(content: ContentId, addressing: Addressing) -> Self {
-        Self { content, alias: None, addressing }
+        Self { content, alias: None, split: None, addressing }
+    }
+
+    /// Returns the identity of a version that was requested by name.
+    pub(super) fn of_file(file: &FileVersion) -> Self {
+        Self {
+            content: file.content,
+            alias: file.alias(),
+            split: file.split().cloned(),
+            addressing: Addressing::Name,
+        }
     }
 }
 
@@ -129,9 +144,18 @@ pub(super) fn content(
 ) -> Result<BlocklistGuard, ServeError> {
     let log = &edge.log;
     let blob = identity.content.blob();
-    match identity.addressing {
-        Addressing::Id => request_policy(edge, request, Some(&blob)).check_by_id(log, &blob)?,
-        Addressing::Name => ContentPolicy::new(edge.content_only).check_by_name(log, &blob)?,
+    let by_name = ContentPolicy::new(edge.content_only);
+    match (identity.addressing, &identity.split) {
+        (Addressing::Id, _) => {
+            request_policy(edge, request, Some(&blob)).check_by_id(log, &blob)?
+        }
+        (Addressing::Name, None) => by_name.check_by_name(log, &blob)?,
+        (Addressing::Name, Some(split)) => {
+            for part in split.ids() {
+                by_name.check_by_name(log, &part)?;
+                check_not_blocked(log, &ContentId::Blob(part))?;
+            }
+        }
     }
     let guard = BlocklistGuard::new(log, identity.content)?;
     match identity.alias {

@@ -100,7 +100,11 @@ fn inspect(
         ResourceKind::Vault(VaultFile { file, .. }) => {
             result.file = file.id.to_string();
             result.version = file.version;
-            result.needs_fetch = file.pending.is_none() && needs_fetch(edge, content)?;
+            let is_one_blob = file.pending.is_none() && file.split().is_none();
+            result.needs_fetch = is_one_blob && needs_fetch(edge, content)?;
+            for part in file.part_ids() {
+                result.needs_fetch |= needs_fetch(edge, &ContentId::Blob(part))?;
+            }
         }
         ResourceKind::WalrusSite(file) => {
             result.blob = content.blob().to_string();

@@ -16,6 +16,7 @@ pub(super) mod rule_file;
 mod site_file;
 mod slices;
 pub(super) mod source;
+mod split;
 mod upload_reader;
 mod walrus;
 
@@ -45,6 +46,10 @@ pub(super) fn from_memory(
     let cached = match &resource.kind {
         ResourceKind::Plain | ResourceKind::SuiObject(_) | ResourceKind::Repacked(_) => lookup(),
         ResourceKind::Vault(file) if file.key.is_some() => encrypted::lookup_copy(edge, &file.file),
+        // A request for the file's ID as a blob would leave a 404 in the negative cache.
+        ResourceKind::Vault(VaultFile { file, vault, .. }) if file.split().is_some() => {
+            return Ok(pending::find_cached(read, file, vault.owner()));
+        }
         ResourceKind::Vault(VaultFile { file, vault, .. }) => {
             match pending::trusted(file, lookup()) {
                 Lookup::Miss => return Ok(pending::find_cached(read, file, vault.owner())),
@@ -97,11 +102,13 @@ async fn open_source(
         ResourceKind::Vault(VaultFile { file, vault, .. }) if file.pending.is_some() => {
             Box::pin(pending::open(read, file, vault.owner())).await
         }
+        ResourceKind::Vault(VaultFile { file, .. }) => {
+            split::open_version(read, file).await.map(Some)
+        }
         ResourceKind::WalrusSite(file) => Box::pin(site_file::open(read, file)).await.map(Some),
         ResourceKind::Ipfs(file) => Box::pin(ipfs::open(read, file)).await.map(Some),
-        ResourceKind::Plain
-        | ResourceKind::SuiObject(_)
-        | ResourceKind::Repacked(_)
-        | ResourceKind::Vault(_) => walrus::open(read, resource.identity.content).await.map(Some),
+        ResourceKind::Plain | ResourceKind::SuiObject(_) | ResourceKind::Repacked(_) => {
+            walrus::open(read, resource.identity.content).await.map(Some)
+        }
     }
 }

@@ -47,6 +47,9 @@ impl CertificationWatchers {
             if let Some(pending) = &version.pending
                 && version.upload == latest.upload
             {
+                if let Some(parts) = latest.split() {
+                    pending.certified_parts.get_or_init(|| Arc::clone(parts));
+                }
                 pending.certified_as.get_or_init(|| latest.content);
             }
         }

@@ -5,16 +5,18 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, header::CONTENT_ENCODING};
 use wcdn_types::{
-    BlobId, ContentId, Name, NameKey, NameTarget, NamedFile, pb::event::v1 as event,
+    BlobId, ContentId, Name, NameKey, NameTarget, NamedFile, Position, pb::event::v1 as event,
     stored_headers::STORED_HEADERS,
 };
 
+use super::split::SplitFile;
 use crate::{
     content::{
         etag,
         last_modified::LastModified,
         media_type::{MediaType, content_coding},
     },
+    event_log::Log,
     traffic::{EntryTrafficCounters, NamedFileCounterKey},
 };
 
@@ -30,7 +32,7 @@ const VALIDATOR_BYTES: usize = size_of::<Validators>() + 128;
 /// The version that an edge serves.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct FileVersion {
-    /// The content's ID on Walrus, or the ID of `upload` while the version is pending.
+    /// The content's ID on Walrus, or the ID of `upload` while the version is pending. The ID of a split file is not on Walrus.
     pub(crate) content: ContentId,
     /// The file's ID, used to look up its versions.
     pub(crate) id: Box<str>,
@@ -53,6 +55,7 @@ pub(crate) struct FileVersion {
     pub(crate) pending: Option<Box<PendingVersion>>,
     /// Present if `content` and `upload` describe ciphertext.
     pub(crate) encryption: Option<Box<Encryption>>,
+    split: Option<Arc<SplitFile>>,
     /// Traffic counters for requests by this name.
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
 }
@@ -98,6 +101,8 @@ pub(crate) struct PendingVersion {
     /// Set once a download waits for `certified_as`.
     pub(super) watched: OnceLock<()>,
     pub(super) certified_as: OnceLock<ContentId>,
+    /// Set before `certified_as`, if the version was stored as several blobs.
+    pub(super) certified_parts: OnceLock<Arc<SplitFile>>,
 }
 
 /// The response headers that were uploaded with a version.
@@ -135,11 +140,17 @@ impl FileVersion {
                     gone: OnceLock::new(),
                     watched: OnceLock::new(),
                     certified_as: OnceLock::new(),
+                    certified_parts: OnceLock::new(),
                 }));
                 Self { pending, ..Self::from(&NamedFile::from_wire(file).ok()?) }
             }
         };
+        let split = match &details.split {
+            Some(wire) => Some(Arc::new(SplitFile::from_wire(wire)?)),
+            None => None,
+        };
         Some(Self {
+            split,
             revision: details.revision,
             etag_id: ContentId::try_from(&details.etag_id[..]).unwrap_or(version.content),
             etag_suffix: details.etag_suffix,
@@ -170,6 +181,24 @@ impl FileVersion {
             Some(pending) => pending.certified_as.get().copied(),
             None => Some(self.content),
         }
+    }
+
+    /// Returns the parts of a split file. A pending version learns them together with [`Self::certified_as`].
+    pub(crate) fn split(&self) -> Option<&Arc<SplitFile>> {
+        match &self.pending {
+            Some(pending) => pending.certified_parts.get(),
+            None => self.split.as_ref(),
+        }
+    }
+
+    /// Returns the blob IDs of the parts. There are none unless the file is split.
+    pub(crate) fn part_ids(&self) -> impl Iterator<Item = BlobId> {
+        self.split().map(Arc::as_ref).into_iter().flat_map(SplitFile::ids)
+    }
+
+    /// Returns whether the content, or any part of it, was purged after a read that began at `token`.
+    pub(crate) fn is_purged_since(&self, log: &Log, token: Position) -> bool {
+        self.part_ids().chain([self.content.blob()]).any(|id| log.removed.covers(&id, token))
     }
 
     /// Returns whether the version has details, but possibly from a release without validators.
@@ -227,6 +256,7 @@ impl FileVersion {
             etag_suffix: self.etag_suffix,
             last_modified_s: self.last_modified_s.into(),
             upload: self.upload_to_wire(),
+            split: self.split.as_deref().map(SplitFile::to_wire),
             alias: self.alias().map_or_else(Bytes::new, |id| id.as_bytes().to_vec().into()),
             headers_digest: headers.map_or_else(Bytes::new, |it| it.digest.clone().into()),
             headers: headers.map(|it| it.text.clone()).unwrap_or_default(),
@@ -258,6 +288,7 @@ impl FileVersion {
             + pending
             + self.upload.as_deref().map_or(0, size_of_val)
             + self.encryption.as_deref().map_or(0, |it| size_of_val(it) + it.key_id.len())
+            + self.split.as_deref().map_or(0, |it| ARC_OVERHEAD + it.memory_usage())
             + validators
             + TRAFFIC_COUNTERS_BYTES
     }
@@ -290,6 +321,7 @@ impl From<&NamedFile> for FileVersion {
             upload: None,
             pending: None,
             encryption: None,
+            split: None,
             tally: EntryTrafficCounters::default(),
         }
     }

@@ -31,7 +31,8 @@ const CACHED_PENDING_PREFIX: &str = "/v1/cached-pending/";
 /// Maximum number of peers for one query.
 pub(super) const MAX_PEERS: usize = 8;
 
-const MAX_CHUNK_BYTES: usize = 1 << 20;
+/// A chunk has 1 MiB, but the chunk hashes of a 50 GiB file have 1.6 MiB.
+const MAX_CHUNK_BYTES: usize = 2 << 20;
 const MAX_NAMES_BYTES: usize = 64 << 10;
 
 /// Timeout for one peer's whole response.

@@ -132,12 +132,13 @@ impl Overlay {
     }
 }
 
-/// Returns whether an event has everything that a response needs. Events omit some stored headers.
+/// Returns whether an event has everything that a response needs. Events omit some stored headers and part lists.
 fn has_full_target(name: &Name) -> bool {
     match &name.leads_to {
         Some(NameTarget::File(_)) => true,
         Some(NameTarget::Detailed(_, details)) => {
-            details.headers_digest.is_empty() || !details.headers.is_empty()
+            let has_headers = details.headers_digest.is_empty() || !details.headers.is_empty();
+            has_headers && !details.omits_parts()
         }
         Some(NameTarget::ChangedVault | NameTarget::Route(_)) | None => false,
     }

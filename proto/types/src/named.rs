@@ -219,6 +219,19 @@ impl NamedFile {
     }
 }
 
+impl event::FileDetails {
+    /// Returns whether the version is split, and its list of parts was too long for an event.
+    pub fn omits_parts(&self) -> bool {
+        self.split.as_ref().is_some_and(|split| split.parts.is_empty())
+    }
+}
+
+/// Returns the name inside `Name.encrypted`, if there is one.
+fn unwrap_name(wire: &event::Name) -> Option<event::Name> {
+    (!wire.encrypted.is_empty())
+        .then(|| event::Name::decode(&wire.encrypted[..]).unwrap_or_default())
+}
+
 impl Name {
     /// Returns the key ID and the size of the target, if it is an encrypted version.
     pub fn encryption(&self) -> Option<&event::Encryption> {
@@ -252,9 +265,14 @@ impl Name {
                 (Some(Wire::Vault(vault)), None)
             }
         };
-        let is_encrypted = details.as_ref().is_some_and(|details| details.encryption.is_some());
+        let wrappers = match &details {
+            // An older edge would drop a new field from its warm index, and lack the target after its upgrade.
+            Some(details) if details.split.is_some() => 2,
+            Some(details) if details.encryption.is_some() => 1,
+            _ => 0,
+        };
         let mut wire = event::Name { leads_to, details, ..event::Name::default() };
-        if is_encrypted {
+        for _ in 0..wrappers {
             wire = event::Name { encrypted: wire.encode_to_vec().into(), ..event::Name::default() };
         }
         event::Name { key: self.key.0.to_vec().into(), ..wire }
@@ -266,8 +284,7 @@ impl Name {
     /// [`InvalidEvents`] if the key or content ID is invalid.
     pub fn from_wire(wire: &event::Name) -> Result<Self, InvalidEvents> {
         let key = NameKey::try_from(&wire.key[..])?;
-        let inner = (!wire.encrypted.is_empty())
-            .then(|| event::Name::decode(&wire.encrypted[..]).unwrap_or_default());
+        let inner = unwrap_name(wire).map(|inner| unwrap_name(&inner).unwrap_or(inner));
         let wire = inner.as_ref().unwrap_or(wire);
         let leads_to = match &wire.leads_to {
             None => None,
@@ -329,6 +346,24 @@ mod tests {
         };
         let wire = name.to_wire();
         assert!(wire.leads_to.is_none() && wire.details.is_none());
+        assert_eq!(Name::from_wire(&wire).unwrap(), name);
+    }
+
+    #[test]
+    fn split_version_is_hidden_from_edges_that_unwrap_once() {
+        let content = ContentId::try_from(&[7; 32][..]).unwrap();
+        let file = NamedFile { content, file: "f".into(), version: 1, media_type: "".into() };
+        let parts = vec![event::SplitPart { id: vec![1; 32].into(), size: 9 }; 2];
+        let split = Some(event::SplitFile { parts });
+        let details = event::FileDetails { split, ..event::FileDetails::default() };
+        let name = Name {
+            key: NameKey::of_file("v", "a"),
+            leads_to: Some(NameTarget::Detailed(Some(file), details.into())),
+        };
+        let wire = name.to_wire();
+        for visible in [&wire, &unwrap_name(&wire).unwrap()] {
+            assert!(visible.leads_to.is_none() && visible.details.is_none());
+        }
         assert_eq!(Name::from_wire(&wire).unwrap(), name);
     }
 

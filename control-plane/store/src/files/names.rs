@@ -14,7 +14,7 @@ use wcdn_proto::{Name, NameKey, NameTarget, normalize_nfc};
 
 use super::{
     model::{FileId, FileName},
-    served::{ServedRow, is_served_by_id, is_served_from_spool, served_columns},
+    served::{ServedParts, ServedRow, is_served_by_id, is_served_from_spool, served_columns},
 };
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
@@ -44,6 +44,9 @@ const MAX_FILE_NAMES_PER_CHANGE: u32 = 20_000;
 /// Maximum size of the stored headers in an event. Together with the largest target, they must fit into one frame.
 const MAX_EVENT_HEADER_BYTES: usize = 160;
 
+/// Maximum number of a split file's parts in an event, at 42 bytes each. They must fit into the same frame.
+const MAX_EVENT_PARTS: usize = 6;
+
 /// A file's vault ID and name, as stored.
 type VaultAndName = (String, Vec<u8>);
 
@@ -55,13 +58,14 @@ macro_rules! select {
 }
 
 /// Returns the target of a name from its certified version and its pending version, either of which may be missing.
-fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
+fn to_target(rows: &[ServedRow], parts: &ServedParts) -> Option<NameTarget> {
     let certified = rows.iter().find(|row| !row.is_pending());
     let served = rows.iter().find(|row| row.is_pending()).or(certified)?;
-    // The details describe only the served version, so an edge could not tell whether the other one is encrypted.
-    let certified =
-        certified.filter(|_| !served.is_pending() || !rows.iter().any(ServedRow::has_content_key));
-    let (file, details) = (certified.and_then(ServedRow::file), served.details());
+    // The details describe only the served version, so an edge could not tell whether the other one is encrypted or split.
+    let needs_details = |row: &ServedRow| row.has_content_key() || row.has_parts();
+    let certified = certified.filter(|_| !served.is_pending() || !rows.iter().any(needs_details));
+    let file = certified.and_then(ServedRow::file);
+    let details = served.details(parts)?;
     (file.is_some() || details.pending.is_some())
         .then(|| NameTarget::Detailed(file, details.into()))
 }
@@ -70,8 +74,8 @@ fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
 ///
 /// An older version is served while the current one is unavailable. It gets no date, because the file's date is that of the
 /// current version.
-fn to_current_target(rows: &[ServedRow]) -> Option<NameTarget> {
-    let mut target = to_target(rows)?;
+fn to_current_target(rows: &[ServedRow], parts: &ServedParts) -> Option<NameTarget> {
+    let mut target = to_target(rows, parts)?;
     if let NameTarget::Detailed(_, details) = &mut target
         && !rows.iter().any(ServedRow::is_current)
     {
@@ -215,6 +219,12 @@ pub(crate) async fn resolve_name_targets(
         {
             details.headers.clear();
         }
+        if let Some(NameTarget::Detailed(_, details)) = &mut target
+            && let Some(split) = &mut details.split
+            && split.parts.len() > MAX_EVENT_PARTS
+        {
+            split.parts = Vec::new();
+        }
         names.push(Name { leads_to: target, ..name_event_without_target(&key.0, &key.1) });
     }
     Ok(names)
@@ -231,15 +241,20 @@ pub(crate) async fn find_name_targets(
     connection: &mut AnyConnection,
     keys: &[VaultAndName],
 ) -> Result<BTreeMap<VaultAndName, NameTarget>, StoreError> {
-    let mut found: BTreeMap<VaultAndName, Vec<ServedRow>> = BTreeMap::new();
+    let mut targets = BTreeMap::new();
     for keys in keys.chunks(ROWS) {
         let rows: Vec<ServedRow> =
             name_targets_statement(connection, keys).build_as().fetch_all(&mut *connection).await?;
+        let parts = ServedParts::load(connection, &rows).await?;
+        let mut found: BTreeMap<VaultAndName, Vec<ServedRow>> = BTreeMap::new();
         for row in rows {
             found.entry(row.key()).or_default().push(row);
         }
+        for (key, rows) in found {
+            targets.extend(to_current_target(&rows, &parts).map(|target| (key, target)));
+        }
     }
-    Ok(found.into_iter().filter_map(|(key, rows)| Some((key, to_current_target(&rows)?))).collect())
+    Ok(targets)
 }
 
 /// Selects two rows for each file, up to its current version: the latest that is served by ID, and the latest that edges can serve.
@@ -341,6 +356,7 @@ impl Store {
         file: &FileId,
         version: u32,
     ) -> Result<Name, StoreError> {
+        let mut connection = self.readers.acquire().await?;
         let row: Option<ServedRow> = sqlx::query_as(select!(
             "files f JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id \
              JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 \
@@ -350,10 +366,11 @@ impl Store {
         .bind(file.as_str())
         .bind(vault.as_str())
         .bind(i64::from(version))
-        .fetch_optional(&self.readers)
+        .fetch_optional(&mut *connection)
         .await?;
+        let parts = ServedParts::load(&mut connection, row.as_slice()).await?;
         let key = NameKey::of_version(file.as_str(), version);
-        Ok(Name { key, leads_to: to_target(row.as_slice()) })
+        Ok(Name { key, leads_to: to_target(row.as_slice(), &parts) })
     }
 }
 

@@ -1,8 +1,11 @@
 //! The description of a version that edges receive, and the queries for serving it before it is on Walrus.
 
+use std::collections::BTreeMap;
+
+use sqlx::AnyConnection;
 use wcdn_proto::{
     ContentId, NamedFile, RemovalTarget,
-    pb::event::v1::{Encryption, FileDetails, UploadedBytes},
+    pb::event::v1::{self as event, Encryption, FileDetails, UploadedBytes},
 };
 
 use super::{etag, media_type, model::FileId};
@@ -10,7 +13,10 @@ use crate::{
     Store, StoreError,
     db::{row::from_row, states::with_states},
     number,
-    publishing::blob_key::{BlobKey, is_placeholder},
+    publishing::{
+        blob_key::{BlobKey, is_placeholder, is_split},
+        split::{SplitPart, load_parts},
+    },
     s3::details::StoredDetails,
 };
 
@@ -101,6 +107,35 @@ pub(crate) fn pending_id(key: &[u8], digest: &[u8], cid: &str) -> Option<Removal
     }
 }
 
+/// The parts of the split files among some rows.
+pub(crate) struct ServedParts(BTreeMap<Vec<u8>, Vec<SplitPart>>);
+
+impl ServedParts {
+    /// Loads the parts. It runs no query unless edges read one of the rows from parts.
+    pub(crate) async fn load(
+        connection: &mut AnyConnection,
+        rows: &[ServedRow],
+    ) -> Result<Self, StoreError> {
+        let mut keys: Vec<Vec<u8>> =
+            rows.iter().filter(|row| row.has_parts()).map(|row| row.blob.clone()).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        load_parts(connection, &keys).await.map(Self)
+    }
+
+    /// Returns `None` if parts are missing, as when the version was deleted after its row was read.
+    fn to_wire(&self, row: &ServedRow) -> Option<event::SplitFile> {
+        let parts = self.0.get(&row.blob)?;
+        let length: u64 = parts.iter().map(|part| part.length).sum();
+        let to_wire = |part: &SplitPart| event::SplitPart {
+            id: part.blob.as_bytes().to_vec().into(),
+            size: part.length,
+        };
+        (length == number(row.length))
+            .then(|| event::SplitFile { parts: parts.iter().map(to_wire).collect() })
+    }
+}
+
 impl ServedRow {
     /// Returns the size of the plaintext.
     pub(crate) fn size(&self) -> u64 {
@@ -121,10 +156,23 @@ impl ServedRow {
         self.pending != 0
     }
 
+    /// Returns whether edges read the version from several blobs.
+    pub(crate) fn has_parts(&self) -> bool {
+        self.content.is_empty()
+            && !self.is_pending()
+            && BlobKey::parse(&self.blob).is_some_and(|key| is_split(&key.blob(), &self.digest))
+    }
+
     /// Returns the ID under which edges serve the version.
     pub(crate) fn content(&self) -> Option<RemovalTarget> {
         match self.is_pending() {
             true => pending_id(&self.blob, &self.digest, &self.cid),
+            // A split file keeps the ID that it had while it was pending. An imported one may have no CID.
+            false if self.has_parts() => {
+                pending_id(&self.blob, &self.digest, &self.cid).or_else(|| {
+                    BlobKey::parse(&self.blob).map(|key| ContentId::Blob(key.blob()).into())
+                })
+            }
             false => ContentId::try_from(&self.content[..]).ok().map(Into::into),
         }
     }
@@ -164,7 +212,9 @@ impl ServedRow {
         (id != served).then_some(id)
     }
 
-    pub(crate) fn details(&self) -> FileDetails {
+    /// Returns `None` for a split file with missing parts.
+    pub(crate) fn details(&self, parts: &ServedParts) -> Option<FileDetails> {
+        let split = if self.has_parts() { Some(parts.to_wire(self)?) } else { None };
         let id = pending_id(&self.blob, &self.digest, &self.cid).filter(|_| !self.cid.is_empty());
         let is_pending = self.is_pending();
         let alias = match &id {
@@ -184,7 +234,7 @@ impl ServedRow {
             .then(|| blake3::hash(headers.as_bytes()).as_bytes()[..16].to_vec());
         let suffix =
             (self.etag_has_headers != 0).then(|| etag::suffix(&self.served_type(), &headers));
-        FileDetails {
+        Some(FileDetails {
             etag_id: self.distinct_etag_id(id.as_ref()).unwrap_or_default().into(),
             etag_suffix: suffix.unwrap_or(0),
             last_modified_s: number(self.modified_s),
@@ -200,7 +250,8 @@ impl ServedRow {
             encryption: self.key_id.clone().map(|key_id| Encryption { key_id, size: self.size() }),
             headers_digest: digest.unwrap_or_default().into(),
             headers,
-        }
+            split,
+        })
     }
 }
 

@@ -19,7 +19,9 @@ use super::{
 use crate::{
     Store, StoreError, Tx,
     db::states::with_states,
-    files::served::{ServedRow, is_readable_from_spool, is_served_by_id, served_columns},
+    files::served::{
+        ServedParts, ServedRow, is_readable_from_spool, is_served_by_id, served_columns,
+    },
 };
 
 /// Maximum number of other deploys whose assets a site serves.
@@ -31,7 +33,7 @@ pub struct Manifest {
     pub redirects: Vec<u8>,
     pub headers: Vec<u8>,
     pub files: Vec<ManifestFile>,
-    /// The blob ID or CID of each pending file, by its ID in `files`.
+    /// The blob ID or CID of each pending or split file, by its ID in `files`.
     pub pending: BTreeMap<ContentId, RemovalTarget>,
 }
 
@@ -54,13 +56,14 @@ macro_rules! select {
 }
 
 impl Manifest {
-    fn from_rows(rows: &[ServedRow], is_instant: bool) -> Self {
+    fn from_rows(rows: &[ServedRow], parts: &ServedParts, is_instant: bool) -> Self {
         let to_file = |row: &ServedRow| {
             // Several paths can share a file, so only `_headers` sets their headers.
-            let FileDetails { pending, upload, alias, encryption, etag_id, etag_suffix, .. } =
-                row.details();
+            let FileDetails {
+                pending, upload, alias, encryption, etag_id, etag_suffix, split, ..
+            } = row.details(parts)?;
             let mut details =
-                FileDetails { encryption, etag_id, etag_suffix, ..FileDetails::default() };
+                FileDetails { encryption, etag_id, etag_suffix, split, ..FileDetails::default() };
             if is_instant || row.is_pending() {
                 details = FileDetails { pending, upload, alias, ..details };
             }
@@ -74,7 +77,7 @@ impl Manifest {
         };
         let pending = rows
             .iter()
-            .filter(|row| row.is_pending())
+            .filter(|row| row.is_pending() || row.has_parts())
             .filter_map(ServedRow::content)
             .map(|it| (it.id(), it));
         Self {
@@ -150,11 +153,14 @@ impl Store {
         let Some((vault, redirects, headers, instant)) = found else { return Ok(None) };
         let manifest = if id.ends_with(FALLBACK_SUFFIX) {
             let tag = id.split('-').nth(1).unwrap_or_default();
-            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy, tag).await?, false)
+            let rows = fallback_files(&mut tx, &vault, deploy, tag).await?;
+            let parts = ServedParts::load(&mut tx, &rows).await?;
+            Manifest::from_rows(&rows, &parts, false)
         } else {
             let select = sqlx::query_as(select!(" ORDER BY d.path")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
-            Manifest { redirects, headers, ..Manifest::from_rows(&rows, instant != 0) }
+            let parts = ServedParts::load(&mut tx, &rows).await?;
+            Manifest { redirects, headers, ..Manifest::from_rows(&rows, &parts, instant != 0) }
         };
         tx.rollback().await?;
         Ok(Some(manifest))

@@ -21,7 +21,7 @@ use wcdn_types::Position;
 use super::{
     pending,
     source::{ByteSource, Content, RangeReader, ReadRequest},
-    walrus,
+    split,
 };
 use crate::{
     cache::{
@@ -57,6 +57,9 @@ const MAX_BUFFERED_BYTES: u64 = 1 << 20;
 
 /// Looks up the decrypted copy of a version in memory.
 pub(super) fn lookup_copy(edge: &Edge, file: &FileVersion) -> Lookup {
+    if file.split().is_some() {
+        return Lookup::Miss;
+    }
     let cached = match edge.cache.get_item(&ItemKey::decrypted(&file.content)) {
         Some(copy) => Lookup::Hit(copy),
         None => {
@@ -92,7 +95,8 @@ impl EncryptedFile<'_> {
         };
         let max_copy =
             MAX_COPY_BYTES.min(self.request.edge.cache.budget().limit() / COPY_MEMORY_DIVISOR);
-        let may_copy = range == Some(0..size) && size <= max_copy;
+        // The purge of one part would not remove a copy of a split file.
+        let may_copy = range == Some(0..size) && size <= max_copy && self.file.split().is_none();
         let (found, media) = tokio::try_join!(self.ciphertext(range), self.media())?;
         let Some(found) = found else { return Ok(None) };
         match &found.source {
@@ -138,7 +142,7 @@ impl EncryptedFile<'_> {
             Some(found) => Some(found),
             None if file.pending.is_some() => Box::pin(pending::open(&read, file, owner)).await?,
             None => {
-                let found = Box::pin(walrus::open(&read, file.content)).await;
+                let found = Box::pin(split::open_version(&read, file)).await;
                 Some(found.map_err(ServeError::without_origin_details)?)
             }
         };

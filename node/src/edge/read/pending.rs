@@ -43,8 +43,7 @@ pub(super) fn find_cached(
     let upload = file.upload.as_ref()?;
     let is_usable = |entry: &Arc<Entry>| {
         file.pending.is_some()
-            || entry.age() < MAX_REUSE_AGE
-                && !edge.log.removed.covers(&file.content.blob(), entry.record().token)
+            || entry.age() < MAX_REUSE_AGE && !file.is_purged_since(&edge.log, entry.record().token)
     };
     let mut chunks = requested_chunks(read, upload.size)
         .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));

@@ -28,6 +28,9 @@ pub(in crate::edge) async fn read_rule_file(
     key: Option<&DecryptionKey>,
     owner: OwnerKey,
 ) -> Result<Vec<u8>, ServeError> {
+    if file.split().is_some() {
+        return Ok(Vec::new());
+    }
     if let Some(key) = key {
         let read = ReadRequest::new(edge, request, ByteSelection::All);
         let encrypted = EncryptedFile { request: &read, file, key, owner };

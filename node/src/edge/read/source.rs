@@ -97,6 +97,17 @@ impl Content {
     pub(in crate::edge) fn is_verified(&self) -> bool {
         self.facts.result.level().is_verified() && self.source.is_verified()
     }
+
+    /// Returns the content once it is verified, or `None` if it cannot be.
+    pub(super) async fn into_verified(self) -> Option<Self> {
+        if self.is_verified() {
+            return Some(self);
+        }
+        // Without hashes from storage nodes, a blob is verified when its fill ends.
+        let mut fill = self.source.cache_fill()?;
+        let entry = fill.done().await.ok()?;
+        Some(Self::hit(self.id, entry)).filter(Self::is_verified)
+    }
 }
 
 /// Returns the same bytes as `payload`, once the first ones have arrived or `max_wait` has passed.

@@ -15,7 +15,8 @@ use wcdn_types::{
 };
 
 use super::{
-    source::{Content, RangeReader, ReadRequest},
+    source::{RangeReader, ReadRequest},
+    split::SplitReader,
     walrus,
 };
 use crate::{
@@ -108,13 +109,11 @@ impl UploadReader {
             account: &self.account,
             bytes: ByteSelection::Exact(range.clone()),
         };
-        let mut content = walrus::open(&read, id).await.ok()?;
-        if !content.is_verified() {
-            // Without hashes from storage nodes, a blob is verified when its fill ends.
-            let mut fill = content.source.cache_fill()?;
-            content = Content::hit(id, fill.done().await.ok()?);
+        if let Some(parts) = self.file.split() {
+            return Some(SplitReader::verified(&read, parts).read(range));
         }
-        let is_same = content.is_verified() && content.length == self.chunks.upload.size;
+        let content = walrus::open(&read, id).await.ok()?.into_verified().await?;
+        let is_same = content.length == self.chunks.upload.size;
         is_same.then(|| content.source.into_payload(range))
     }
 }
@@ -131,8 +130,10 @@ impl Transfer {
             self.has_walrus_failed = false;
             part = self.next_part(&edge).await;
         }
-        // The response's own guard does not know the ID that the version gets at certification.
-        if self.reader.file.certified_as().is_some_and(|id| edge.log.is_blocked(&id)) {
+        // The response's own guard does not know the IDs that the version gets at certification.
+        let file = &self.reader.file;
+        let mut ids = file.part_ids().map(ContentId::Blob).chain(file.certified_as());
+        if ids.any(|id| edge.log.is_blocked(&id)) {
             edge.log.metrics.cut.inc();
             return Err(Arc::new(FillError::Withheld));
         }

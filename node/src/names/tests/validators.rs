@@ -46,6 +46,28 @@ async fn a_download_learns_only_the_certification_of_its_own_bytes() {
     assert_eq!(version.certified_as(), Some(content(9)));
 }
 
+fn split_details(count: usize) -> event::FileDetails {
+    let parts = vec![event::SplitPart { id: vec![3; 32].into(), size: 5 }; count];
+    event::FileDetails { split: Some(event::SplitFile { parts }), ..details(1) }
+}
+
+#[tokio::test]
+async fn parts_reach_downloads_and_peers_and_are_looked_up_if_an_event_omits_them() {
+    let names = names(at(1));
+    let pending = event::FileDetails { pending: Some(named_file(1).to_wire()), ..details(1) };
+    let download = Arc::new(FileVersion::with_details(None, &pending).unwrap());
+    names.watch_certification(&download);
+    names.apply_event(&[certified("a", split_details(2))], at(2));
+    assert_eq!(download.split().unwrap().length(), 10);
+
+    let cached = names.files.find(&key("a")).unwrap().leads_to.unwrap();
+    let decoded = Name::from_wire(&cached.to_wire(key("a"))).unwrap();
+    assert_eq!(FileVersion::from_target(&decoded.leads_to.unwrap()).unwrap(), *cached);
+
+    names.apply_event(&[certified("a", split_details(0))], at(3));
+    assert!(names.files.find(&key("a")).is_none());
+}
+
 #[tokio::test]
 async fn the_first_session_evicts_names_without_a_date() {
     let names = names(at(1));

@@ -33,8 +33,11 @@ pub(super) fn select(
         return file;
     }
     // A block of the original covers its copies.
-    let mut ids = [file.content].into_iter().chain(file.alias().map(ContentId::Blob));
-    if !manifest.is_precompressed(name) || ids.any(|id| named.edge.log.is_blocked(&id)) {
+    let is_blocked = || {
+        let other_ids = file.part_ids().chain(file.alias()).map(ContentId::Blob);
+        other_ids.chain([file.content]).any(|id| named.edge.log.is_blocked(&id))
+    };
+    if !manifest.is_precompressed(name) || is_blocked() {
         return file;
     }
     let overrides = overrides.get_or_insert_default();

@@ -10,7 +10,7 @@ use super::state::{NamedUrlRequest, ResolutionStep};
 use crate::{
     edge::{
         authorize::{
-            self, Addressing, Identity,
+            self, Identity,
             vault::{FileAccess, ResponseAudience, VaultAccess, redirect_base},
         },
         error::ServeError,
@@ -102,8 +102,7 @@ impl AuthorizedRequest<'_> {
                 }
             },
         };
-        let identity =
-            Identity { content: file.content, alias: file.alias(), addressing: Addressing::Name };
+        let identity = Identity::of_file(&file);
         if file.encryption.is_some() {
             // The key of a blocked file is not requested.
             authorize::content(named_request.edge, named_request.request, &identity)?;
