@@ -43,6 +43,7 @@ mod audit;
 mod blocks;
 mod cache;
 mod changes;
+pub(crate) mod delivery;
 mod doctor;
 mod download;
 mod export;

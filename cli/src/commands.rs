@@ -20,6 +20,7 @@ mod audit;
 mod blocks;
 mod change;
 mod confirm;
+mod delivery;
 mod doctor;
 mod download;
 mod events;

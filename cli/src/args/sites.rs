@@ -16,6 +16,7 @@ pub(crate) use self::{
 };
 use super::{
     WaitArgs,
+    delivery::DeliveryArgs,
     help::examples,
     keep_warm::{KeepWarmArgs, STATUS_HELP},
     tenants::{CHANGE_HELP, CapArgs, SuspendArgs},
@@ -129,7 +130,7 @@ pub(crate) enum SitesCommand {
         #[command(flatten)]
         warm: KeepWarmArgs,
     },
-    /// Set a site's primary domain, redirect HTTP to HTTPS, or keep the site warm
+    /// Update a site's redirects, warming, image resizing or hotlink protection
     #[command(after_long_help = examples(&[
         "wcdn sites update blog --primary-domain example.com --force-https",
         "wcdn sites update blog --keep-warm",
@@ -138,11 +139,13 @@ pub(crate) enum SitesCommand {
         #[command(flatten)]
         site: SiteName,
         /// Verified domain that the site's other host names redirect to, or `none`. Previews do not redirect
-        #[arg(long, value_name = "HOST", required_unless_present_any = ["force_https", "keep_warm"])]
+        #[arg(long, value_name = "HOST", required_unless_present_any = ["force_https", "keep_warm", "resize_images", "allowed_referrers"])]
         primary_domain: Option<String>,
         /// Redirect HTTP requests to HTTPS [default for a new site: false]
         #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
         force_https: Option<bool>,
+        #[command(flatten)]
+        delivery: DeliveryArgs,
         #[command(flatten)]
         warm: KeepWarmArgs,
         #[command(flatten)]

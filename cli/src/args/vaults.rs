@@ -7,6 +7,7 @@ use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
 
 use super::{
     ExportArgs, ImportFilesArgs, InvitationsArgs, MembersArgs, WaitArgs,
+    delivery::DeliveryArgs,
     help::{self, examples},
     keep_warm::{KeepWarmArgs, STATUS_HELP},
     tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
@@ -306,6 +307,11 @@ pub(crate) struct VaultSettingsArgs {
     /// [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) compress: Option<bool>,
+    /// Serve old versions (`?version=N`) only to API keys that can read the vault [default for a new vault: false]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) hide_old_versions: Option<bool>,
+    #[command(flatten)]
+    pub(crate) delivery: DeliveryArgs,
     #[command(flatten)]
     pub(crate) warm: KeepWarmArgs,
 }

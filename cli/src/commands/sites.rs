@@ -19,7 +19,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    keep_warm, propagation, reserved_names, server_side_encryption,
+    delivery, keep_warm, propagation, reserved_names, server_side_encryption,
     tenants::{self, Kind},
     usage,
 };
@@ -120,7 +120,12 @@ async fn run_sites(
             keep_warm::apply(client, output, &vault, warm).await?;
             Ok(CommandOutcome::Done)
         }
-        C::Update { primary_domain, force_https, warm, wait, .. } => {
+        C::Update { primary_domain, force_https, delivery: flags, warm, wait, .. } => {
+            // The site is updated last, so that its receipt also covers its vault's settings.
+            if flags.resize_images.is_some() || flags.referrers().is_some() {
+                let vault = fetch_site(client, &name).await?.vault_id;
+                Box::pin(delivery::update_site(client, vault, &flags)).await?;
+            }
             if warm.keep_warm.is_some() {
                 let vault = fetch_site(client, &name).await?.vault_id;
                 keep_warm::apply(client, output, &vault, warm).await?;
@@ -249,7 +254,9 @@ async fn show(client: &mut Client, output: &Output, name: &str) -> Result<Comman
         return Ok(CommandOutcome::Done);
     }
     let warm = keep_warm::fetch_summary(client, output, &site.vault_id).await;
+    let vault = site.vault_id.clone();
     print_site(output, site)?;
+    Box::pin(delivery::print_for_site(client, output, vault)).await?;
     if let Some(warm) = warm {
         output.line(&format!("keep warm  {warm}"))?;
     }

@@ -8,13 +8,13 @@ use wcdn_proto::{
     ByteSize, Span,
     pb::admin::v1::{
         Change, CreateVaultRequest, DeleteVaultRequest, EmptyVaultRequest, GetVaultRequest,
-        ListVaultsRequest, Tags, UpdateVaultRequest, Vault, VaultAccess,
+        ListVaultsRequest, Referrers, Tags, UpdateVaultRequest, Vault, VaultAccess,
     },
 };
 
 use super::{
     confirm::confirm,
-    keep_warm, propagation, reserved_names, secrets, server_side_encryption,
+    delivery, keep_warm, propagation, reserved_names, secrets, server_side_encryption,
     tenants::{self, Kind},
 };
 use crate::{
@@ -102,6 +102,9 @@ pub(super) async fn run(
                 site: change.site,
                 compress: change.compress,
                 repack: change.repack,
+                resize_images: change.delivery.resize_images,
+                allowed_referrers: change.delivery.referrers().map(|hosts| Referrers { hosts }),
+                hide_old_versions: change.hide_old_versions,
                 server_side_encryption: change.server_side_encryption.then_some(true),
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
@@ -113,6 +116,7 @@ pub(super) async fn run(
             } else if change.access.is_some() {
                 server_side_encryption::warn_if_public(&vault);
             }
+            delivery::confirm_applied(client, &vault, &change.delivery, change.hide_old_versions)?;
             keep_warm::apply(client, output, &vault.id, change.warm).await?;
             let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
@@ -224,6 +228,9 @@ async fn create(
         site: args.site.unwrap_or(false),
         compress: args.compress.unwrap_or(false),
         repack: args.repack,
+        resize_images: args.delivery.resize_images.unwrap_or(false),
+        allowed_referrers: args.delivery.referrers().unwrap_or_default(),
+        hide_old_versions: args.hide_old_versions.unwrap_or(false),
     };
     let vault = match encryption {
         Some(recovery_file) => {
@@ -239,6 +246,7 @@ async fn create(
     if args.server_side_encryption {
         server_side_encryption::confirm_enabled(&vault)?;
     }
+    delivery::confirm_applied(client, &vault, &args.delivery, args.hide_old_versions)?;
     // The vault exists even if the next call fails, so it is printed first.
     let id = vault.id.clone();
     print_vault(output, vault, None)?;
@@ -389,6 +397,10 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         (true, _) => "server-side".to_owned(),
         (false, _) => yes_no(vault.encrypted),
     };
+    let referrers = match vault.allowed_referrers.as_slice() {
+        [] => "any".to_owned(),
+        hosts => hosts.join(", "),
+    };
     for (label, value) in [
         ("id", vault.id.clone()),
         ("name", vault.name.clone()),
@@ -409,6 +421,9 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         ("max age", max_age),
         ("website", site.unwrap_or_else(|| yes_no(vault.site))),
         ("compression", yes_no(vault.compress)),
+        ("image resizing", yes_no(vault.resize_images)),
+        ("referrers", referrers),
+        ("old versions", if vault.hide_old_versions { "hidden" } else { "served" }.to_owned()),
         ("created", vault.created_at.clone().unwrap_or_default()),
         ("created by", vault.created_by.clone()),
     ] {

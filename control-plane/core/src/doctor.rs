@@ -5,6 +5,7 @@
 
 mod aggregators;
 mod backups;
+mod blob_urls;
 mod certificates;
 mod check;
 mod drains;
@@ -126,11 +127,12 @@ impl Doctor {
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
         );
-        let (event_log, drains, master_keys, backups) = tokio::join!(
+        let (event_log, drains, master_keys, backups, blob_urls) = tokio::join!(
             Box::pin(event_log::check(store)),
             Box::pin(drains::check(store)),
             Box::pin(encryption::check_replicas(&self.node, master_key, store)),
             Box::pin(backups::check(&self.backups, store, &self.sqlite_path)),
+            Box::pin(blob_urls::check(store, &edges.tested)),
         );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.push(event_log);
@@ -159,6 +161,7 @@ impl Doctor {
             urls.expiries,
         ));
         checks.extend(fleet::check_open_proxy(&edges.tested));
+        checks.extend(blob_urls);
         checks.extend(quilts);
         checks.extend(master_keys);
         checks.push(backups);

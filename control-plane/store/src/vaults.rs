@@ -1,6 +1,7 @@
 //! Storage of vaults, their size limits and their reserved names.
 
 pub mod change;
+pub mod delivery;
 pub mod export;
 pub mod model;
 mod owner_budget;
@@ -12,7 +13,10 @@ use serde_json::{Value, json};
 use sqlx::AnyConnection;
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings};
+use self::{
+    delivery::{DeliverySettings, decode_referrers},
+    model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
+};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
@@ -87,6 +91,9 @@ from_row! {
         site: i64,
         compress: i64,
         repacks: i64,
+        resize_images: i64,
+        allowed_referrers: String,
+        hide_old_versions: i64,
     }
 }
 
@@ -96,7 +103,8 @@ macro_rules! select {
             "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
              v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
              v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s, \
-             v.server_side_encryption, v.repacks FROM vaults v ",
+             v.server_side_encryption, v.repacks, v.resize_images, v.allowed_referrers, \
+             v.hide_old_versions FROM vaults v ",
             $rest
         )
     };
@@ -126,6 +134,11 @@ impl Row {
                 is_site: self.site != 0,
                 compresses: self.compress != 0,
                 repacks: self.repacks != 0,
+                delivery: DeliverySettings {
+                    resizes_images: self.resize_images != 0,
+                    allowed_referrers: decode_referrers(&self.allowed_referrers),
+                    hides_old_versions: self.hide_old_versions != 0,
+                },
             },
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
@@ -254,13 +267,15 @@ pub(crate) async fn insert_vault(
         is_site,
         compresses,
         repacks,
+        delivery,
     } = &vault.settings;
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, \
-         max_age_s, site, compress, batch_delay_s, server_side_encryption, repacks) \
+         max_age_s, site, compress, batch_delay_s, server_side_encryption, repacks, \
+         resize_images, allowed_referrers, hide_old_versions) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, \
-         $17, $18, $19, $20) ON CONFLICT DO NOTHING",
+         $17, $18, $19, $20, $21, $22, $23) ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
     .bind(&vault.name)
@@ -282,6 +297,9 @@ pub(crate) async fn insert_vault(
     .bind(i64::from(*batch_delay_s))
     .bind(i64::from(*server_side_encryption))
     .bind(i64::from(*repacks))
+    .bind(i64::from(delivery.resizes_images))
+    .bind(delivery.encode_referrers())
+    .bind(i64::from(delivery.hides_old_versions))
     .execute(&mut **tx)
     .await?;
     if inserted.rows_affected() == 0 {
@@ -389,6 +407,7 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         is_site,
         compresses,
         repacks,
+        delivery,
     } = settings;
     json!({
         "owner": owner,
@@ -406,6 +425,9 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         "site": is_site,
         "compress": compresses,
         "repack": repacks,
+        "resizeImages": delivery.resizes_images,
+        "allowedReferrers": delivery.allowed_referrers,
+        "hideOldVersions": delivery.hides_old_versions,
     })
 }
 

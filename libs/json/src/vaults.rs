@@ -75,6 +75,15 @@ pub struct Vault {
     pub hosted_site: Option<String>,
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     pub compress: bool,
+    /// Whether edges resize images for the `width` and `format` query parameters.
+    #[schema(required = false)]
+    pub resize_images: bool,
+    /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
+    #[schema(required = false)]
+    pub allowed_referrers: Vec<String>,
+    /// Whether edges serve versions other than the current one only to API keys that can read the vault.
+    #[schema(required = false)]
+    pub hide_old_versions: bool,
     /// Whether renewal rebuilds sparse quilts and merges small ones, which costs less. Files then get new blob IDs. Edges
     /// keep serving the old IDs, but other Walrus aggregators do not.
     #[schema(required = false)]
@@ -156,6 +165,16 @@ pub struct NewVault {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: bool,
+    /// Whether edges resize images for the `width` and `format` query parameters.
+    #[serde(default)]
+    resize_images: bool,
+    /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
+    #[serde(default)]
+    #[schema(example = json!(["example.com"]))]
+    allowed_referrers: Vec<String>,
+    /// Whether edges serve versions other than the current one only to API keys that can read the vault.
+    #[serde(default)]
+    hide_old_versions: bool,
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
     /// a vault with server-side encryption.
     #[serde(default)]
@@ -207,6 +226,16 @@ pub struct VaultPatch {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: Option<bool>,
+    /// Whether edges resize images for the `width` and `format` query parameters.
+    #[serde(default)]
+    resize_images: Option<bool>,
+    /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
+    #[serde(default, with = "given")]
+    #[schema(example = json!(["example.com"]))]
+    allowed_referrers: Option<Option<Vec<String>>>,
+    /// Whether edges serve versions other than the current one only to API keys that can read the vault.
+    #[serde(default)]
+    hide_old_versions: Option<bool>,
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs.
     #[serde(default)]
     repack: Option<bool>,
@@ -274,6 +303,9 @@ impl From<admin::Vault> for Vault {
             site: vault.site,
             hosted_site: some(vault.hosted_site),
             compress: vault.compress,
+            resize_images: vault.resize_images,
+            allowed_referrers: vault.allowed_referrers,
+            hide_old_versions: vault.hide_old_versions,
             repack: vault.repack,
             id: vault.id,
             name: vault.name,
@@ -331,6 +363,9 @@ impl From<NewVault> for admin::CreateVaultRequest {
             max_age_s: vault.max_age.unwrap_or(0),
             site: vault.site,
             compress: vault.compress,
+            resize_images: vault.resize_images,
+            allowed_referrers: vault.allowed_referrers,
+            hide_old_versions: vault.hide_old_versions,
             repack: vault.repack,
         }
     }
@@ -356,6 +391,11 @@ impl VaultPatch {
             max_age_s: self.max_age.map(Option::unwrap_or_default),
             site: self.site,
             compress: self.compress,
+            resize_images: self.resize_images,
+            allowed_referrers: self
+                .allowed_referrers
+                .map(|hosts| admin::Referrers { hosts: hosts.unwrap_or_default() }),
+            hide_old_versions: self.hide_old_versions,
             repack: self.repack,
             server_side_encryption: self.server_side_encryption,
         }

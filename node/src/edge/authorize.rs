@@ -3,8 +3,8 @@
 //! | Rules | Function | Proof |
 //! |---|---|---|
 //! | Event log freshness; kinds of URL that `content.only` excludes | [`url`] | [`AuthorizedUrl`] |
-//! | Suspensions, caps, access modes, API keys, signed URLs | [`vault::authorize_vault`] | [`vault::VaultAccess`] |
-//! | A signed URL's scope; site passwords | [`vault::VaultAccess`] | [`vault::FileAccess`] |
+//! | Suspensions, caps, referrers, access modes, API keys, signed URLs | [`vault::authorize_vault`] | [`vault::VaultAccess`] |
+//! | A signed URL's scope; old versions; site passwords | [`vault::VaultAccess`] | [`vault::FileAccess`] |
 //! | Blocks and `content.only` for the resolved content | [`resource`] | [`Authorized`] |
 //!
 //! Only this module can create a proof, and each later step requires one. Vault rules run during resolution, so that a denied
@@ -12,6 +12,7 @@
 
 mod content_policy;
 pub(super) mod password;
+mod referrer;
 pub(super) mod vault;
 
 use std::{ops::Deref, sync::Arc};

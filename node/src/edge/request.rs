@@ -45,7 +45,7 @@ pub(super) struct Request {
     pub(super) path: Option<PathAndQuery>,
     /// The site, if the request is for a site's host name.
     pub(super) site: Option<SiteHost>,
-    /// The URI's authority, if a request for a site has one.
+    /// The URI's authority, if any. Set only for a site, and for a request with a referrer.
     pub(super) authority: Option<Authority>,
     pub(super) is_preflight: bool,
     /// Whether the request only explains a URL, and must not fetch content.

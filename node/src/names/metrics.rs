@@ -53,7 +53,7 @@ impl NameMetrics {
         self.lookups.get_or_create(&LookupLabels { result }).inc();
     }
 
-    /// Counts a denied request, by the credential presented: `nothing`, `key`, `link` or `password`.
+    /// Counts a denied request, by the credential presented: `nothing`, `key`, `link`, `password` or `referrer`.
     pub(crate) fn record_denied(&self, reason: &'static str) {
         self.denied.get_or_create(&ReasonLabel { reason }).inc();
     }

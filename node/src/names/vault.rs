@@ -70,6 +70,21 @@ impl VaultSettings {
         self.settings.compress
     }
 
+    /// Returns whether the `width` and `format` query parameters resize images.
+    pub(crate) fn resizes_images(&self) -> bool {
+        self.settings.resize_images
+    }
+
+    /// Returns the hosts whose pages may embed the files. An empty list allows all.
+    pub(crate) fn allowed_referrers(&self) -> &[String] {
+        &self.settings.allowed_referrers
+    }
+
+    /// Returns whether versions other than the current one require an API key.
+    pub(crate) fn hides_old_versions(&self) -> bool {
+        self.settings.hide_old_versions
+    }
+
     /// Returns the manifests to serve, if this is a site on its own host name.
     pub(crate) fn route(&self) -> Option<&SiteRoute> {
         self.settings.route.as_ref()

@@ -82,10 +82,26 @@ impl NamedVault {
         self
     }
 
-    /// Returns the access mode, whether or not the vault is [encrypted](Self::encrypted).
+    /// Marks a vault that restricts referrers or old versions. Edges that would ignore those rules then deny access.
+    #[must_use]
+    pub fn guarded(mut self) -> Self {
+        let access = self.effective_access();
+        let hides_versions =
+            self.hide_old_versions && access == Access::Public && self.route.is_none();
+        if hides_versions || !self.allowed_referrers.is_empty() {
+            self.set_guarded_access(access);
+            self.set_access(Access::Unspecified);
+        }
+        self
+    }
+
+    /// Returns the access mode, whether or not the vault is [encrypted](Self::encrypted) or [guarded](Self::guarded).
     pub fn effective_access(&self) -> Access {
         match self.access() {
             Access::Encrypted => self.encrypted_access(),
+            Access::Unspecified if self.access == 0 && self.restriction == 0 => {
+                self.guarded_access()
+            }
             access => access,
         }
     }

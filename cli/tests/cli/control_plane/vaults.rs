@@ -84,6 +84,9 @@ impl VaultService for Service {
             site: asked.site,
             compress: asked.compress,
             repack: asked.repack.unwrap_or(false),
+            resize_images: asked.resize_images,
+            allowed_referrers: asked.allowed_referrers,
+            hide_old_versions: asked.hide_old_versions,
             hosted_site: String::new(),
             // Like an older control plane, this one ignores the setting.
             server_side_encryption: false,
@@ -142,6 +145,9 @@ impl VaultService for Service {
         vault.site = asked.site.unwrap_or(vault.site);
         vault.repack = asked.repack.unwrap_or(vault.repack);
         vault.compress = asked.compress.unwrap_or(vault.compress);
+        if let Some(list) = asked.allowed_referrers {
+            vault.allowed_referrers = list.hosts;
+        }
         Ok(Response::new(UpdateVaultResponse {
             vault: Some(vault.clone()),
             change,

@@ -78,7 +78,8 @@ impl Report {
         let vaults = self.catalog.restricted_vaults.iter().map(|name| {
             format!(
                 "Vault {name:?} was created or opened later. \
-                 Open it with `wcdn vaults update VAULT --access`."
+                 Open it with `wcdn vaults update VAULT --access`, and check its allowed \
+                 referrers and whether it hides old versions."
             )
         });
         let sites = self.catalog.restricted_sites.iter().map(|name| {

@@ -3,6 +3,7 @@
 mod encryption;
 pub mod export;
 mod lifetime;
+mod referrers;
 pub mod replica;
 pub mod reserved_names;
 
@@ -14,6 +15,7 @@ use wcdn_store::{
     vaults::{
         VaultQuery,
         change::VaultChange,
+        delivery::DeliverySettings,
         fold_for_search,
         model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
         normalize_nfc,
@@ -114,6 +116,11 @@ pub async fn create(
         compresses: request.compress,
         // The patch ID of ciphertext is of no use outside WCDN, so it may change.
         repacks: request.repack.unwrap_or(server_side_encryption),
+        delivery: DeliverySettings {
+            resizes_images: request.resize_images,
+            allowed_referrers: referrers::parse(&request.allowed_referrers)?,
+            hides_old_versions: request.hide_old_versions,
+        },
     };
     if settings.conflicts_with_tusky() {
         return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
@@ -224,6 +231,12 @@ pub async fn update(
         is_site: request.site,
         compresses: request.compress,
         repacks: request.repack,
+        resizes_images: request.resize_images,
+        allowed_referrers: request
+            .allowed_referrers
+            .map(|list| referrers::parse(&list.hosts))
+            .transpose()?,
+        hides_old_versions: request.hide_old_versions,
         server_side_encryption: request.server_side_encryption == Some(true),
         public_access: None,
     };

@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 49] = [
+const SENT_AS: [(&str, &str); 52] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -137,6 +137,9 @@ const SENT_AS: [(&str, &str); 49] = [
     ("max_age_s", "maxAge"),
     ("batch_delay_s", "batchDelay"),
     ("server_side_encryption", "serverSideEncryption"),
+    ("resize_images", "resizeImages"),
+    ("allowed_referrers", "allowedReferrers"),
+    ("hide_old_versions", "hideOldVersions"),
     ("force_https", "forceHttps"),
     ("make_public", "makePublic"),
     ("primary_domain", "primaryDomain"),

@@ -54,6 +54,10 @@ const RULES: &[Rule] = &[
             "NEW.access > OLD.access OR NEW.server_side_encryption > OLD.server_side_encryption \
          OR NEW.link_keys <> OLD.link_keys OR NEW.owner <> OLD.owner",
         ),
+    rule("UPDATE OF allowed_referrers, hide_old_versions ON vaults", "snapshot", "''").when(
+        "NEW.allowed_referrers <> OLD.allowed_referrers \
+         OR NEW.hide_old_versions <> OLD.hide_old_versions",
+    ),
     rule("INSERT ON members", "vault", "NEW.vault"),
     rule("UPDATE ON members", "vault", "NEW.vault"),
     rule("DELETE ON members", "vault", "OLD.vault"),

@@ -77,6 +77,9 @@ table_rows! {
         server_side_encryption: i64,
         repacks: i64,
         keep_warm: String,
+        resize_images: i64,
+        allowed_referrers: String,
+        hide_old_versions: i64,
     }
 
     struct MemberRow in "members" {

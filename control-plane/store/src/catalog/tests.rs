@@ -144,6 +144,16 @@ async fn access_is_restricted_but_never_widened(on: Backend) {
     assert_eq!(access().await, ["2"]);
     assert!(source.backup_state().await.unwrap().snapshot_requested_ms > 0);
 
+    source.run("UPDATE vaults SET revision = 2, allowed_referrers = 'a.test'").await;
+    source.run("UPDATE vaults SET revision = 3, hide_old_versions = 1").await;
+    assert!(apply(&copy, segment(&source, fence).await).await.restricted_vaults.is_empty());
+    source
+        .run("UPDATE vaults SET revision = 4, allowed_referrers = '', hide_old_versions = 0")
+        .await;
+    assert_eq!(apply(&copy, segment(&source, fence).await).await.restricted_vaults, ["photos"]);
+    let kept = "SELECT allowed_referrers FROM vaults WHERE hide_old_versions = 1";
+    assert_eq!(texts(&copy, kept).await, ["a.test"]);
+
     source.remove_vault(&vault, &author("test")).await.unwrap().unwrap();
     let successor = add_vault(&source, "photos").await;
     assert_eq!(apply(&copy, segment(&source, fence).await).await.vaults, 1);

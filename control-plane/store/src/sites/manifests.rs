@@ -115,13 +115,14 @@ impl Site {
 
     /// Returns the settings with which edges serve one deploy's host name.
     pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
-        settings(
+        let vault = settings(
             self.vault.id.to_string(),
             &self.vault.settings.owner,
             self.vault.settings.max_age_s,
             self.deploy_route(deploy),
         )
-        .encrypted(self.vault.settings.server_side_encryption)
+        .encrypted(self.vault.settings.server_side_encryption);
+        self.vault.settings.delivery.applied_to(vault)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use prost::Message as _;
 use sqlx::AnyConnection;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
@@ -16,11 +17,17 @@ use crate::{
     db::{row::from_row, statement::Statement},
     number,
     tenants::restriction::{decode_restriction, restriction_of_vault},
-    vaults::model::VaultId,
+    vaults::{
+        delivery::{DeliverySettings, decode_referrers},
+        model::VaultId,
+    },
 };
 
 /// The end of a fallback manifest's ID.
 pub(super) const FALLBACK_SUFFIX: &str = "-fallback";
+
+/// Maximum size of a route with a referrer list in an event, which must fit in one gossip frame.
+const MAX_EVENT_ROUTE_BYTES: usize = 512;
 
 from_row! {
     struct Row {
@@ -38,6 +45,8 @@ from_row! {
         password_hash: String,
         server_side_encryption: i64,
         modified_s: i64,
+        resize_images: i64,
+        allowed_referrers: String,
     }
 }
 
@@ -54,7 +63,7 @@ macro_rules! select {
                  WHERE m.host = s.primary_domain AND m.vault = s.vault), '') AS primary_domain, ",
                 "CASE WHEN s.previews_only = 0 THEN s.password_hash ELSE '' END AS password_hash, v.server_side_encryption, ",
                 site_date!(),
-                " AS modified_s, ",
+                " AS modified_s, v.resize_images, v.allowed_referrers, ",
                 restriction_of_vault!(),
                 " AS restriction FROM ",
                 $from,
@@ -106,10 +115,18 @@ pub(crate) async fn events_for_vaults(
     let mut events: Vec<Name> = targets.into_iter().map(invalidation).collect();
     for names in hosts.chunks(ROWS) {
         let routes = select_routes(connection, Some(names)).await?;
-        let event = |name: &String| Name::from(ChangedRoute::new(name.clone(), routes.get(name)));
+        let event = |name: &String| {
+            let route = routes.get(name).filter(|route| fits_in_event(route));
+            Name::from(ChangedRoute::new(name.clone(), route))
+        };
         events.extend(names.iter().map(event));
     }
     Ok(events)
+}
+
+/// Returns whether an event can carry a route. Edges request any other route from a control plane.
+fn fits_in_event(route: &NamedVault) -> bool {
+    route.allowed_referrers.is_empty() || route.encoded_len() <= MAX_EVENT_ROUTE_BYTES
 }
 
 /// Returns the target for a vault's ID or name. Edges need the ID to load a new vault; names stay out of the log.
@@ -155,9 +172,14 @@ async fn select_routes(
             let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
             let vault = settings(row.vault, &row.owner, max_age_s, route)
                 .encrypted(row.server_side_encryption != 0);
+            let delivery = DeliverySettings {
+                resizes_images: row.resize_images != 0,
+                allowed_referrers: decode_referrers(&row.allowed_referrers),
+                ..DeliverySettings::default()
+            };
             routes.insert(
                 lookup_name(&row.host),
-                vault.restricted(decode_restriction(row.restriction)),
+                delivery.applied_to(vault).restricted(decode_restriction(row.restriction)),
             );
         }
     }

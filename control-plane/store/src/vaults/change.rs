@@ -3,8 +3,9 @@
 use serde_json::json;
 
 use super::{
-    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, fold_for_search,
-    load_and_lock,
+    VaultRefused, audit_detail, audit_entry,
+    delivery::DeliverySettings,
+    find_by_normalized_name, fold_for_search, load_and_lock,
     model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
     normalize_nfc, reserved, size_limit,
 };
@@ -34,6 +35,9 @@ pub struct VaultChange {
     pub is_site: Option<bool>,
     pub compresses: Option<bool>,
     pub repacks: Option<bool>,
+    pub resizes_images: Option<bool>,
+    pub allowed_referrers: Option<Vec<String>>,
+    pub hides_old_versions: Option<bool>,
     /// Whether to enable server-side encryption. It cannot be disabled.
     pub server_side_encryption: bool,
     /// The S3 settings from which `access` follows.
@@ -59,6 +63,13 @@ impl VaultChange {
             is_site: self.is_site.unwrap_or(old.is_site),
             compresses: self.compresses.unwrap_or(old.compresses),
             repacks: self.repacks.unwrap_or(old.repacks),
+            delivery: DeliverySettings {
+                resizes_images: self.resizes_images.unwrap_or(old.delivery.resizes_images),
+                allowed_referrers: self.allowed_referrers.unwrap_or(old.delivery.allowed_referrers),
+                hides_old_versions: self
+                    .hides_old_versions
+                    .unwrap_or(old.delivery.hides_old_versions),
+            },
         }
     }
 }
@@ -261,12 +272,14 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         is_site,
         compresses,
         repacks,
+        delivery,
     } = &vault.settings;
     sqlx::query(
         "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, \
          renews = $6, batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, \
          site = $12, compress = $13, batch_delay_s = $14, server_side_encryption = $15, \
-         repacks = $16, revision = revision + 1 WHERE id = $17",
+         repacks = $16, resize_images = $17, allowed_referrers = $18, hide_old_versions = $19, \
+         revision = revision + 1 WHERE id = $20",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))
@@ -284,6 +297,9 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(i64::from(*batch_delay_s))
     .bind(i64::from(*server_side_encryption))
     .bind(i64::from(*repacks))
+    .bind(i64::from(delivery.resizes_images))
+    .bind(delivery.encode_referrers())
+    .bind(i64::from(delivery.hides_old_versions))
     .bind(vault.id.as_str())
     .execute(&mut **tx)
     .await

@@ -69,6 +69,9 @@ impl Vault {
             access: source.access.to_number(),
             max_age_s: source.max_age_s.into(),
             compress: source.compresses.into(),
+            resize_images: source.delivery.resizes_images.into(),
+            allowed_referrers: source.delivery.encode_referrers(),
+            hide_old_versions: source.delivery.hides_old_versions.into(),
             server_side_encryption: source.server_side_encryption.into(),
             ..VaultRow::default()
         };

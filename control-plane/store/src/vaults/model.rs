@@ -6,6 +6,7 @@ use wcdn_proto::pb::{
     edge::v1 as edge,
 };
 
+use super::delivery::DeliverySettings;
 use crate::keys::model::Settings;
 
 /// Defines an ID type: a prefix for the kind of record, followed by unguessable digits.
@@ -110,6 +111,7 @@ pub struct VaultSettings {
     pub compresses: bool,
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes patch IDs.
     pub repacks: bool,
+    pub delivery: DeliverySettings,
 }
 
 /// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
@@ -232,6 +234,7 @@ impl Vault {
             is_site,
             compresses,
             repacks,
+            delivery,
         } = self.settings.clone();
         admin::Vault {
             id: self.id.to_string(),
@@ -255,6 +258,9 @@ impl Vault {
             site: is_site,
             compress: compresses,
             repack: repacks,
+            resize_images: delivery.resizes_images,
+            allowed_referrers: delivery.allowed_referrers,
+            hide_old_versions: delivery.hides_old_versions,
             hosted_site: String::new(),
             server_side_encryption,
             plain_text_files: None,
@@ -268,6 +274,7 @@ impl Vault {
             (access, max_age_s, is_site, compresses, vault.settings.server_side_encryption)
         };
         serving_options(self) != serving_options(before)
+            || self.settings.delivery != before.settings.delivery
             || self.name != before.name
             || self.settings.owner != before.settings.owner
     }

@@ -1,4 +1,4 @@
-//! Authorization for vaults: suspensions, caps, public access, API keys and signed URLs.
+//! Authorization for vaults: suspensions, caps, referrers, public access, API keys and signed URLs.
 //!
 //! Access is checked before any file lookup, so that unauthorized clients cannot learn whether a file exists.
 
@@ -12,12 +12,13 @@ use wcdn_types::{
     pb::edge::v1::Access,
 };
 
+use super::referrer;
 use crate::{
     edge::{
         api_key,
         context::Edge,
         error::{Code, ServeError},
-        named_path::NamedUrlPath,
+        named_path::{NamedUrlPath, version_from_query},
         request::Request,
     },
     names::{NameCache, NameCacheView, NameResolution, VaultSettings},
@@ -28,6 +29,8 @@ use crate::{
 pub(in crate::edge) enum ResponseAudience {
     /// Any client.
     Public,
+    /// Any client that passes the referrer list, which a shared cache would not check.
+    AllowedReferrers,
     /// Only the requesting client, until this Unix time in milliseconds.
     PrivateUntil(u64),
 }
@@ -56,6 +59,12 @@ pub(in crate::edge) enum AccessDenied {
     /// The signed URL has a valid signature, but expired at this time.
     #[error("the signed URL expired at {0}; request a new one")]
     Expired(Timestamp),
+    /// The embedding page is not on the vault's referrer list.
+    #[error(
+        "the page in the Referer header may not embed this file; the file's owner can add the page's host to the \
+        allowed referrers"
+    )]
+    Referrer,
     /// The vault has an access mode that this version does not support.
     #[error(
         "this edge does not support the vault's access mode; the operator must upgrade the edge"
@@ -69,6 +78,7 @@ impl AccessDenied {
         match self {
             Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
             Self::Key => "key",
+            Self::Referrer => "referrer",
             Self::Link(_) | Self::Expired(_) => "link",
         }
     }
@@ -95,6 +105,7 @@ impl From<AccessDenied> for ServeError {
             | AccessDenied::Key
             | AccessDenied::Link(_)
             | AccessDenied::Expired(_)
+            | AccessDenied::Referrer
             | AccessDenied::Nobody => Code::AccessDenied,
         };
         Self::new(code, denial.to_string())
@@ -102,6 +113,11 @@ impl From<AccessDenied> for ServeError {
 }
 
 impl ResponseAudience {
+    /// Returns whether access was granted without credentials.
+    fn is_anonymous(self) -> bool {
+        matches!(self, Self::Public | Self::AllowedReferrers)
+    }
+
     /// Returns the `Cache-Control` header for this audience.
     pub(in crate::edge) fn cache_control(
         self,
@@ -111,6 +127,7 @@ impl ResponseAudience {
     ) -> HeaderValue {
         match self {
             Self::Public => vault.public_cache_control(is_verified).clone(),
+            Self::AllowedReferrers => vault.private_cache_control(is_verified, u64::MAX),
             Self::PrivateUntil(until_ms) => {
                 let remaining_ms = until_ms.saturating_sub(names.clock().now_ms());
                 vault.private_cache_control(is_verified, remaining_ms / 1_000)
@@ -169,8 +186,7 @@ impl VaultAccess {
         if url.request.site.is_some() {
             return None;
         }
-        let is_covered =
-            self.0 == ResponseAudience::Public || url.path.signature_covers(name, is_fallback);
+        let is_covered = self.0.is_anonymous() || url.path.signature_covers(name, is_fallback);
         is_covered.then_some(FileAccess(self.0))
     }
 }
@@ -178,6 +194,11 @@ impl VaultAccess {
 impl FileAccess {
     pub(in crate::edge) fn audience(self) -> ResponseAudience {
         self.0
+    }
+
+    /// Returns whether the request may read versions other than the current one.
+    pub(in crate::edge) fn includes_old_versions(self, vault: &VaultSettings) -> bool {
+        !(vault.hides_old_versions() && self.0.is_anonymous())
     }
 
     #[cfg(test)]
@@ -194,10 +215,46 @@ pub(in crate::edge) fn authorize_vault(
     if let Some(error) = ServeError::restricted(vault.restriction()) {
         return Err(error);
     }
-    if vault.access_mode() == Access::Public && url.path.link.is_none() {
-        return Ok(ControlFlow::Continue(VaultAccess(ResponseAudience::Public)));
+    let lists_referrers = !vault.allowed_referrers().is_empty();
+    if lists_referrers && !referrer::is_allowed(url.edge, url.request, &url.view, vault) {
+        url.edge.names.metrics().record_denied(AccessDenied::Referrer.credential_label());
+        return Err(AccessDenied::Referrer.into());
     }
-    Ok(check_credentials(url, vault)?.map_continue(VaultAccess))
+    let decision = if vault.access_mode() != Access::Public || url.path.link.is_some() {
+        check_credentials(url, vault)?
+    } else if vault.hides_old_versions() && requests_version(url.request) {
+        // Without a valid key, the request can still get the current version.
+        decide_access(Access::Key, None, || key_permission(url, vault))
+            .unwrap_or(ControlFlow::Continue(ResponseAudience::Public))
+    } else {
+        ControlFlow::Continue(ResponseAudience::Public)
+    };
+    Ok(decision.map_continue(|audience| match audience {
+        ResponseAudience::Public if lists_referrers => {
+            VaultAccess(ResponseAudience::AllowedReferrers)
+        }
+        audience => VaultAccess(audience),
+    }))
+}
+
+fn requests_version(request: &Request) -> bool {
+    request.site.is_none() && version_from_query(request.path_and_query().query()).is_some()
+}
+
+/// Returns the request's API key, and the time until which it may read the vault.
+fn key_permission(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+) -> Option<(KeyId, NameResolution<u64>)> {
+    let VaultRequest { edge, request, view, .. } = url;
+    let key = api_key::known(edge, &request.headers)?;
+    let permission = match view.read_access_until(vault, &key.id) {
+        NameResolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
+            NameResolution::NotFound
+        }
+        permission => permission,
+    };
+    Some((key.id, permission))
 }
 
 /// Returns the request's audience, or `Break` with an API key whose permissions must be looked up first.
@@ -208,7 +265,7 @@ fn check_credentials(
     url: &VaultRequest<'_>,
     vault: &VaultSettings,
 ) -> Result<ControlFlow<KeyId, ResponseAudience>, ServeError> {
-    let VaultRequest { edge, request, path, view } = url;
+    let VaultRequest { edge, request, path, .. } = url;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access_mode(), Access::Public | Access::Key)
         && let Err(denial) = check_signed_for_vault(url, vault, path)?
@@ -221,16 +278,7 @@ fn check_credentials(
         return Ok(ControlFlow::Continue(ResponseAudience::Public));
     }
     let link = path.link.as_deref().map(|link| verify_signed_url(url, vault, link)).transpose()?;
-    let key = || {
-        let key = api_key::known(edge, &request.headers)?;
-        let permission = match view.read_access_until(vault, &key.id) {
-            NameResolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
-                NameResolution::NotFound
-            }
-            permission => permission,
-        };
-        Some((key.id, permission))
-    };
+    let key = || key_permission(url, vault);
     decide_access(vault.access_mode(), link, key).map_err(|denial| {
         if denial == AccessDenied::NoKey && api_key::may_be_told(edge, &request.headers) {
             return ServeError::unresolved();
@@ -326,73 +374,4 @@ fn decide_access(
 }
 
 #[cfg(test)]
-mod tests {
-    use wcdn_types::link::SignedUrlScope;
-
-    use super::*;
-
-    const END: u64 = 2_000;
-
-    /// What a link and a key are worth: `None` if none is shown.
-    fn decided(
-        access: Access,
-        link: Option<Result<(), LinkRefused>>,
-        key: Option<NameResolution<u64>>,
-    ) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
-        let good = Link {
-            until_s: END,
-            key: 1,
-            covers: SignedUrlScope::File,
-            is_head_only: false,
-            network: None,
-        };
-        let link = link.map(|link| link.map(|()| good));
-        decide_access(access, link, || Some((id(), key?)))
-    }
-
-    fn id() -> KeyId {
-        "0000000001".parse().unwrap()
-    }
-
-    #[test]
-    fn only_an_expired_signed_url_reports_its_expiry_time() {
-        let link = Some("1798761600~1~f~signature");
-        let expired = AccessDenied::Link(LinkRefused::Ended);
-        assert_eq!(
-            expired.with_expiry(link).to_string(),
-            "the signed URL expired at 2027-01-01T00:00:00Z; request a new one"
-        );
-        assert_eq!(expired.with_expiry(Some("18446744073709551615~1~f~signature")), expired);
-        let modified = AccessDenied::Link(LinkRefused::Changed);
-        assert_eq!(modified.with_expiry(link), modified);
-    }
-
-    #[test]
-    fn access_depends_on_the_vault_and_the_credentials() {
-        const EVERYBODY: Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> =
-            Ok(ControlFlow::Continue(ResponseAudience::Public));
-        let until = |until_ms| Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));
-        let ended = Some(Err(LinkRefused::Ended));
-        let good = Some(Ok(()));
-        let link_ended = Err(AccessDenied::Link(LinkRefused::Ended));
-        let reads = || Some(NameResolution::Found(7));
-        for (access, link, key, expected) in [
-            (Access::Public, None, None, EVERYBODY),
-            (Access::Public, ended, Some(NameResolution::NotFound), EVERYBODY),
-            (Access::Key, None, None, Err(AccessDenied::NoKey)),
-            (Access::Key, None, reads(), until(7)),
-            (Access::Key, None, Some(NameResolution::NotFound), Err(AccessDenied::Key)),
-            (Access::Key, None, Some(NameResolution::Unknown), Ok(ControlFlow::Break(id()))),
-            (Access::Key, good, Some(NameResolution::NotFound), until(END * 1_000)),
-            (Access::Key, ended, reads(), until(7)),
-            (Access::Key, ended, Some(NameResolution::NotFound), link_ended.clone()),
-            (Access::Key, ended, None, link_ended.clone()),
-            (Access::Private, None, reads(), Err(AccessDenied::NoLink)),
-            (Access::Private, good, None, until(END * 1_000)),
-            (Access::Private, ended, reads(), link_ended),
-            (Access::Unspecified, good, reads(), Err(AccessDenied::Nobody)),
-        ] {
-            assert_eq!(decided(access, link, key.clone()), expected, "{access:?} {link:?} {key:?}");
-        }
-    }
-}
+mod tests;

@@ -53,3 +53,14 @@ pub(in crate::edge) fn stricter_cache_control(
         default
     }
 }
+
+/// Returns a `Cache-Control` that keeps the browser's lifetime, but excludes shared caches.
+pub(super) fn private_cache_control(custom: &HeaderValue) -> HeaderValue {
+    let text = String::from_utf8_lossy(custom.as_bytes()).to_ascii_lowercase();
+    let is_kept = |directive: &&str| {
+        !matches!(directive.split('=').next(), Some("" | "public" | "private" | "s-maxage"))
+    };
+    let mut directives = vec!["private"];
+    directives.extend(text.split(',').map(str::trim).filter(is_kept));
+    HeaderValue::try_from(directives.join(", ")).unwrap_or(HeaderValue::from_static("private"))
+}

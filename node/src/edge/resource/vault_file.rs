@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use http::{HeaderMap, HeaderValue, StatusCode, header::CACHE_CONTROL};
 
-use super::{overrides, stored_headers::stricter_cache_control};
+use super::{
+    overrides,
+    stored_headers::{private_cache_control, stricter_cache_control},
+};
 use crate::{
     content::{etag, media_type::MediaType},
     edge::{
@@ -51,8 +54,8 @@ impl VaultFile {
                 Some(hash) => etag::with_metadata_suffix(content_etag, hash),
                 None => content_etag.clone(),
             },
-            ResponseAudience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
-            ResponseAudience::PrivateUntil(_) => {
+            _ if content_etag.is_empty() => etag::NONE,
+            ResponseAudience::AllowedReferrers | ResponseAudience::PrivateUntil(_) => {
                 let Some(pepper) = names.pepper() else { return etag::NONE };
                 let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
                 hasher.update(&pepper).update(self.vault.id().as_bytes());
@@ -79,9 +82,10 @@ impl VaultFile {
     /// rules of a protected site, can shorten the lifetime of other content.
     fn cache_control(&self, names: &NameCache, is_verified: bool) -> HeaderValue {
         let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
-        match custom.filter(|_| is_verified && self.access.audience() == ResponseAudience::Public) {
-            Some(custom) => custom.clone(),
-            None => {
+        match (custom.filter(|_| is_verified), self.access.audience()) {
+            (Some(custom), ResponseAudience::Public) => custom.clone(),
+            (Some(custom), ResponseAudience::AllowedReferrers) => private_cache_control(custom),
+            _ => {
                 let default = self.access.audience().cache_control(&self.vault, names, is_verified);
                 let is_protected = self.access.audience() != ResponseAudience::Public
                     && self.vault.route().is_some();

@@ -84,6 +84,16 @@ impl Report {
         self.response.notes.push(text.into());
     }
 
+    /// Mentions a referrer list, whose effect the explained request cannot show because it has no `Referer`.
+    pub(super) fn note_referrers(&mut self, allowed: &[String]) {
+        if !allowed.is_empty() {
+            self.note(format!(
+                "Hotlink protection is on. Pages on other hosts get 403, except on {}.",
+                allowed.join(", ")
+            ));
+        }
+    }
+
     pub(super) fn suggest_command(&mut self, text: impl Into<String>, command: impl Into<String>) {
         let fix =
             admin::UrlFix { description: text.into(), command: command.into(), url: String::new() };

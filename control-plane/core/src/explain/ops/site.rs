@@ -37,6 +37,7 @@ impl Explainer<'_> {
         self.route_by_host(report).await;
         self.explain_limits(report, &site.vault).await?;
         self.explain_content_policy(report).await;
+        report.note_referrers(&site.vault.settings.delivery.allowed_referrers);
         let store = self.store;
         let id = deploy_in_host.as_deref().unwrap_or(&site.live);
         let Some(deploy) = store.in_time(store.deploy(site, id)).await? else {

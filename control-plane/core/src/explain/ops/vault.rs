@@ -58,6 +58,7 @@ impl Explainer<'_> {
         }
         self.explain_limits(report, &vault).await?;
         self.explain_content_policy(report).await;
+        report.note_referrers(&vault.settings.delivery.allowed_referrers);
         let is_denied = explain_access(report, parts);
         let found = match vault.settings.is_site {
             true => Box::pin(self.find_website_file(report, &vault, parts)).await?,
@@ -124,6 +125,13 @@ impl Explainer<'_> {
         let is_selected = report.routed.file == found.id.as_str();
         report.response.version = if is_selected { report.routed.version } else { number };
         file::explain_state(report, found, &version);
+        if number != current
+            && vault.settings.delivery.hides_old_versions
+            && report.routed.code == "NAME_NOT_FOUND"
+        {
+            report.cause("VERSION_HIDDEN", "The vault serves old versions only to API keys.");
+            suggest_file(report, "Use the current version", vault, found.name.as_str());
+        }
         Ok(())
     }
 

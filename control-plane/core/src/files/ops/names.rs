@@ -163,7 +163,7 @@ fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 pub(crate) fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
     let link_key =
         |key: &UrlSigningKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
-    edge::NamedVault {
+    let wire = edge::NamedVault {
         id: vault.id.to_string(),
         access: edge::Access::from(vault.settings.access).into(),
         max_age_s: vault.settings.max_age_s,
@@ -174,7 +174,8 @@ pub(crate) fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> 
         owner_key: vault.owner_key().0,
         ..Default::default()
     }
-    .encrypted(vault.settings.server_side_encryption)
+    .encrypted(vault.settings.server_side_encryption);
+    vault.settings.delivery.applied_to(wire)
 }
 
 /// Looks up whether an API key may read a vault.

@@ -23,13 +23,15 @@ pub(super) struct RestoredVault {
     /// The widest access that the vault may get. Higher numbers are stricter.
     min_access: i64,
     recorded_access: i64,
+    /// Whether it keeps a referrer list or hides old versions, although the record does not.
+    keeps_rules: bool,
     /// The name of its site, if that is better protected than recorded.
     pub(super) restricted_site: Option<String>,
 }
 
 impl RestoredVault {
     pub(super) fn name_if_restricted(&self) -> Option<String> {
-        (self.recorded_access < self.min_access).then(|| self.name.clone())
+        (self.recorded_access < self.min_access || self.keeps_rules).then(|| self.name.clone())
     }
 }
 
@@ -50,6 +52,7 @@ pub(super) async fn save(
     let recorded_access = settings.access;
     let min_access = earlier.map_or(existing.access, |it| it.min_access);
     settings.access = recorded_access.max(min_access);
+    let keeps_rules = keep_delivery_rules(&mut settings, &existing);
     // File records adjust the counters.
     settings.files = existing.files;
     settings.bytes = existing.bytes;
@@ -62,7 +65,21 @@ pub(super) async fn save(
     replace(tx, "vault", &ids, &secrets).await?;
     replace(tx, "vault", &ids, &sealed_copies).await?;
     let restricted_site = Box::pin(restrict_site(tx, &ids[0], site)).await?;
-    Ok(RestoredVault { name, min_access, recorded_access, restricted_site })
+    Ok(RestoredVault { name, min_access, recorded_access, keeps_rules, restricted_site })
+}
+
+/// Keeps the rules that a record would turn off, and returns whether there were any. Older control planes record none.
+fn keep_delivery_rules(recorded: &mut VaultRow, existing: &VaultRow) -> bool {
+    let shows_versions = recorded.hide_old_versions < existing.hide_old_versions;
+    if shows_versions {
+        recorded.hide_old_versions = existing.hide_old_versions;
+    }
+    let drops_list =
+        recorded.allowed_referrers.is_empty() && !existing.allowed_referrers.is_empty();
+    if drops_list {
+        recorded.allowed_referrers.clone_from(&existing.allowed_referrers);
+    }
+    shows_versions || drops_list
 }
 
 /// Frees the vault's name, and keeps other tenants from taking its former name, or the name of a site that is not restored.

@@ -91,6 +91,7 @@ impl AuthorizedRequest<'_> {
             named_path::version_from_query(query).filter(|_| named_request.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
+            Some(_) if !access.includes_old_versions(&vault) => return Err(ServeError::nameless()),
             Some(version) => match named_request.view.find_version(&file, version) {
                 NameResolution::Found(file) => file,
                 NameResolution::NotFound => return Err(ServeError::nameless()),

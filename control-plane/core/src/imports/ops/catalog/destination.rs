@@ -5,7 +5,10 @@ use wcdn_store::{
     catalog::rows::VaultRow,
     files::model::MAX_TAGS,
     now_ms,
-    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+    vaults::{
+        delivery::decode_referrers,
+        model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+    },
 };
 
 use crate::{
@@ -30,6 +33,9 @@ pub(super) async fn create(
         max_age_s: u32::try_from(source.max_age_s).unwrap_or(u32::MAX),
         encrypted: source.encrypted != 0,
         compress: source.compress != 0,
+        resize_images: source.resize_images != 0,
+        allowed_referrers: decode_referrers(&source.allowed_referrers),
+        hide_old_versions: source.hide_old_versions != 0,
         server_side_encryption: source.server_side_encryption != 0,
         ..admin::CreateVaultRequest::default()
     };
@@ -89,6 +95,16 @@ pub(super) async fn check(
              --allow-wider-access (allowWiderAccess in the API)",
             settings.access.as_str(),
             exported.as_str()
+        );
+        return Err(Refusal::invalid("vault", problem));
+    }
+    let serves_old_versions =
+        settings.access == VaultAccessPolicy::Public && !settings.delivery.hides_old_versions;
+    if source.hide_old_versions != 0 && serves_old_versions && !request.allow_wider_access {
+        let problem = format!(
+            "{name:?} serves old versions to anyone, unlike the exported vault; run \
+             `wcdn vaults update {name} --hide-old-versions`, or expose them with \
+             --allow-wider-access (allowWiderAccess in the API)"
         );
         return Err(Refusal::invalid("vault", problem));
     }

@@ -1,0 +1,82 @@
+//! The vault settings for image resizing, hotlink protection and old versions. They also apply to the vault's site.
+
+use wcdn_proto::pb::edge::v1::NamedVault;
+
+use crate::{Store, StoreError};
+
+/// Optional rules for serving a vault's files. All are off by default.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DeliverySettings {
+    /// Whether the `width` and `format` query parameters resize images.
+    pub resizes_images: bool,
+    /// The hosts whose pages may embed the files, in lowercase ASCII. Empty allows all.
+    pub allowed_referrers: Vec<String>,
+    /// Whether versions other than the current one require an API key.
+    pub hides_old_versions: bool,
+}
+
+impl DeliverySettings {
+    /// Adds the settings to the record that edges receive.
+    pub fn applied_to(&self, vault: NamedVault) -> NamedVault {
+        NamedVault {
+            resize_images: self.resizes_images,
+            allowed_referrers: self.allowed_referrers.clone(),
+            hide_old_versions: self.hides_old_versions,
+            ..vault
+        }
+        .guarded()
+    }
+
+    /// Returns the value of the `allowed_referrers` column.
+    pub(crate) fn encode_referrers(&self) -> String {
+        self.allowed_referrers.join("\n")
+    }
+}
+
+/// Parses the `allowed_referrers` column.
+pub fn decode_referrers(column: &str) -> Vec<String> {
+    column.lines().map(str::to_owned).collect()
+}
+
+impl Store {
+    /// Counts the vaults that restrict referrers or old versions, and whose blobs are not ciphertext.
+    pub async fn count_guarded_plain_vaults(&self) -> Result<usize, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM vaults WHERE (allowed_referrers <> '' OR hide_old_versions <> 0) \
+             AND server_side_encryption = 0 AND encrypted = 0",
+        );
+        let count: i64 = select.fetch_one(&self.readers).await?;
+        Ok(usize::try_from(count).unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::pb::edge::v1::{Access, Restriction};
+
+    use super::*;
+
+    #[test]
+    fn older_edges_deny_access_only_if_they_would_miss_a_rule() {
+        let resizing = DeliverySettings { resizes_images: true, ..Default::default() };
+        let hiding = DeliverySettings { hides_old_versions: true, ..Default::default() };
+        let listing =
+            DeliverySettings { allowed_referrers: vec!["a.test".into()], ..Default::default() };
+        for (settings, access, is_denied) in [
+            (&resizing, Access::Public, false),
+            (&hiding, Access::Public, true),
+            (&hiding, Access::Private, false),
+            (&listing, Access::Public, true),
+            (&listing, Access::Private, true),
+        ] {
+            for is_encrypted in [false, true] {
+                let vault = NamedVault { access: access.into(), ..NamedVault::default() };
+                let sent = settings.applied_to(vault.encrypted(is_encrypted));
+                assert_eq!(sent.access() == Access::Unspecified, is_denied, "{sent:?}");
+                assert_eq!(sent.effective_access(), access);
+                let suspended = sent.restricted(Restriction::Suspended);
+                assert_eq!(suspended.effective_access(), Access::Unspecified);
+            }
+        }
+    }
+}
