@@ -3,6 +3,7 @@
 mod copy;
 mod download;
 mod source;
+mod split;
 mod write;
 
 use std::{future::ready, ops::Range};
@@ -97,7 +98,7 @@ pub async fn read(
     match &object.content {
         _ if range.is_empty() => Ok(stream::empty().boxed()),
         Some(content) => match &content.version.encryption {
-            None => download::start(s3, content, range).await,
+            None => split::start(s3, content, range).await,
             Some(encryption) => {
                 let key = s3.records.master_key.unwrap_key(&encryption.key)?.payload_key();
                 let mut decryptor = Decryptor::new(key, encryption.size, range);
@@ -128,7 +129,7 @@ pub(crate) async fn read_stored(
     let stored = ObjectContent { version: content.version.to_stored(), ..content.clone() };
     match range.start..range.end.min(stored.version.size) {
         range if range.is_empty() => Ok(stream::empty().boxed()),
-        range => download::start(s3, &stored, range).await,
+        range => split::start(s3, &stored, range).await,
     }
 }
 

@@ -65,7 +65,7 @@ fn to_target(rows: &[ServedRow], parts: &ServedParts) -> Option<NameTarget> {
     let needs_details = |row: &ServedRow| row.has_content_key() || row.has_parts();
     let certified = certified.filter(|_| !served.is_pending() || !rows.iter().any(needs_details));
     let file = certified.and_then(ServedRow::file);
-    let details = served.details(parts)?;
+    let details = served.details_with(parts)?;
     (file.is_some() || details.pending.is_some())
         .then(|| NameTarget::Detailed(file, details.into()))
 }

@@ -212,9 +212,14 @@ impl ServedRow {
         (id != served).then_some(id)
     }
 
-    /// Returns `None` for a split file with missing parts.
-    pub(crate) fn details(&self, parts: &ServedParts) -> Option<FileDetails> {
+    /// Returns the details with the list of parts, or `None` for a split file with missing parts.
+    pub(crate) fn details_with(&self, parts: &ServedParts) -> Option<FileDetails> {
         let split = if self.has_parts() { Some(parts.to_wire(self)?) } else { None };
+        Some(FileDetails { split, ..self.details() })
+    }
+
+    /// Returns the details without the list of parts, which a pending version does not have.
+    pub(super) fn details(&self) -> FileDetails {
         let id = pending_id(&self.blob, &self.digest, &self.cid).filter(|_| !self.cid.is_empty());
         let is_pending = self.is_pending();
         let alias = match &id {
@@ -234,7 +239,7 @@ impl ServedRow {
             .then(|| blake3::hash(headers.as_bytes()).as_bytes()[..16].to_vec());
         let suffix =
             (self.etag_has_headers != 0).then(|| etag::suffix(&self.served_type(), &headers));
-        Some(FileDetails {
+        FileDetails {
             etag_id: self.distinct_etag_id(id.as_ref()).unwrap_or_default().into(),
             etag_suffix: suffix.unwrap_or(0),
             last_modified_s: number(self.modified_s),
@@ -250,8 +255,8 @@ impl ServedRow {
             encryption: self.key_id.clone().map(|key_id| Encryption { key_id, size: self.size() }),
             headers_digest: digest.unwrap_or_default().into(),
             headers,
-            split,
-        })
+            split: None,
+        }
     }
 }
 

@@ -61,7 +61,7 @@ impl Manifest {
             // Several paths can share a file, so only `_headers` sets their headers.
             let FileDetails {
                 pending, upload, alias, encryption, etag_id, etag_suffix, split, ..
-            } = row.details(parts)?;
+            } = row.details_with(parts)?;
             let mut details =
                 FileDetails { encryption, etag_id, etag_suffix, split, ..FileDetails::default() };
             if is_instant || row.is_pending() {

@@ -24,12 +24,14 @@ use super::{
 };
 use crate::{
     cache::{
+        Lookup,
         fill::error::{Exhaustion, FillError, Tried},
         payload::PayloadSource,
     },
     clients::Account,
     content::{etag, media_type::MediaType},
     edge::{
+        cache_key::blob_key,
         context::Edge,
         error::{Code, ServeError},
         response::{About, Facts},
@@ -271,6 +273,9 @@ impl PartOpener {
 }
 
 async fn open_part(read: &ReadRequest<'_>, part: &PartRange) -> Result<Content, ServeError> {
+    if let Lookup::Refused(reason) = read.edge.cache.lookup(&blob_key(part.id)) {
+        return Err(reason.into());
+    }
     let content = walrus::open(read, ContentId::Blob(part.id)).await?;
     if content.length != part.size {
         let message =

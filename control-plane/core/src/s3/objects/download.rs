@@ -46,7 +46,7 @@ pub(super) async fn start(
     Ok(stream::iter(first.map(Ok)).chain(chunks).boxed())
 }
 
-const BLOCKED_MESSAGE: &str = "the operator has blocked this object's content";
+pub(super) const BLOCKED_MESSAGE: &str = "the operator has blocked this object's content";
 
 /// Rejects an upload that has the bytes of a blocked blob. Its own IDs are blocked only when it is certified.
 async fn check_pending_not_blocked(s3: &S3Api, version: &Version) -> S3Result<()> {
