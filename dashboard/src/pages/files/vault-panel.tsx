@@ -10,6 +10,7 @@ import { Button } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { DeliveryPanel } from "./delivery/panel";
 import { describeEncryption, PlainTextNotice } from "./encryption";
 import { KeepWarmPanel } from "./keep-warm/panel";
 import { SignedUrlDialog } from "./link-dialog";
@@ -74,6 +75,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
           </div>
         </PanelBody>
       </Panel>
+      <DeliveryPanel vault={vault} />
       <KeepWarmPanel vaultId={vault.id} noun="vaults" name={vault.name} />
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
       {dialog === "link" && (

@@ -6,6 +6,7 @@ import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { wcdnCommand } from "@/format/shell";
+import { SiteDeliveryPanel } from "@/pages/files/delivery/panel";
 import { KeepWarmPanel } from "@/pages/files/keep-warm/panel";
 import { words as fileWords } from "@/pages/files/words";
 import { Button } from "@/ui/button";
@@ -40,6 +41,7 @@ export function SiteSettings({ site }: { site: Site }) {
   return (
     <TwoColumnLayout aside={details}>
       <SettingsForm site={site} />
+      <SiteDeliveryPanel vaultId={site.vaultId} />
       <KeepWarmPanel vaultId={site.vaultId} noun="sites" name={site.name} />
       <TrafficCapPanel site={site.name} />
       {useCanCall("deleteSite") && <DeletePanel site={site} />}

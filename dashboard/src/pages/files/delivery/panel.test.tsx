@@ -1,0 +1,17 @@
+import { screen, waitFor } from "@testing-library/react";
+import userEvent from "@testing-library/user-event";
+import { expect, it, vi } from "vitest";
+import { visitPage } from "@/demo/visit";
+
+const press = async (name: string) => userEvent.click(await screen.findByRole("button", { name }));
+
+it("sends only the changed delivery settings to a site's vault", async () => {
+  const updateVault = vi.fn().mockReturnValue({});
+  await visitPage("/sites?site=blog&tab=settings", { updateVault });
+  await press("Configure delivery");
+  await userEvent.type(await screen.findByLabelText("Allowed referrers"), "a.test, *.b.test");
+  await press("Save delivery settings");
+  await waitFor(() => expect(updateVault).toHaveBeenCalledOnce());
+  const body = { allowedReferrers: ["a.test", "*.b.test"] };
+  expect(updateVault).toHaveBeenCalledWith(expect.objectContaining({ id: "vlt_blog", body }));
+});
