@@ -149,6 +149,8 @@ mod sites;
 mod smuggling;
 #[path = "fleet/smuggling_elsewhere.rs"]
 mod smuggling_elsewhere;
+#[path = "fleet/split_files.rs"]
+mod split_files;
 #[path = "fleet/standin.rs"]
 mod standin;
 #[path = "fleet/storage_nodes.rs"]
