@@ -151,7 +151,7 @@ impl PendingFiles {
             chunk: None,
             owner_key: owner.0,
         };
-        let upload = *file.upload.as_deref()?;
+        let upload = *file.upload()?;
         let lease = self.leases.acquire(&request);
         if let Some(lease) = &lease
             && lease.hashes.get().is_none()

@@ -39,13 +39,13 @@ impl CertificationWatchers {
 
     /// Passes the content ID of `latest`, if it is certified, to the file's pending versions with the same bytes.
     pub(super) fn notify(&self, latest: &FileVersion) {
-        if latest.pending.is_some() || latest.upload.is_none() {
+        if latest.pending.is_some() || latest.upload().is_none() {
             return;
         }
         let versions = self.0.lock().get(&latest.id).cloned().unwrap_or_default();
         for version in versions.iter().filter_map(Weak::upgrade) {
             if let Some(pending) = &version.pending
-                && version.upload == latest.upload
+                && version.upload() == latest.upload()
             {
                 if let Some(parts) = latest.split() {
                     pending.certified_parts.get_or_init(|| Arc::clone(parts));

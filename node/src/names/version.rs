@@ -50,14 +50,19 @@ pub(crate) struct FileVersion {
     /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
     pub(crate) headers: Option<Arc<StoredHeaders>>,
-    /// Present if the version is pending, or may have been served while it was.
-    pub(crate) upload: Option<Box<Upload>>,
+    sources: Option<Box<OtherSources>>,
     pub(crate) pending: Option<Box<PendingVersion>>,
     /// Present if `content` and `upload` describe ciphertext.
     pub(crate) encryption: Option<Box<Encryption>>,
-    split: Option<Arc<SplitFile>>,
     /// Traffic counters for requests by this name.
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
+}
+
+/// The sources of a version's bytes other than its content ID. They share a pointer, because most files of a manifest have neither.
+#[derive(Debug, PartialEq, Eq)]
+struct OtherSources {
+    upload: Option<Upload>,
+    split: Option<Arc<SplitFile>>,
 }
 
 /// The formatted validators of a version.
@@ -149,14 +154,15 @@ impl FileVersion {
             Some(wire) => Some(Arc::new(SplitFile::from_wire(wire)?)),
             None => None,
         };
+        let upload = details.upload.as_ref().and_then(Upload::from_wire);
+        let has_sources = upload.is_some() || split.is_some();
         Some(Self {
-            split,
             revision: details.revision,
             etag_id: ContentId::try_from(&details.etag_id[..]).unwrap_or(version.content),
             etag_suffix: details.etag_suffix,
             last_modified_s: u32::try_from(details.last_modified_s).unwrap_or(0),
             headers: StoredHeaders::parse(details).map(Arc::new),
-            upload: details.upload.as_ref().and_then(Upload::from_wire).map(Box::new),
+            sources: has_sources.then(|| Box::new(OtherSources { upload, split })),
             encryption: details.encryption.as_ref().map(|it| {
                 let cache_key = NameKey::of_content_key(&it.key_id);
                 Box::new(Encryption { key_id: it.key_id.clone(), cache_key, size: it.size })
@@ -183,11 +189,16 @@ impl FileVersion {
         }
     }
 
+    /// Returns the uploaded bytes if the version is pending, or may have been served while it was.
+    pub(crate) fn upload(&self) -> Option<&Upload> {
+        self.sources.as_ref()?.upload.as_ref()
+    }
+
     /// Returns the parts of a split file. A pending version learns them together with [`Self::certified_as`].
     pub(crate) fn split(&self) -> Option<&Arc<SplitFile>> {
         match &self.pending {
             Some(pending) => pending.certified_parts.get(),
-            None => self.split.as_ref(),
+            None => self.sources.as_ref()?.split.as_ref(),
         }
     }
 
@@ -229,7 +240,7 @@ impl FileVersion {
 
     /// Returns the uploaded bytes in their protobuf form.
     pub(crate) fn upload_to_wire(&self) -> Option<event::UploadedBytes> {
-        let Upload { id, size, digest } = *self.upload.as_deref()?;
+        let Upload { id, size, digest } = *self.upload()?;
         let entry = self.pending.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
         Some(event::UploadedBytes {
             id: id.as_bytes().to_vec().into(),
@@ -256,7 +267,7 @@ impl FileVersion {
             etag_suffix: self.etag_suffix,
             last_modified_s: self.last_modified_s.into(),
             upload: self.upload_to_wire(),
-            split: self.split.as_deref().map(SplitFile::to_wire),
+            split: self.split().filter(|_| self.pending.is_none()).map(|it| it.to_wire()),
             alias: self.alias().map_or_else(Bytes::new, |id| id.as_bytes().to_vec().into()),
             headers_digest: headers.map_or_else(Bytes::new, |it| it.digest.clone().into()),
             headers: headers.map(|it| it.text.clone()).unwrap_or_default(),
@@ -286,9 +297,9 @@ impl FileVersion {
             + media
             + headers
             + pending
-            + self.upload.as_deref().map_or(0, size_of_val)
+            + self.sources.as_deref().map_or(0, size_of_val)
             + self.encryption.as_deref().map_or(0, |it| size_of_val(it) + it.key_id.len())
-            + self.split.as_deref().map_or(0, |it| ARC_OVERHEAD + it.memory_usage())
+            + self.split().map_or(0, |it| ARC_OVERHEAD + it.memory_usage())
             + validators
             + TRAFFIC_COUNTERS_BYTES
     }
@@ -318,10 +329,9 @@ impl From<&NamedFile> for FileVersion {
             validators: LazyValidators::default(),
             media: MediaType::declared(&file.media_type),
             headers: None,
-            upload: None,
+            sources: None,
             pending: None,
             encryption: None,
-            split: None,
             tally: EntryTrafficCounters::default(),
         }
     }

@@ -27,6 +27,9 @@ use crate::{
 /// Maximum number of other deploys whose assets a site serves.
 pub(super) const MAX_FALLBACK_DEPLOYS: i64 = 10;
 
+/// Maximum number of parts in a manifest. Many paths can share one split file, and each repeats its list.
+const MAX_MANIFEST_PARTS: usize = 65_536;
+
 /// The files and rules of a deploy, or the assets that other deploys add to it.
 #[derive(Debug, Default)]
 pub struct Manifest {
@@ -57,11 +60,16 @@ macro_rules! select {
 
 impl Manifest {
     fn from_rows(rows: &[ServedRow], parts: &ServedParts, is_instant: bool) -> Self {
+        let mut listed_parts = 0;
         let to_file = |row: &ServedRow| {
+            if listed_parts >= MAX_MANIFEST_PARTS && row.has_parts() {
+                return None;
+            }
             // Several paths can share a file, so only `_headers` sets their headers.
             let FileDetails {
                 pending, upload, alias, encryption, etag_id, etag_suffix, split, ..
             } = row.details_with(parts)?;
+            listed_parts += split.as_ref().map_or(0, |it| it.parts.len());
             let mut details =
                 FileDetails { encryption, etag_id, etag_suffix, split, ..FileDetails::default() };
             if is_instant || row.is_pending() {

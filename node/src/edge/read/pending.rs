@@ -40,7 +40,7 @@ pub(super) fn find_cached(
     owner: OwnerKey,
 ) -> Option<Content> {
     let edge = read.edge;
-    let upload = file.upload.as_ref()?;
+    let upload = file.upload()?;
     let is_usable = |entry: &Arc<Entry>| {
         file.pending.is_some()
             || entry.age() < MAX_REUSE_AGE && !file.is_purged_since(&edge.log, entry.record().token)
