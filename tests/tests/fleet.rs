@@ -47,6 +47,8 @@ mod conformance;
 mod control_planes;
 #[path = "fleet/cors.rs"]
 mod cors;
+#[path = "fleet/delivery_rules.rs"]
+mod delivery_rules;
 #[path = "fleet/denylists.rs"]
 mod denylists;
 #[path = "fleet/departures.rs"]
