@@ -243,6 +243,7 @@ impl Topology {
         edge.fetch.connect_timeout = Span::secs(8);
         edge.peer.connect_timeout = Span::secs(5);
         edge.verify.wait = Span::secs(20);
+        edge.images.low_priority = false;
         edge.redis.timeout = Span::secs(2);
     }
 

@@ -7,6 +7,7 @@ mod control;
 mod cors;
 mod dns;
 mod fetch;
+mod images;
 mod ipfs;
 mod limits;
 mod names;
@@ -33,6 +34,7 @@ pub use self::{
     cors::Cors,
     dns::Dns,
     fetch::Fetch,
+    images::Images,
     ipfs::Ipfs,
     limits::{Limits, MAX_FIELDS},
     names::Names,
@@ -82,6 +84,8 @@ pub struct Config {
     pub names: Names,
     /// Sites on their own host names.
     pub sites: Sites,
+    /// Image resizing.
+    pub images: Images,
     /// What control planes are told of viewers beyond sums.
     pub traffic: Traffic,
     /// How the nodes of a region read through each other.
@@ -135,6 +139,7 @@ impl Config {
         self.content.check(&self.control, &mut problems);
         self.names.check(&mut problems);
         self.sites.check(&mut problems);
+        self.images.check(&mut problems);
         self.traffic.check(&self.proxy, &mut problems);
         self.gossip.check(&self.control, &self.cluster, &mut problems);
         self.peer.check(&self.listen, &self.gossip, &mut problems);

@@ -29,6 +29,7 @@ mod hash_checker;
 mod header_lines;
 mod health;
 mod html;
+mod images;
 pub mod metrics;
 mod named_headers;
 mod named_path;
@@ -57,7 +58,7 @@ pub use self::context::{Edge, Viewers};
 #[doc(hidden)]
 pub use self::old_names::*;
 pub(crate) use self::{
-    cordon::Cordon, cors::Cors, dry_run::dry_run, hash_checker::HashChecker,
+    cordon::Cordon, cors::Cors, dry_run::dry_run, hash_checker::HashChecker, images::Images,
     read::rule_file::fetch_rule_file, response_headers::ResponseHeaders, server::accept,
     site_rules::SiteRulesCache,
 };

@@ -163,6 +163,7 @@ pub fn start(
     cache::metrics::register_cache(&mut registry, &edge.cache);
     cache::disk::metrics::register(&mut registry, &edge.cache);
     edge.compressor.register_metrics(&mut registry);
+    edge.images.register_metrics(&mut registry);
     event_log::metrics::register_log(&mut registry, &log);
     names::metrics::register_name_cache_gauges(&mut registry, &edge.names);
     let (hosting, names) = (Arc::clone(&edge.hosting), Arc::clone(&edge.names));
@@ -328,6 +329,7 @@ fn assemble(
         sites: SiteRulesCache::new(&config.names),
         hosting: Arc::new(Hosting::new(config, secrets)),
         decryptions: Decryptions::new(MAX_CONCURRENT_COPIES),
+        images: edge::Images::new(config, &cache, peering.peers.clone(), &work, &cut),
         passwords: PasswordChecker::new(work.clone()),
         hash_checker: edge::HashChecker::new(
             metrics.edge.hash_mismatches.clone(),

@@ -15,6 +15,7 @@ pub mod client;
 mod connection;
 pub mod error;
 pub(crate) mod executor;
+pub(crate) mod images;
 pub(crate) mod keepers;
 mod manifests;
 pub(crate) mod metadata;

@@ -15,7 +15,7 @@ use wcdn_daemon::proxy::Proxies;
 use wcdn_transport::RejectionLimit;
 
 use super::{
-    cordon::Cordon, cors::Cors, hash_checker::HashChecker, metrics::EdgeMetrics,
+    cordon::Cordon, cors::Cors, hash_checker::HashChecker, images::Images, metrics::EdgeMetrics,
     response_headers::ResponseHeaders, site_rules::SiteRulesCache,
 };
 use crate::{
@@ -47,6 +47,8 @@ pub struct Edge {
     pub(crate) cache: Arc<Cache>,
     /// Brotli and gzip variants of cached entries.
     pub(crate) compressor: Compressor,
+    /// Resized images.
+    pub(crate) images: Images,
     pub(crate) fills: Fills,
     /// The storage nodes whose hashes verify blobs.
     pub(crate) membership: Arc<Membership>,

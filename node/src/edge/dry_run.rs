@@ -100,6 +100,11 @@ fn inspect(
         ResourceKind::Vault(VaultFile { file, .. }) => {
             result.file = file.id.to_string();
             result.version = file.version;
+            // A cached variant needs no source, and a remembered failure is the viewer's result.
+            let reading = ReadRequest::new(edge, request, ByteSelection::All);
+            if resource.image().is_some() && read::from_memory(&reading, &resource)?.is_some() {
+                return Ok(Some(result));
+            }
             let is_one_blob = file.pending.is_none() && file.split().is_none();
             result.needs_fetch = is_one_blob && needs_fetch(edge, content)?;
             for part in file.part_ids() {

@@ -136,6 +136,14 @@ codes! {
     MasterKeyUnavailable = SERVICE_UNAVAILABLE, "MASTER_KEY_UNAVAILABLE", "UNAVAILABLE";
     /// The page is protected, and the password is missing or incorrect.
     PasswordRequired = UNAUTHORIZED, "PASSWORD_REQUIRED", "UNAUTHENTICATED";
+    /// The query's `width` or `format` is invalid.
+    InvalidImageOptions = BAD_REQUEST, "INVALID_IMAGE_OPTIONS", "INVALID_ARGUMENT";
+    /// The image cannot be decoded.
+    ImageDamaged = UNPROCESSABLE_ENTITY, "IMAGE_DAMAGED", "FAILED_PRECONDITION";
+    /// The image exceeds a limit of resizing.
+    ImageTooLarge = UNPROCESSABLE_ENTITY, "IMAGE_TOO_LARGE", "FAILED_PRECONDITION";
+    /// The image worker cannot run, or the image is not verified.
+    ResizeUnavailable = SERVICE_UNAVAILABLE, "RESIZE_UNAVAILABLE", "UNAVAILABLE";
 }
 
 /// After how many seconds an overloaded edge asks to be tried again.

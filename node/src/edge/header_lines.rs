@@ -7,3 +7,19 @@ pub(super) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-i
 
 /// The `Vary` value of a response that depends on nothing else.
 pub(super) const ACCEPT_ENCODING: &str = "accept-encoding";
+
+/// The request header by which the edge chose among representations. Resized images are never compressed.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Vary {
+    Accept,
+    AcceptEncoding,
+}
+
+impl Vary {
+    pub(super) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Accept => "accept",
+            Self::AcceptEncoding => ACCEPT_ENCODING,
+        }
+    }
+}

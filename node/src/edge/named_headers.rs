@@ -14,6 +14,7 @@ use http::{
 };
 use wcdn_daemon::fair::OwnerKey;
 
+use super::images::variant::{Variant, is_derived_etag};
 use crate::{
     content::{
         coding::Coding, etag, last_modified::LastModified, media_type::MediaType,
@@ -48,6 +49,7 @@ pub(super) struct NamedHeaders {
     pub(super) sandbox: Option<&'static str>,
     pub(super) allows_compression: bool,
     pub(super) is_signed_url: bool,
+    pub(super) is_resized: bool,
     pub(super) overrides: Option<Arc<HeaderOverrides>>,
 }
 
@@ -138,6 +140,7 @@ impl NamedHeaders {
             sends_date: false,
             sandbox: None,
             is_signed_url: false,
+            is_resized: false,
             overrides: None,
         }
     }
@@ -196,6 +199,7 @@ impl NamedHeaders {
     pub(super) fn media(&self) -> Option<&MediaType> {
         let custom = self.overrides.as_ref().and_then(|custom| custom.media.as_ref());
         match &self.file {
+            ServedFile::Vault(..) if self.is_resized => None,
             ServedFile::Vault(file, _) => custom.or(file.media.as_ref()),
             ServedFile::WalrusSite(file, _) => file.media(),
         }
@@ -231,6 +235,19 @@ impl NamedHeaders {
             } else {
                 self.opaque_etag = Some(Box::new(etag::variant_etag(file.etag(), coding)));
             }
+        }
+    }
+
+    /// Adjusts the headers for a resized image. `content_etag` is that of the cached variant, if there is one.
+    pub(super) fn set_resized(&mut self, variant: Variant, content_etag: &HeaderValue) {
+        self.is_resized = true;
+        self.allows_compression = false;
+        let source_etag = self.validator(content_etag);
+        if self.opaque_etag.is_none() && is_derived_etag(content_etag, source_etag) {
+            // The cached variant already has the right `ETag`, so a hit allocates none.
+            self.is_trusted = false;
+        } else {
+            self.opaque_etag = Some(Box::new(variant.etag(source_etag)));
         }
     }
 

@@ -6,6 +6,7 @@
 mod blob;
 mod disk;
 mod encrypted;
+mod image;
 pub(super) mod ipfs;
 mod ipfs_range;
 mod pending;
@@ -20,6 +21,10 @@ mod split;
 mod upload_reader;
 mod walrus;
 
+use std::sync::Arc;
+
+use wcdn_daemon::fair::OwnerKey;
+
 use self::{
     encrypted::EncryptedFile,
     source::{Content, ReadRequest},
@@ -30,7 +35,10 @@ use super::{
     error::ServeError,
     resource::{Resource, ResourceKind, vault_file::VaultFile},
 };
-use crate::cache::{Lookup, fill::error::FillError};
+use crate::{
+    cache::{Lookup, fill::error::FillError},
+    names::{DecryptionKey, FileVersion},
+};
 
 /// Returns the content if the selected bytes are in memory. Does no I/O.
 ///
@@ -45,6 +53,9 @@ pub(super) fn from_memory(
     let lookup = || edge.cache.lookup(&content_cache_key(&id));
     let cached = match &resource.kind {
         ResourceKind::Plain | ResourceKind::SuiObject(_) | ResourceKind::Repacked(_) => lookup(),
+        ResourceKind::Vault(VaultFile { file, image: Some(options), .. }) => {
+            return image::from_memory(edge, file, options.variant);
+        }
         ResourceKind::Vault(file) if file.key.is_some() => encrypted::lookup_copy(edge, &file.file),
         // A request for the file's ID as a blob would leave a 404 in the negative cache.
         ResourceKind::Vault(VaultFile { file, vault, .. }) if file.split().is_some() => {
@@ -71,7 +82,7 @@ pub(super) fn from_memory(
 
 /// Opens a resource from the best source, and waits for the first selected bytes.
 ///
-/// Returns `None` if it is a pending version that no longer exists.
+/// Returns `None` if it is a pending version that no longer exists, or an image that turns out to have no variants.
 pub(super) async fn open(
     read: &ReadRequest<'_>,
     resource: &Authorized<Resource>,
@@ -90,21 +101,35 @@ pub(super) async fn open(
     })
 }
 
+/// Opens the plain text of a version, wherever it is stored.
+async fn open_vault_file(
+    read: &ReadRequest<'_>,
+    file: &Arc<FileVersion>,
+    key: Option<&DecryptionKey>,
+    owner: OwnerKey,
+) -> Result<Option<Content>, ServeError> {
+    match key {
+        Some(key) => {
+            let encrypted = EncryptedFile { request: read, file, key, owner };
+            Box::pin(encrypted.open()).await
+        }
+        None if file.pending.is_some() => Box::pin(pending::open(read, file, owner)).await,
+        None => split::open_version(read, file).await.map(Some),
+    }
+}
+
 async fn open_source(
     read: &ReadRequest<'_>,
     resource: &Resource,
 ) -> Result<Option<Content>, ServeError> {
     match &resource.kind {
-        ResourceKind::Vault(VaultFile { file, vault, key: Some(key), .. }) => {
-            let encrypted = EncryptedFile { request: read, file, key, owner: vault.owner() };
-            Box::pin(encrypted.open()).await
-        }
-        ResourceKind::Vault(VaultFile { file, vault, .. }) if file.pending.is_some() => {
-            Box::pin(pending::open(read, file, vault.owner())).await
-        }
-        ResourceKind::Vault(VaultFile { file, .. }) => {
-            split::open_version(read, file).await.map(Some)
-        }
+        ResourceKind::Vault(resolved) => match resolved.image {
+            Some(options) => Box::pin(image::open(read, resolved, options.variant)).await,
+            None => {
+                let VaultFile { file, key, vault, .. } = resolved;
+                open_vault_file(read, file, key.as_deref(), vault.owner()).await
+            }
+        },
         ResourceKind::WalrusSite(file) => Box::pin(site_file::open(read, file)).await.map(Some),
         ResourceKind::Ipfs(file) => Box::pin(ipfs::open(read, file)).await.map(Some),
         ResourceKind::Plain | ResourceKind::SuiObject(_) | ResourceKind::Repacked(_) => {

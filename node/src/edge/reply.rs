@@ -24,6 +24,8 @@ pub(super) struct Reply {
     pub(super) file: Option<BilledFile>,
     /// Whether the response depends on `Accept-Encoding`.
     pub(super) varies_by_encoding: bool,
+    /// Whether the response depends on `Accept`.
+    pub(super) varies_by_accept: bool,
 }
 
 /// A generated page with an `ETag`. Its body is rendered on demand, so that a 304 needs no cache memory.
@@ -54,6 +56,7 @@ impl From<Response<Body>> for Reply {
             guard: None,
             file: None,
             varies_by_encoding: false,
+            varies_by_accept: false,
         }
     }
 }
@@ -62,6 +65,7 @@ impl Reply {
     /// Adds the headers of the resource's URL, and bills the response to its file.
     pub(super) fn set_resource(&mut self, resource: Resource) {
         resource.add_url_headers(self.response.headers_mut());
+        self.varies_by_accept = resource.image().is_some_and(|image| image.varies_by_accept);
         self.file = resource.into_billed_file();
     }
 }

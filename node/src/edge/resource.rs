@@ -1,5 +1,6 @@
 //! The result of resolving a URL: which content it names, where that is stored, how it is described and who is billed.
 
+mod image;
 pub(super) mod ipfs_file;
 pub(super) mod overrides;
 pub(super) mod stored_headers;
@@ -16,6 +17,7 @@ use super::{
     authorize::{Addressing, Identity, vault::ResponseAudience},
     context::Edge,
     error::ServeError,
+    images::variant::ImageOptions,
     response::{About, CacheResult, Facts},
 };
 use crate::{
@@ -68,6 +70,14 @@ impl Resource {
         }
     }
 
+    /// Returns the options of a resized image.
+    pub(super) fn image(&self) -> Option<ImageOptions> {
+        match &self.kind {
+            ResourceKind::Vault(file) => file.image,
+            _ => None,
+        }
+    }
+
     /// Applies the resource's validators and headers to the facts that the content provides.
     pub(super) fn describe(&self, edge: &Edge, facts: &mut Facts) {
         match &self.kind {
@@ -95,7 +105,7 @@ impl Resource {
     /// Returns whether the bytes are always authenticated, even if their blob cannot be verified.
     pub(super) fn is_always_verified(&self) -> bool {
         match &self.kind {
-            ResourceKind::Vault(file) => file.key.is_some(),
+            ResourceKind::Vault(file) => file.key.is_some() || file.image.is_some(),
             ResourceKind::WalrusSite(_) | ResourceKind::Ipfs(_) => true,
             _ => false,
         }
@@ -126,7 +136,7 @@ impl Resource {
     pub(super) fn has_bytes_of(&self, earlier: &Self) -> bool {
         let is_read_alike = match (&self.kind, &earlier.kind) {
             (ResourceKind::Vault(now), ResourceKind::Vault(then)) => {
-                now.file.encryption == then.file.encryption
+                now.file.encryption == then.file.encryption && now.image == then.image
             }
             (ResourceKind::WalrusSite(now), ResourceKind::WalrusSite(then)) => {
                 Arc::ptr_eq(&now.file, &then.file)

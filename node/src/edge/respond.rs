@@ -61,8 +61,9 @@ fn select_bytes<'a>(
     if_range_holds: impl FnOnce() -> bool,
 ) -> ByteSelection<'a> {
     ByteSelection::of(request, || {
-        // The range refers to the missing file, not to the site's error page.
+        // The range refers to the missing file, not to the site's error page. Edges can differ in a resized image's bytes.
         resource.status() == StatusCode::OK
+            && resource.image().is_none()
             && (!request.headers.contains_key(IF_RANGE) || if_range_holds())
     })
 }
@@ -135,7 +136,16 @@ pub(super) fn with_content(
             with_ranges(edge, content, status, &bytes)?
         }
     };
-    Ok(Reply { response, hit, source, result, guard, file: None, varies_by_encoding })
+    Ok(Reply {
+        response,
+        hit,
+        source,
+        result,
+        guard,
+        file: None,
+        varies_by_encoding,
+        varies_by_accept: false,
+    })
 }
 
 /// Builds the response for a generated page.

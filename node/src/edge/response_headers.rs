@@ -15,7 +15,7 @@ use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
-    header_lines::{ACCEPT_ENCODING, SERVER_TIMING, X_REQUEST_ID},
+    header_lines::{SERVER_TIMING, Vary, X_REQUEST_ID},
     named_headers::NamedHeaders,
     response::{About, CacheResult, Facts, validators},
 };
@@ -34,6 +34,9 @@ pub(crate) struct ResponseHeaders {
     cache_status: [[HeaderValue; 12]; 2],
     /// What heads of hits in memory begin with, by level; then the same where the log is not confirmed.
     hits: [[Template; 3]; 2],
+    /// Like `cache_status` and `hits`, for resized images, which have no level.
+    resized_status: [[HeaderValue; 4]; 2],
+    resized_hits: [Template; 2],
 }
 
 /// What many heads say alike, made once for either protocol.
@@ -54,8 +57,7 @@ pub(super) struct Hit {
     level: Level,
     log: LogFreshness,
     terms: Option<NamedHeaders>,
-    /// Whether the response has `Vary: accept-encoding`.
-    pub(super) varies_by_encoding: bool,
+    pub(super) vary: Option<Vary>,
 }
 
 impl ResponseHeaders {
@@ -67,16 +69,24 @@ impl ResponseHeaders {
             "fwd=miss; collapsed",
             "fwd=miss; fwd-status=200",
         ];
-        let value = |index: usize, label: &str| {
-            let (form, level) = (forms[index / 3], Level::ALL[index % 3].as_str());
+        let value = |form: &str, level: &str, label: &str| {
             HeaderValue::try_from(format!("\"{node}\"; {form}; detail={level}{label}"))
                 .expect("names and words are visible ASCII")
         };
-        let values =
-            ["", "; unconfirmed"].map(|label| std::array::from_fn(|index| value(index, label)));
-        let mut response_headers =
-            Self { node: node.clone(), cache_status: values, hits: Default::default() };
-        let template = |log, level| {
+        let labels = ["", "; unconfirmed"];
+        let values = labels.map(|label| {
+            std::array::from_fn(|index| {
+                value(forms[index / 3], Level::ALL[index % 3].as_str(), label)
+            })
+        });
+        let mut response_headers = Self {
+            node: node.clone(),
+            cache_status: values,
+            hits: Default::default(),
+            resized_status: labels.map(|label| forms.map(|form| value(form, "resized", label))),
+            resized_hits: Default::default(),
+        };
+        let template = |log, level, is_resized: bool| {
             let mut fields = HeaderMap::with_capacity(24);
             common(
                 &mut fields,
@@ -85,6 +95,9 @@ impl ResponseHeaders {
                 ServedFrom::Memory,
                 log,
             );
+            if is_resized {
+                response_headers.mark_resized(&mut fields, CacheResult::Hit(level), log);
+            }
             validators(&mut fields, None, level.is_verified());
             cors.allow_everybody(&mut fields);
             let mut lines = Vec::new();
@@ -101,8 +114,11 @@ impl ResponseHeaders {
             }
             Template { fields, lines, before_last }
         };
-        response_headers.hits = [LogFreshness::Confirmed, LogFreshness::Unconfirmed]
-            .map(|log| Level::ALL.map(|level| template(log, level)));
+        let logs = [LogFreshness::Confirmed, LogFreshness::Unconfirmed];
+        let hits = logs.map(|log| Level::ALL.map(|level| template(log, level, false)));
+        let resized_hits = logs.map(|log| template(log, Level::Full, true));
+        response_headers.hits = hits;
+        response_headers.resized_hits = resized_hits;
         response_headers
     }
 
@@ -117,10 +133,9 @@ impl ResponseHeaders {
                 exact_source: None,
                 name_is_immutable: true,
                 terms,
-            } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => (
-                Some(Hit { entry, level, log, terms, varies_by_encoding: false }),
-                HeaderMap::new(),
-            ),
+            } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => {
+                (Some(Hit { entry, level, log, terms, vary: None }), HeaderMap::new())
+            }
             facts => (None, self.fields(&facts, log)),
         }
     }
@@ -129,6 +144,9 @@ impl ResponseHeaders {
     pub(super) fn fields(&self, facts: &Facts, log: LogFreshness) -> HeaderMap {
         let mut headers = HeaderMap::with_capacity(24);
         common(&mut headers, self, facts.result, facts.served_from(), log);
+        if facts.terms.as_ref().is_some_and(|terms| terms.is_resized) {
+            self.mark_resized(&mut headers, facts.result, log);
+        }
         if sends_nosniff(facts.terms.as_ref()) {
             headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
         }
@@ -162,8 +180,8 @@ impl ResponseHeaders {
         let about = About::Entry(Arc::clone(&hit.entry));
         individual(&mut headers, &about, hit.terms.as_ref());
         hit.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
-        if hit.varies_by_encoding {
-            headers.insert(VARY, HeaderValue::from_static(ACCEPT_ENCODING));
+        if let Some(vary) = hit.vary {
+            headers.insert(VARY, HeaderValue::from_static(vary.as_str()));
         }
         headers
     }
@@ -208,14 +226,25 @@ impl ResponseHeaders {
                 write_header(to, &name, value.as_bytes());
             }
         }
-        if hit.varies_by_encoding {
-            write_header(to, "vary", ACCEPT_ENCODING.as_bytes());
+        if let Some(vary) = hit.vary {
+            write_header(to, "vary", vary.as_str().as_bytes());
         }
         write_number_header(to, "age", age);
     }
 
     fn template(&self, hit: &Hit) -> &Template {
-        &self.hits[usize::from(hit.log != LogFreshness::Confirmed)][hit.level as usize]
+        let freshness = usize::from(hit.log != LogFreshness::Confirmed);
+        match &hit.terms {
+            Some(terms) if terms.is_resized => &self.resized_hits[freshness],
+            _ => &self.hits[freshness][hit.level as usize],
+        }
+    }
+
+    /// Replaces the headers that differ for a resized image, whose bytes cannot be verified against an ID.
+    fn mark_resized(&self, headers: &mut HeaderMap, result: CacheResult, log: LogFreshness) {
+        let statuses = &self.resized_status[usize::from(log != LogFreshness::Confirmed)];
+        headers.insert(CACHE_STATUS, statuses[result.index() / Level::ALL.len()].clone());
+        headers.insert(ACCEPT_RANGES, HeaderValue::from_static("none"));
     }
 
     /// The name of the node.
@@ -296,102 +325,4 @@ fn is_told(name: &HeaderName, terms: Option<&NamedHeaders>) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use wcdn_types::Position;
-
-    use super::*;
-    use crate::{
-        content::{
-            media_type::{self, MediaType},
-            owner_headers::OwnerHeaders,
-        },
-        entry::{Record, budget::Budget, cost},
-    };
-
-    fn response_headers() -> ResponseHeaders {
-        ResponseHeaders::new(&"eu-west-1".parse().unwrap(), &Cors::Everybody)
-    }
-
-    /// What a head says, by its lines.
-    fn said(lines: &[u8]) -> HeaderMap {
-        let text = std::str::from_utf8(lines).unwrap();
-        let field = |line: &str| {
-            let (name, value) = line.split_once(": ").unwrap();
-            (name.parse::<HeaderName>().unwrap(), value.parse::<HeaderValue>().unwrap())
-        };
-        text.split_terminator("\r\n").map(field).collect()
-    }
-
-    #[test]
-    fn prebuilt_hit_headers_match_the_general_path() {
-        let response_headers = response_headers();
-        let svg = media_type::sniff(b"", Some("image/svg+xml"));
-        let kinds = [MediaType::OCTET_STREAM, svg.clone(), svg];
-        for (level, media) in Level::ALL.into_iter().zip(kinds) {
-            for log in [LogFreshness::Confirmed, LogFreshness::Unconfirmed] {
-                let about = About::Entry(entry(level, media.clone()));
-                let facts = Facts::of_id(about, CacheResult::Hit(level), Source::Memory);
-                let mut built = response_headers.fields(&facts, log);
-                Cors::Everybody.allow_everybody(&mut built);
-                let (Some(hit), beyond) = response_headers.head(facts, log) else {
-                    panic!("it is a hit")
-                };
-                assert!(beyond.is_empty());
-                let mut fields = response_headers.fields_of(&hit);
-                let places =
-                    [SERVER_TIMING, X_REQUEST_ID, CONTENT_LENGTH].map(|name| fields.remove(name));
-                assert_eq!(places, [(); 3].map(|()| Some(HeaderValue::from_static(""))));
-                let mut lines = Vec::new();
-                response_headers.write(&hit, SystemTime::now(), &mut lines);
-                assert_eq!((&fields, said(&lines)), (&built, built.clone()));
-            }
-        }
-    }
-
-    /// An entry that has lain here for an hour, of a quilt if it is active.
-    fn entry(level: Level, media: MediaType) -> Arc<Entry> {
-        let identifier = media.is_active().then(|| HeaderValue::from_static("name"));
-        let owner_headers = OwnerHeaders::from_attributes([("Content-Encoding", "br")].into_iter())
-            .with_identifier(identifier);
-        let record = Record {
-            length: 0,
-            total: 0,
-            media,
-            level,
-            digest: blake3::hash(&[]),
-            token: Position::ORIGIN,
-            inserted: SystemTime::now() - Duration::from_secs(3_600),
-        };
-        let held = Budget::new(1 << 20).reserve(cost(0)).unwrap();
-        Arc::new(
-            Entry::new(record, HeaderValue::from_static("\"x\""), vec![], held).with(owner_headers),
-        )
-    }
-
-    #[test]
-    fn cache_status_has_the_node_result_and_verification_level() {
-        let response_headers = response_headers();
-        let status = |result| {
-            let value = response_headers.cache_status(result, LogFreshness::Confirmed);
-            value.to_str().unwrap().to_owned()
-        };
-        assert_eq!(status(CacheResult::Hit(Level::Full)), "\"eu-west-1\"; hit; detail=full");
-        assert_eq!(
-            status(CacheResult::Miss(Level::Origin)),
-            "\"eu-west-1\"; fwd=miss; fwd-status=200; stored; detail=origin"
-        );
-        assert_eq!(
-            status(CacheResult::Collapsed(Level::Attested)),
-            "\"eu-west-1\"; fwd=miss; collapsed; detail=attested"
-        );
-        assert_eq!(
-            status(CacheResult::Asked(Level::Full)),
-            "\"eu-west-1\"; fwd=miss; fwd-status=200; detail=full"
-        );
-        let hit = CacheResult::Hit(Level::Full);
-        let unconfirmed = response_headers.cache_status(hit, LogFreshness::Unconfirmed);
-        assert_eq!(unconfirmed, "\"eu-west-1\"; hit; detail=full; unconfirmed");
-    }
-}
+mod tests;

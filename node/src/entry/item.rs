@@ -32,6 +32,18 @@ pub(crate) enum Item {
     DecryptedBlob,
     /// The plain text of an encrypted file in a quilt, by its columns.
     DecryptedPatch { start: u16, end: u16 },
+    /// A resized image. Both columns are 0 unless its source is a file in a quilt.
+    Resized { start: u16, end: u16, variant: u8, source: ImageSource },
+}
+
+/// The bytes that a resized image was computed from. A name that only links to the same ID gets no private variant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum ImageSource {
+    /// The bytes that Walrus has under the ID.
+    Stored,
+    /// A pending or split file, whose ID is not on Walrus.
+    Upload,
+    Decrypted,
 }
 
 impl ItemKey {
@@ -49,7 +61,18 @@ impl ItemKey {
         Self { id: ciphertext.blob(), item }
     }
 
-    /// Returns the key that other tiers use, or `None` for pending and decrypted data.
+    /// Returns the key of a resized image of `content`.
+    pub(crate) fn resized(content: &ContentId, variant: u8, source: ImageSource) -> Self {
+        let item = match content {
+            ContentId::Blob(_) => Item::Resized { start: 0, end: 0, variant, source },
+            ContentId::Patch(id) => {
+                Item::Resized { start: id.start(), end: id.end(), variant, source }
+            }
+        };
+        Self { id: content.blob(), item }
+    }
+
+    /// Returns the key that other tiers use, or `None` for pending, decrypted and resized data.
     pub(crate) fn stored(&self) -> Option<Key> {
         let Item::Stored(part) = self.item else { return None };
         Some(Key { id: self.id, part })
@@ -69,6 +92,7 @@ impl Hash for Item {
             Self::Stored(part) => part.hash(state),
             Self::PendingChunk(index) => index.hash(state),
             Self::DecryptedPatch { start, end } => (start, end).hash(state),
+            Self::Resized { start, variant, .. } => (start, variant).hash(state),
             Self::PendingHashes | Self::DecryptedBlob => discriminant(self).hash(state),
         }
     }

@@ -251,7 +251,7 @@ impl FileVersion {
     }
 
     /// Converts the file to its protobuf form.
-    pub(super) fn to_wire(&self, key: NameKey) -> event::Name {
+    pub(crate) fn to_wire(&self, key: NameKey) -> event::Name {
         let file = NamedFile {
             content: self.content,
             file: self.id.clone(),

@@ -166,6 +166,7 @@ impl Peering {
             hosting,
             pending: Arc::clone(&edge.pending),
             quilts: edge.quilts.clone(),
+            images: edge.this.clone(),
         }));
         let tasks = (connections.clone(), edge.viewers.streams.clone());
         accepting.spawn(serve(server, listener, tasks, refuse.clone(), edge.cut.clone()));

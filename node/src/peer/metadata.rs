@@ -18,13 +18,14 @@ use wcdn_types::pb::edge::v1::{
     FindNamesRequest, FindNamesResponse, GetManifestRequest, PeerManifestLoad, ReadPendingRequest,
 };
 
-use super::{Peers, client::Peer, quilt_parts::PartRequest};
+use super::{Peers, client::Peer, images::ImageRequest, quilt_parts::PartRequest};
 use crate::entry::Key;
 
 const NAMES_PREFIX: &str = "/v1/names/";
 pub(super) const LOAD_MANIFESTS_PREFIX: &str = "/v1/load-manifests/";
 pub(super) const MANIFESTS_PREFIX: &str = "/v1/manifests/";
 pub(super) const QUILT_PART_PREFIX: &str = "/v1/quilt-parts/";
+pub(super) const IMAGE_PREFIX: &str = "/v1/images/";
 const PENDING_PREFIX: &str = "/v1/pending/";
 const CACHED_PENDING_PREFIX: &str = "/v1/cached-pending/";
 
@@ -52,6 +53,7 @@ pub(crate) enum MetadataQuery {
     /// Like `Pending`, but a miss causes no read from a control plane.
     CachedPending(ReadPendingRequest),
     QuiltPart(PartRequest),
+    Image(ImageRequest),
 }
 
 impl MetadataQuery {
@@ -67,6 +69,7 @@ impl MetadataQuery {
             .or_else(|| decode(path, PENDING_PREFIX).map(Self::Pending))
             .or_else(|| decode(path, CACHED_PENDING_PREFIX).map(Self::CachedPending))
             .or_else(|| decode(path, QUILT_PART_PREFIX).map(Self::QuiltPart))
+            .or_else(|| decode(path, IMAGE_PREFIX).map(Self::Image))
     }
 }
 

@@ -79,7 +79,8 @@ impl Peers {
         if !response.status().is_success() {
             return None;
         }
-        let (body, memory) = timeout_at(deadline, read_body(response, reserve)).await.ok()??;
+        let (body, memory) =
+            timeout_at(deadline, read_body(response, MAX_RESPONSE_BYTES, reserve)).await.ok()??;
         let part = PartResponse::decode(body).ok()?;
         peer.served();
         self.metrics().request("found");
@@ -89,13 +90,14 @@ impl Peers {
 }
 
 /// Copies a body into a buffer of its own, so that a cached file does not retain the connection's buffers.
-async fn read_body(
+pub(super) async fn read_body(
     response: Response<Incoming>,
+    max_bytes: u64,
     reserve: impl FnOnce(u64) -> Option<Reservation>,
 ) -> Option<(Bytes, Reservation)> {
     // HTTP/2 fails a stream that exceeds this length.
     let length: u64 = response.headers().get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()?;
-    if length > MAX_RESPONSE_BYTES {
+    if length > max_bytes {
         return None;
     }
     let memory = reserve(length)?;

@@ -1,6 +1,7 @@
-//! Responses to peers' requests for names, routes, manifests, quilt files and pending files. They never query another peer.
+//! Responses to peers' requests for names, routes, manifests, quilt files, pending files and resized images. They are never
+//! forwarded to another peer.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
@@ -8,7 +9,10 @@ use prost::Message as _;
 
 use super::body::Body;
 use crate::{
-    hosting::Hosting, names::NameCache, peer::metadata::MetadataQuery, pending::PendingFiles,
+    hosting::Hosting,
+    names::NameCache,
+    peer::{images::ImageProvider, metadata::MetadataQuery},
+    pending::PendingFiles,
     quilt::Quilts,
 };
 
@@ -19,6 +23,7 @@ pub(crate) struct SharedMetadata {
     pub(crate) hosting: Arc<Hosting>,
     pub(crate) pending: Arc<PendingFiles>,
     pub(crate) quilts: Quilts,
+    pub(crate) images: Weak<dyn ImageProvider>,
 }
 
 impl SharedMetadata {
@@ -38,6 +43,10 @@ impl SharedMetadata {
             }
             MetadataQuery::Pending(request) => self.pending.read_for_peer(request).await,
             MetadataQuery::CachedPending(request) => self.pending.cached_for_peer(&request),
+            MetadataQuery::Image(request) => match self.images.upgrade() {
+                Some(images) => images.respond_with_image(request).await,
+                None => None,
+            },
             MetadataQuery::QuiltPart(request) => {
                 Box::pin(self.quilts.respond_to_peer(&request)).await
             }

@@ -4,7 +4,7 @@ use wcdn_types::BlobId;
 
 use crate::content::coding::Coding;
 
-/// A byte sequence on disk: a blob or IPFS body, a file of a quilt, or a compressed variant of either.
+/// A byte sequence on disk: a blob or IPFS body, a file of a quilt, or a compressed or resized variant of either.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Object(wcdn_disk::Key);
 
@@ -19,6 +19,9 @@ const QUILT_INDEX: u32 = 1 << 21;
 
 /// Set for a variant that a better compression level may replace.
 const PROVISIONAL: u32 = 1 << 22;
+
+/// Set for a resized image, whose variant number is in the highest byte.
+const RESIZED: u32 = 1 << 23;
 
 impl Object {
     /// Returns the object of a blob or an IPFS body. Its slices are ranges of this object.
@@ -48,8 +51,14 @@ impl Object {
         Self(wcdn_disk::Key { object, ..self.0 })
     }
 
+    /// Returns the object of a resized image.
+    pub(crate) fn resized(self, variant: u8) -> Self {
+        let object = self.0.object | RESIZED | (u32::from(variant) << 24);
+        Self(wcdn_disk::Key { object, ..self.0 })
+    }
+
     pub(super) fn is_variant(self) -> bool {
-        self.0.object & CODING_MASK != 0
+        self.0.object & (CODING_MASK | RESIZED) != 0
     }
 
     pub(super) fn key(self) -> wcdn_disk::Key {

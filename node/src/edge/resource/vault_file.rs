@@ -12,6 +12,7 @@ use crate::{
     content::{etag, media_type::MediaType},
     edge::{
         authorize::vault::{FileAccess, ResponseAudience},
+        images::variant::ImageOptions,
         named_headers::{DateSource, HeaderOverrides, NamedHeaders, ServedFile},
         response::Facts,
         response_headers::SANDBOX,
@@ -33,6 +34,8 @@ pub(in crate::edge) struct VaultFile {
     pub(in crate::edge) overrides: Option<Arc<HeaderOverrides>>,
     /// False if the path can later select an older file, whose date would then validate this one.
     pub(in crate::edge) has_date: bool,
+    /// Present if the response is a resized image.
+    pub(in crate::edge) image: Option<ImageOptions>,
 }
 
 /// Key derivation context for `ETag` values that do not reveal the content ID.
@@ -124,7 +127,7 @@ impl VaultFile {
             None if self.vault.is_site() => Some(SITE_SANDBOX_CSP),
             None => Some(SANDBOX),
         };
-        NamedHeaders {
+        let mut headers = NamedHeaders {
             file: ServedFile::Vault(Arc::clone(&self.file), self.vault.owner()),
             cache_control: self.cache_control(names, is_verified),
             opaque_etag,
@@ -137,7 +140,12 @@ impl VaultFile {
                 && overrides.as_deref().is_none_or(HeaderOverrides::allow_compression),
             is_signed_url: self.is_signed_url,
             overrides,
+            is_resized: false,
+        };
+        if let Some(image) = self.image {
+            headers.set_resized(image.variant, content_etag);
         }
+        headers
     }
 }
 

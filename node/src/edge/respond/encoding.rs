@@ -13,7 +13,7 @@ use crate::{
     edge::{
         cache_key::content_cache_key,
         context::Edge,
-        header_lines::ACCEPT_ENCODING,
+        header_lines::Vary,
         path::Family,
         read::source::{ByteSource, Content},
         request::Request,
@@ -64,12 +64,12 @@ pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, content: &m
     *body = variant;
 }
 
-/// Adds `accept-encoding` to `Vary`. Other values are merged into the same line, because some caches read only one.
-pub(super) fn add_vary(headers: &mut HeaderMap, hit: Option<&mut Hit>) {
+/// Adds a header name to `Vary`. Other values are merged into the same line, because some caches read only one.
+pub(super) fn add_vary(headers: &mut HeaderMap, hit: Option<&mut Hit>, vary: Vary) {
     if !headers.contains_key(VARY) {
         match hit {
-            Some(hit) => hit.varies_by_encoding = true,
-            None => drop(headers.insert(VARY, HeaderValue::from_static(ACCEPT_ENCODING))),
+            Some(hit) => hit.vary = Some(vary),
+            None => drop(headers.insert(VARY, HeaderValue::from_static(vary.as_str()))),
         }
         return;
     }
@@ -77,8 +77,8 @@ pub(super) fn add_vary(headers: &mut HeaderMap, hit: Option<&mut Hit>) {
     let others = lines
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
         .map(<[u8]>::trim_ascii)
-        .filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(ACCEPT_ENCODING.as_bytes()));
-    let names: Vec<&[u8]> = others.chain([ACCEPT_ENCODING.as_bytes()]).collect();
+        .filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(vary.as_str().as_bytes()));
+    let names: Vec<&[u8]> = others.chain([vary.as_str().as_bytes()]).collect();
     let merged = if names.contains(&&b"*"[..]) { b"*".to_vec() } else { names.join(&b", "[..]) };
     headers.insert(VARY, HeaderValue::try_from(merged).expect("parts of header values are valid"));
 }
@@ -97,7 +97,7 @@ mod tests {
         ] {
             let mut headers =
                 lines.iter().map(|line| (VARY, HeaderValue::from_static(line))).collect();
-            add_vary(&mut headers, None);
+            add_vary(&mut headers, None, Vary::AcceptEncoding);
             assert_eq!(headers.get_all(VARY).iter().collect::<Vec<_>>(), [expected]);
         }
     }

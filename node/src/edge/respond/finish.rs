@@ -16,6 +16,7 @@ use crate::{
         body::{Body, End, Sent},
         context::Edge,
         error::ServeError,
+        header_lines::Vary,
         outgoing::Outgoing,
         reply::Reply,
         request::Request,
@@ -106,7 +107,9 @@ fn add_common_headers(edge: &Edge, request: &Request, reply: &mut Reply) {
         }
     }
     if reply.varies_by_encoding {
-        encoding::add_vary(headers, reply.hit.as_mut());
+        encoding::add_vary(headers, reply.hit.as_mut(), Vary::AcceptEncoding);
+    } else if reply.varies_by_accept {
+        encoding::add_vary(headers, reply.hit.as_mut(), Vary::Accept);
     }
     let hsts = if request.is_custom_domain() { &edge.custom_domain_hsts } else { &edge.hsts };
     if request.connection.is_encrypted

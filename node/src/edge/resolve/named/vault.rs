@@ -120,7 +120,7 @@ impl AuthorizedRequest<'_> {
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        let resolved = VaultFile {
+        let mut resolved = VaultFile {
             vault,
             file,
             key,
@@ -129,7 +129,11 @@ impl AuthorizedRequest<'_> {
             is_signed_url,
             overrides: overrides.map(Arc::from),
             has_date: has_date && status == StatusCode::OK,
+            image: None,
         };
+        if resolved.vault.resizes_images() {
+            resolved.select_image(named_request.edge, named_request.request)?;
+        }
         let resource = Resource { identity, kind: ResourceKind::Vault(resolved) };
         Ok(ResolutionStep::Done(Resolution::Resource(resource)))
     }

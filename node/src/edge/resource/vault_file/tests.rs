@@ -52,6 +52,7 @@ fn lead(admitted: ResponseAudience, site: bool, said: Option<Box<HeaderOverrides
         is_signed_url: false,
         overrides: said.map(Arc::from),
         has_date: true,
+        image: None,
         key: None,
     }
 }

@@ -1,0 +1,135 @@
+//! Computes variants on this edge. A job waits for its turn, loads the original, and then waits for a worker.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::task::spawn_blocking;
+use wcdn_resize::{Outcome, ResizeError};
+use wcdn_types::Position;
+
+use super::original::{self, Original};
+use crate::{
+    content::ServedFrom,
+    edge::{
+        context::Edge,
+        error::{Code, ServeError},
+        images::{Images, jobs::JobResult, store::FileVariant},
+    },
+    entry::{Entry, budget::Reservation, cost},
+    peer::images::Rejection,
+    single_flight::Flight,
+};
+
+/// Returns a variant from this edge's memory or disk.
+pub(super) async fn find_cached(
+    images: &Images,
+    image: &FileVariant,
+) -> Option<(Arc<Entry>, ServedFrom)> {
+    let store = &images.store;
+    match store.get(&image.file, image.variant).or_else(|| store.adopt_pending(image)) {
+        Some(entry) => Some((entry, ServedFrom::Memory)),
+        None => Some((Box::pin(store.load(image)).await?, ServedFrom::Disk)),
+    }
+}
+
+/// Computes a variant, or joins the job that already does.
+pub(super) async fn locally(edge: &Arc<Edge>, image: &FileVariant) -> JobResult {
+    let images = &edge.images;
+    if let Some(rejection) = images.store.rejection(&image.file, image.variant) {
+        return rejected(rejection);
+    }
+    let create = || Ok(run(Arc::clone(edge), image.clone()));
+    let job = images.local_jobs.join(image.cache_key(), image.owner, create)?;
+    wait(images, job).await
+}
+
+/// Waits for a job, which is `None` if the queue was full.
+pub(super) async fn wait(images: &Images, job: Option<Flight<JobResult>>) -> JobResult {
+    let job = job.ok_or_else(|| images.overloaded())?;
+    job.wait().await.ok_or_else(|| images.overloaded())?
+}
+
+/// Returns the viewer's error, or `None` if the file is served unchanged.
+pub(super) fn rejected<T>(rejection: Rejection) -> Result<Option<T>, ServeError> {
+    let (code, cause) = match rejection {
+        Rejection::PassThrough(()) => return Ok(None),
+        Rejection::Damaged(cause) => (Code::ImageDamaged, cause),
+        Rejection::TooLarge(cause) => (Code::ImageTooLarge, cause),
+    };
+    Err(ServeError::new(code, format!("{cause}; omit width and format to get the original")))
+}
+
+/// Hashes a variant on a blocking thread, and caches it in memory.
+pub(super) async fn cache(
+    images: &Images,
+    image: &FileVariant,
+    body: Bytes,
+    token: Position,
+    memory: Reservation,
+) -> Option<Arc<Entry>> {
+    let owned = image.clone();
+    let entry =
+        spawn_blocking(move || Arc::new(owned.new_entry(&body, token, memory))).await.ok()?;
+    images.store.insert(image, &entry);
+    Some(entry)
+}
+
+async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
+    let images = &edge.images;
+    // The previous job may have ended after the caller's lookup.
+    if let Some(entry) = images.store.get(&image.file, image.variant) {
+        return Ok(Some((entry, ServedFrom::Memory)));
+    }
+    let mut queue_time = images.config.queue_timeout.duration();
+    let _source_slot = images.wait_for(&images.source_slots, image.owner, &mut queue_time).await?;
+    let token = edge.log.positions.known();
+    let loaded = Box::pin(original::load(&edge, &image)).await;
+    let original = match loaded.inspect_err(|_| images.count("source_failed"))? {
+        Original::Loaded(original) => original,
+        Original::Rejected(rejection) => return reject(images, &image, rejection, token),
+        Original::NoMemory => return Err(images.overloaded()),
+        Original::Gone => return Ok(None),
+    };
+    let worker = images.wait_for(&images.worker_slots, image.owner, &mut queue_time).await?;
+    let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;
+    drop(worker);
+    drop(original);
+    let rejection = match outcome {
+        Ok(Outcome::Resized { bytes, .. }) => return store(&edge, &image, bytes, token).await,
+        Ok(Outcome::PassThrough) => Rejection::PassThrough(()),
+        Err(error @ ResizeError::Damaged(_)) => Rejection::Damaged(error.to_string()),
+        Err(error @ ResizeError::TooLarge(_)) => Rejection::TooLarge(error.to_string()),
+        Err(ResizeError::Deadline) => return Err(images.overloaded()),
+        Err(error @ ResizeError::Unavailable(_)) => {
+            images.count("unavailable");
+            return Err(ServeError::new(Code::ResizeUnavailable, error.to_string()));
+        }
+    };
+    reject(images, &image, rejection, token)
+}
+
+async fn store(edge: &Edge, image: &FileVariant, body: Bytes, token: Position) -> JobResult {
+    let images = &edge.images;
+    let memory = edge.cache.reserve_by_size(cost(body.len() as u64));
+    let memory = memory.ok_or_else(|| images.overloaded())?;
+    let entry = cache(images, image, body, token, memory).await;
+    let entry = entry.ok_or_else(|| images.overloaded())?;
+    images.store.save(image, &entry);
+    images.count("resized");
+    Ok(Some((entry, ServedFrom::Edge)))
+}
+
+fn reject(
+    images: &Images,
+    image: &FileVariant,
+    rejection: Rejection,
+    token: Position,
+) -> JobResult {
+    images.count(match rejection {
+        Rejection::PassThrough(()) => "passed_through",
+        Rejection::Damaged(_) => "damaged",
+        Rejection::TooLarge(_) => "too_large",
+    });
+    images.store.reject(image, rejection.clone(), token);
+    rejected(rejection)
+}

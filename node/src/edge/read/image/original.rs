@@ -1,0 +1,120 @@
+//! Loads all bytes of an image for a worker. Only verified bytes reach a decoder.
+
+use std::{any::Any, future::poll_fn, time::Duration};
+
+use bytes::{Buf as _, Bytes};
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    cache::payload::PayloadSource,
+    content::media_type::SNIFFED,
+    edge::{
+        context::Edge,
+        error::{Code, ServeError},
+        images::store::FileVariant,
+        read::{
+            open_vault_file,
+            source::{ByteSource, Content, ReadRequest},
+        },
+        selection::ByteSelection,
+    },
+    peer::images::Rejection,
+};
+
+/// Delays before each new attempt to open an unverified file. Its verification usually ends with its download.
+const RETRY_DELAYS: [Duration; 3] =
+    [Duration::ZERO, Duration::from_millis(200), Duration::from_secs(1)];
+
+/// The result of loading an image.
+pub(super) enum Original {
+    Loaded(LoadedImage),
+    Rejected(Rejection),
+    NoMemory,
+    /// The version is no longer pending.
+    Gone,
+}
+
+/// Verified bytes that count against the cache's memory.
+pub(super) struct LoadedImage {
+    pub(super) chunks: Vec<Bytes>,
+    /// The cache entry or the reservation.
+    _memory: Box<dyn Any + Send + Sync>,
+}
+
+/// Returns the timeout of [`load`]. A source's own timeout expires first, and gives a more precise error.
+pub(super) fn load_timeout(edge: &Edge) -> Duration {
+    edge.patience.saturating_mul(2)
+}
+
+pub(super) async fn load(edge: &Edge, image: &FileVariant) -> Result<Original, ServeError> {
+    let loaded = timeout(load_timeout(edge), Box::pin(load_verified(edge, image))).await;
+    loaded.map_err(|_| {
+        ServeError::new(Code::OriginsTimedOut, "reading the image timed out; try again later")
+    })?
+}
+
+async fn load_verified(edge: &Edge, image: &FileVariant) -> Result<Original, ServeError> {
+    // The first viewer paid for the job. Its limits must not fail the viewers that joined.
+    let account = edge.viewers.clients.own_account();
+    let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
+    let mut delays = RETRY_DELAYS.into_iter();
+    loop {
+        let opening =
+            Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
+        let Some(content) = opening.await? else { return Ok(Original::Gone) };
+        if content.length > edge.images.config.max_source.bytes() {
+            return reject_oversized(edge, content).await.map(Original::Rejected);
+        }
+        if content.is_verified() {
+            return collect(edge, content).await;
+        }
+        let delay = delays.next().filter(|_| edge.fills.checks()).ok_or_else(unverified)?;
+        let mut payload = content.source.into_payload(0..content.length);
+        while payload.next_part().await?.is_some() {}
+        sleep(delay).await;
+    }
+}
+
+fn unverified() -> ServeError {
+    let message = "the edge resizes only verified images, and could not verify this one; try again \
+        later, or omit width and format to get the original";
+    ServeError::new(Code::ResizeUnavailable, message)
+}
+
+async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, ServeError> {
+    let length = content.length;
+    let start = content.source.into_payload(0..length.min(SNIFFED as u64));
+    if !wcdn_resize::is_supported(&copy(start).await?.concat()) {
+        return Ok(Rejection::PassThrough(()));
+    }
+    let limit = edge.images.config.max_source;
+    Ok(Rejection::TooLarge(format!("the image has {length} bytes, and the limit is {limit}")))
+}
+
+async fn collect(edge: &Edge, content: Content) -> Result<Original, ServeError> {
+    let loaded = match content.source {
+        ByteSource::Memory(entry) => {
+            LoadedImage { chunks: entry.slices().to_vec(), _memory: Box::new(entry) }
+        }
+        source @ ByteSource::Stream(_) => {
+            let Some(memory) = edge.cache.reserve_by_size(content.length) else {
+                return Ok(Original::NoMemory);
+            };
+            let chunks = copy(source.into_payload(0..content.length)).await?;
+            LoadedImage { chunks, _memory: Box::new(memory) }
+        }
+    };
+    Ok(Original::Loaded(loaded))
+}
+
+/// Copies a payload. Holding its own chunks would use up the source's read-ahead memory.
+async fn copy(mut payload: PayloadSource) -> Result<Vec<Bytes>, ServeError> {
+    /// Bytes to copy before cache hits on the same thread get a turn.
+    const STEP: usize = 256 << 10;
+    let mut chunks = Vec::new();
+    while let Some(chunk) = poll_fn(|cx| payload.poll_chunk(STEP, cx)).await {
+        chunks.push(Bytes::copy_from_slice(chunk?.chunk()));
+        tokio::task::yield_now().await;
+    }
+    Ok(chunks)
+}
