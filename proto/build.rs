@@ -33,6 +33,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/tenants.proto",
     "wcdn/admin/v1/regions.proto",
     "wcdn/admin/v1/keep_warm.proto",
+    "wcdn/admin/v1/upload_urls.proto",
 ];
 
 fn main() {

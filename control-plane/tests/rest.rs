@@ -62,6 +62,8 @@ mod tenants;
 mod tusky;
 #[path = "rest/upload_limits.rs"]
 mod upload_limits;
+#[path = "rest/upload_urls.rs"]
+mod upload_urls;
 #[path = "rest/uploads.rs"]
 mod uploads;
 #[path = "rest/uploads_full.rs"]

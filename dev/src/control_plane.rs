@@ -84,6 +84,9 @@ impl ControlPlane {
         config.gossip.advertise = Some(sockets.advertise);
         let (grpc, gossip) = (sockets.grpc.local_addr()?, sockets.advertise);
         let (http, admin) = (sockets.http.local_addr()?, sockets.admin.local_addr()?);
+        if config.uploads.public_url.is_none() && !http.ip().is_unspecified() {
+            config.uploads.public_url = Some(format!("http://{http}").parse()?);
+        }
         let Sockets {
             grpc: grpc_listener,
             http: http_listener,

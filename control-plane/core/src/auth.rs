@@ -11,6 +11,7 @@ mod keyring;
 mod operation;
 mod reach;
 pub mod s3;
+pub(crate) mod upload_url;
 mod uses;
 
 pub use self::{

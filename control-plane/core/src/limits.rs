@@ -29,6 +29,9 @@ use self::{accounts::Accounts, shared::Shared};
 /// The default rate limit for uploads, as a multiple of the one for other requests.
 const UPLOAD_RATE_FACTOR: u32 = 20;
 
+/// Requests per minute to one upload URL.
+const UPLOAD_URL_PER_MINUTE: u32 = 1_200;
+
 /// Who pays.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Payer {
@@ -40,6 +43,8 @@ pub(crate) enum Payer {
     S3Key(KeyId),
     /// A key's uploads through REST, tus and gRPC.
     UploadKey(KeyId),
+    /// The holders of the upload URL with this ID.
+    UploadUrl(String),
 }
 
 /// One of a key's rate limits. S3 and uploads are counted separately, because they take one request per file.
@@ -138,6 +143,11 @@ impl Limiter {
         self.take(payer, "key", per_minute).await
     }
 
+    /// Counts a request to the upload URL with this ID.
+    pub(crate) async fn upload_url(&self, id: &str) -> Option<Decision> {
+        self.take(Payer::UploadUrl(id.to_owned()), "upload-url", UPLOAD_URL_PER_MINUTE).await
+    }
+
     /// What a key may ask for that has no number of its own; 0 for as much as it likes.
     pub(crate) fn key_per_minute(&self) -> u32 {
         self.key_per_minute
@@ -202,7 +212,7 @@ impl Limiter {
 
     fn accounts_of(&self, payer: &Payer) -> &Accounts {
         match payer {
-            Payer::Address(_) => &self.addresses,
+            Payer::Address(_) | Payer::UploadUrl(_) => &self.addresses,
             Payer::Key(_) | Payer::S3Key(_) | Payer::UploadKey(_) => &self.keys,
         }
     }

@@ -287,6 +287,10 @@ refusals! {
     UploadJoined => PermissionDenied, "UPLOAD_JOINED",
     /// An upload broke off.
     UploadBroken => InvalidArgument, "UPLOAD_BROKEN",
+    /// The upload URL is unknown or expired, or its API key has lost access.
+    UploadUrlInvalid { cause: &'static str } => PermissionDenied, "UPLOAD_URL_INVALID",
+    /// The upload URL has completed its upload.
+    UploadUrlUsed => AlreadyExists, "UPLOAD_URL_USED",
     /// An edge claims more than the log holds, and has not proven it.
     Unproven { applied: Position, head: Position } => FailedPrecondition, "POSITION_UNPROVEN",
     /// A later start of a node of this name has a session.

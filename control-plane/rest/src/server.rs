@@ -177,6 +177,9 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(uploads, get))
         .route("/uploads", post(erased!(tus::create)).options(erased!(tus::options)))
         .route("/uploads/{id}", upload_routes())
+        .routes(route!(uploads::urls, create))
+        .route("/upload-urls/{token}", upload_url_routes())
+        .route("/upload-urls/{token}/{attempt}", upload_url_attempt_routes())
         .routes(route!(sites, list))
         .routes(route!(sites, create))
         .routes(route!(sites, get))
@@ -217,6 +220,20 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
 fn upload_routes() -> MethodRouter<Arc<Services>> {
     let routes = head(erased!(tus::head)).patch(erased!(tus::patch)).delete(erased!(tus::delete));
     routes.post(erased!(tus::method_override)).options(erased!(tus::options))
+}
+
+/// The methods of an upload URL.
+fn upload_url_routes() -> MethodRouter<Arc<Services>> {
+    get(erased!(uploads::urls::status))
+        .put(erased!(uploads::urls::put_file))
+        .post(erased!(uploads::urls::tus_create))
+        .options(erased!(uploads::urls::tus_options))
+}
+
+/// The methods of a tus upload that an upload URL started.
+fn upload_url_attempt_routes() -> MethodRouter<Arc<Services>> {
+    let handler = erased!(uploads::urls::tus_attempt);
+    head(handler).patch(handler).delete(handler).post(handler)
 }
 
 /// Everything on the port.

@@ -4,6 +4,7 @@ mod metadata;
 mod multipart;
 mod response;
 pub(crate) mod tus;
+pub(crate) mod urls;
 
 use std::{pin::pin, sync::Arc};
 

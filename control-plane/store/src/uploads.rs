@@ -4,6 +4,7 @@ mod directory;
 mod space;
 mod spool;
 mod spool_leases;
+pub mod urls;
 
 use std::fmt;
 
@@ -171,7 +172,7 @@ impl UploadLease {
     }
 
     /// Records the version that the upload created, in the transaction that adds it, and releases the lease. The bytes
-    /// then belong to that version alone. Returns false if another writer has taken over.
+    /// then belong to that version alone. Returns false if another writer has taken over, or its upload URL is used.
     pub(crate) async fn complete(&self, tx: &mut Tx, file: &File) -> Result<bool, StoreError> {
         let updated = sqlx::query(
             "UPDATE uploads SET spool = '', length = $1, received = $1, file = $2, writer = '', \
@@ -183,7 +184,7 @@ impl UploadLease {
         .bind(&self.writer)
         .execute(&mut **tx)
         .await?;
-        Ok(updated.rows_affected() == 1)
+        Ok(updated.rows_affected() == 1 && urls::consume(tx, &self.upload, file).await?)
     }
 }
 

@@ -217,6 +217,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "GetKeepWarm"
                 | "SetKeepWarm"
                 | "CreateLink"
+                | "CreateUploadUrl"
                 | "GetLinkSecret"
                 | "GetS3Credentials"
                 | "RotateLinkKey"

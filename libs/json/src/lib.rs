@@ -30,6 +30,7 @@ mod renewals;
 pub mod signed_urls;
 pub mod sites;
 pub mod tenants;
+pub mod upload_urls;
 pub mod vaults;
 pub mod walrus_sites;
 pub mod webhooks;

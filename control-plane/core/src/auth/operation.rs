@@ -168,6 +168,7 @@ mod tests {
                 "GetS3Credentials",
                 "UploadFile",
                 "GetUpload",
+                "CreateUploadUrl",
                 "EstimateCost",
                 "ListVaultSecrets"
             ]

@@ -438,6 +438,12 @@ impl Refusal {
             Self::UploadOffset { offset } => format!(
                 "the upload offset does not match the number of bytes received; resume the upload at byte {offset}"
             ),
+            Self::UploadUrlInvalid { cause } => {
+                format!("the upload URL {cause}; request a new one")
+            }
+            Self::UploadUrlUsed => "the upload URL has already uploaded its file; \
+                                    send GET to it for the result, or request a new one"
+                .into(),
             Self::UploadBusy => "another request is writing to this upload; try again".into(),
             Self::ChecksumDiffers => {
                 "the received data does not match the checksum; send it again".into()

@@ -173,6 +173,9 @@ handlers! {
     GetUsageSummary         => tenants::ops::usage::summary(records, committees, planner, storing).await;
     ReserveSiteName         => sites::ops::reserve_name(records).await;
 
+    // UploadUrlService
+    CreateUploadUrl         => uploads::ops::urls::create(records, access, intake).await;
+
     // VaultService
     CreateVault             => vaults::ops::create_with_defaults(records, tusky, storing, committees).await;
     GetVault                => vaults::ops::get(records).await;

@@ -194,7 +194,7 @@ fn is_kind_of_text(essence: &str) -> bool {
 }
 
 /// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
-fn sniff(prefix: &[u8]) -> &'static str {
+pub(super) fn sniff(prefix: &[u8]) -> &'static str {
     let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
     if let Some(detected) = sniff_markup(prefix) {
         return detected;

@@ -3,6 +3,7 @@
 mod accepted;
 mod head;
 mod parts;
+pub mod urls;
 mod wait;
 
 use std::pin::pin;

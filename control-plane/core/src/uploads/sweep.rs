@@ -32,6 +32,7 @@ impl UploadPipeline {
 
     async fn sweep_once(&self, now_ms: u64) -> Result<(), SpoolError> {
         let (store, spool) = (&self.0.store, &self.0.spool);
+        while store.expire_upload_urls(now_ms).await? > 0 {}
         loop {
             let expired = store.expire_uploads(now_ms).await?;
             for name in expired.iter().filter(|name| !name.is_empty()) {

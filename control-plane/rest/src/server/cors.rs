@@ -56,6 +56,12 @@ impl Cors {
         response
     }
 
+    /// Lets every page read the response to a request whose URL is its only credential.
+    pub(crate) fn allow_any_origin(headers: &mut HeaderMap) {
+        headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+        headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(EXPOSED));
+    }
+
     /// Lets a page read the response, if it may.
     pub(crate) fn allow(&self, origin: Option<HeaderValue>, headers: &mut HeaderMap) {
         if self.origins.depend() {

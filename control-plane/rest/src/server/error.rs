@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 52] = [
+const SENT_AS: [(&str, &str); 53] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -122,6 +122,7 @@ const SENT_AS: [(&str, &str); 52] = [
     ("idempotency_token", "Idempotency-Key"),
     ("per_minute", "perMinute"),
     ("expires_at_ms", "expiresAt"),
+    ("expires_in_ms", "expiresIn"),
     ("grace_ms", "grace"),
     ("grace_s", "grace"),
     ("head_only", "headOnly"),

@@ -214,7 +214,11 @@ pub(crate) async fn handle(
     if let Some(budget) = context.budget.get() {
         budget.tell(headers);
     }
-    cors.allow(origin, headers);
+    if paths::is_upload_url(&path) {
+        Cors::allow_any_origin(headers);
+    } else {
+        cors.allow(origin, headers);
+    }
     if is_last && response.status() != StatusCode::SWITCHING_PROTOCOLS {
         response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
@@ -235,7 +239,7 @@ fn with_problem(
     let (code, status) = problem.code();
     metrics.refused(code);
     // The path may contain a signed URL in place of an ID.
-    let path = wcdn_proto::VaultUrl::redact(path);
+    let path = wcdn_proto::VaultUrl::redact(paths::without_upload_token(path));
     let document =
         problem.document(&path, &context.request_id, context.names_one.load(Ordering::Relaxed));
     let mut response = (status, Json(document)).into_response();

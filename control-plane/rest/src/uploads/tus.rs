@@ -8,7 +8,7 @@
 //!
 //! Acknowledged bytes are durable, so a client that resumes at the returned offset never sends them twice.
 
-mod headers;
+pub(super) mod headers;
 
 use std::{pin::pin, sync::Arc};
 
@@ -96,7 +96,7 @@ pub(crate) async fn method_override(call: ApiCall, upload: Id, body: Body) -> Re
 }
 
 /// Adds the tus version headers to a response, including an error response.
-fn with_tus_headers(result: Result<Response, Problem>) -> Response {
+pub(super) fn with_tus_headers(result: Result<Response, Problem>) -> Response {
     let mut response = result.into_response();
     let is_version_mismatch = response.status() == StatusCode::PRECONDITION_FAILED;
     let headers = response.headers_mut();
@@ -208,16 +208,7 @@ async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response
     let caller = call.admit(Operation::UploadFile).await?;
     let headers = &call.head.headers;
     headers::check_version(headers)?;
-    if !headers::has_upload_body(headers)? {
-        return Err(Problem::MediaType { wanted: headers::UPLOAD_CONTENT_TYPE });
-    }
-    let at = headers::parse_u64_header(headers, &UPLOAD_OFFSET)?;
-    let at = at.ok_or_else(|| Refusal::invalid("Upload-Offset", "is missing"))?;
-    let (length, checksum) = (
-        headers::parse_u64_header(headers, &UPLOAD_LENGTH)?,
-        headers::parse_upload_checksum(headers)?,
-    );
-    let part = PartParams { offset: at, length, checksum, ..PartParams::default() };
+    let part = parse_patch(headers)?;
     let upload = call.services.intake.find_upload(&upload.read()?, caller.key.id.as_str()).await?;
     ops::check_file_is_current(&call.services.records, &caller, &upload).await?;
     if let UploadConcatRole::Concatenated(_) = upload.kind {
@@ -235,6 +226,18 @@ async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response
     Ok(response)
 }
 
+/// Parses the headers of a `PATCH` request.
+pub(super) fn parse_patch(headers: &HeaderMap) -> Result<PartParams, Problem> {
+    if !headers::has_upload_body(headers)? {
+        return Err(Problem::MediaType { wanted: headers::UPLOAD_CONTENT_TYPE });
+    }
+    let offset = headers::parse_u64_header(headers, &UPLOAD_OFFSET)?;
+    let offset = offset.ok_or_else(|| Refusal::invalid("Upload-Offset", "is missing"))?;
+    let length = headers::parse_u64_header(headers, &UPLOAD_LENGTH)?;
+    let checksum = headers::parse_upload_checksum(headers)?;
+    Ok(PartParams { offset, length, checksum, ..PartParams::default() })
+}
+
 async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UploadFile).await?;
     headers::check_version(&call.head.headers)?;
@@ -243,7 +246,7 @@ async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
 }
 
 /// Sets the headers for an upload's offset and expiry.
-fn set_progress_headers(upload: &Upload, headers: &mut HeaderMap) {
+pub(super) fn set_progress_headers(upload: &Upload, headers: &mut HeaderMap) {
     headers.insert(UPLOAD_OFFSET, upload.received.into());
     let is_complete = upload.length == Some(upload.received);
     if let Some(expires) = headers::format_http_date(upload.expires_at_ms).filter(|_| !is_complete)

@@ -137,6 +137,7 @@ operations! {
     // Uploads
     UploadFile          [FilesUpload, SitesPreview]  Contributor FILE_UPLOAD          [uploadFiles(404, 409, 422, 507)];
     GetUpload           [FilesUpload, SitesPreview]  Contributor -                    [getUpload(404, 409, 410, 422, 423)];
+    CreateUploadUrl     [FilesUpload]                Contributor UPLOAD_URL_CREATE    [createUploadUrl(404)];
 
     // Publishing
     EstimateCost        [FilesUpload, SitesPreview]  Contributor -                    [estimateCost(404)];

@@ -11,21 +11,21 @@ use wcdn_core::{refusal::Refusal, uploads::Checksum};
 use crate::server::error::Problem;
 
 pub(super) const TUS_RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
-pub(super) const TUS_VERSION: HeaderName = HeaderName::from_static("tus-version");
-pub(super) const TUS_EXTENSION: HeaderName = HeaderName::from_static("tus-extension");
-pub(super) const TUS_MAX_SIZE: HeaderName = HeaderName::from_static("tus-max-size");
-pub(super) const TUS_CHECKSUM_ALGORITHM: HeaderName =
+pub(crate) const TUS_VERSION: HeaderName = HeaderName::from_static("tus-version");
+pub(crate) const TUS_EXTENSION: HeaderName = HeaderName::from_static("tus-extension");
+pub(crate) const TUS_MAX_SIZE: HeaderName = HeaderName::from_static("tus-max-size");
+pub(crate) const TUS_CHECKSUM_ALGORITHM: HeaderName =
     HeaderName::from_static("tus-checksum-algorithm");
-pub(super) const UPLOAD_CONCAT: HeaderName = HeaderName::from_static("upload-concat");
+pub(crate) const UPLOAD_CONCAT: HeaderName = HeaderName::from_static("upload-concat");
 pub(super) const UPLOAD_DEFER_LENGTH: HeaderName = HeaderName::from_static("upload-defer-length");
 pub(super) const UPLOAD_EXPIRES: HeaderName = HeaderName::from_static("upload-expires");
-pub(super) const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
+pub(crate) const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 pub(super) const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 pub(super) const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 const UPLOAD_CHECKSUM: HeaderName = HeaderName::from_static("upload-checksum");
 
 /// The supported protocol version.
-pub(super) const VERSION: HeaderValue = HeaderValue::from_static("1.0.0");
+pub(crate) const VERSION: HeaderValue = HeaderValue::from_static("1.0.0");
 
 /// The content type of upload data.
 pub(super) const UPLOAD_CONTENT_TYPE: &str = "application/offset+octet-stream";
@@ -43,7 +43,7 @@ pub(super) enum ConcatRole {
 
 /// # Errors
 /// If `Tus-Resumable` is missing or names another version.
-pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
+pub(crate) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get(TUS_RESUMABLE) == Some(&VERSION) {
         return Ok(());
     }
@@ -63,7 +63,7 @@ pub(super) fn header_text<'a>(
 }
 
 /// Parses an optional numeric header.
-pub(super) fn parse_u64_header(
+pub(crate) fn parse_u64_header(
     headers: &HeaderMap,
     name: &HeaderName,
 ) -> Result<Option<u64>, Refusal> {
@@ -113,7 +113,7 @@ pub(super) fn parse_upload_concat(headers: &HeaderMap) -> Result<ConcatRole, Ref
 }
 
 /// Parses the optional `Upload-Checksum`.
-pub(super) fn parse_upload_checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal> {
+pub(crate) fn parse_upload_checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal> {
     let text = header_text(headers, &UPLOAD_CHECKSUM)?;
     if text.is_empty() {
         return Ok(None);
@@ -133,7 +133,7 @@ pub(super) fn parse_upload_checksum(headers: &HeaderMap) -> Result<Option<Checks
 ///
 /// # Errors
 /// If there is a body of another content type.
-pub(super) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
+pub(crate) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
     let content_type = header_text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
     if content_type.trim().eq_ignore_ascii_case(UPLOAD_CONTENT_TYPE) {
         return Ok(true);

@@ -128,6 +128,7 @@ audit_actions! {
     TUSKY_WRITE = "tusky.write",
     UNBLOCK = "unblock",
     UNPIN = "unpin",
+    UPLOAD_URL_CREATE = "upload_url.create",
     VAULT_CREATE = "vault.create",
     VAULT_DELETE = "vault.delete",
     VAULT_EXPIRING = "vault.expiring",

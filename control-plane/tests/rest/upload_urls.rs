@@ -1,0 +1,187 @@
+//! Uploads without an API key, through upload URLs.
+
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+use sqlx::{Connection as _, SqliteConnection};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+};
+
+use crate::{
+    stage::{Answer, Asking, Stage},
+    uploads::{lengths, with_vault},
+};
+
+const MAX_BYTES: usize = 10_000;
+
+fn png(length: usize) -> Vec<u8> {
+    let mut bytes = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR".to_vec();
+    bytes.resize(length, 0);
+    bytes
+}
+
+fn settings(vault: &str) -> Value {
+    json!({"vault": vault, "name": "me", "maxBytes": MAX_BYTES, "types": ["image/*"]})
+}
+
+/// Creates an upload URL for an image called "me", and returns its path.
+async fn create(stage: &Stage, key: &str, vault: &str) -> String {
+    let request = stage.ask("POST", "/upload-urls").header("x-api-key", key);
+    let created = request.json(&settings(vault)).send().await;
+    assert_eq!(created.status, 200, "{created:?}");
+    created.json()["path"].as_str().unwrap().to_owned()
+}
+
+/// Uploads a file, and declares a type that must be ignored.
+async fn put(stage: &Stage, url: &str, bytes: &[u8]) -> Answer {
+    stage.bare("PUT", url).body(bytes.to_vec(), "text/html").send().await
+}
+
+fn tus<'a>(stage: &'a Stage, method: &str, url: &str) -> Asking<'a> {
+    stage.bare(method, url).header("tus-resumable", "1.0.0")
+}
+
+/// Starts a tus upload whose metadata asks for another name and a tag, and returns its location.
+async fn start(stage: &Stage, url: &str) -> String {
+    let request = tus(stage, "POST", url).header("upload-length", &MAX_BYTES.to_string());
+    let started = request.header("upload-metadata", "filename eA==,tags eA==").send().await;
+    assert_eq!(started.status, 201, "{started:?}");
+    started.header("location").to_owned()
+}
+
+async fn patch(stage: &Stage, location: &str, offset: usize, bytes: &[u8]) -> Answer {
+    let request = tus(stage, "PATCH", location).header("upload-offset", &offset.to_string());
+    request.body(bytes.to_vec(), "application/offset+octet-stream").send().await
+}
+
+async fn list(stage: &Stage, path: &str) -> Vec<Value> {
+    stage.ask("GET", path).send().await.json()["items"].as_array().unwrap().clone()
+}
+
+#[tokio::test]
+async fn rejected_files_leave_the_url_valid_and_one_concurrent_upload_wins() {
+    let (stage, spool) = with_vault(|_| {}).await;
+    let url = create(&stage, &stage.key, "a").await;
+    assert_eq!(put(&stage, &url, &png(MAX_BYTES + 1)).await.status, 413);
+    for content in ["<svg/>", "<html>", "hello"] {
+        assert_eq!(put(&stage, &url, content.as_bytes()).await.status, 415, "{content}");
+    }
+    assert!(lengths(&spool).is_empty());
+
+    let images = Vec::from_iter((100..106).map(png));
+    let responses = join_all(images.iter().map(|image| put(&stage, &url, image))).await;
+    let (won, lost): (Vec<_>, Vec<_>) = responses.into_iter().partition(|it| it.status == 201);
+    assert_eq!(won.len(), 1, "{lost:?}");
+    assert!(lost.iter().all(|it| it.status == 409 || it.status == 423), "{lost:?}");
+    assert_eq!(won[0].json()["file"]["contentType"], "image/png");
+    assert_eq!(stage.bare("GET", &url).send().await.json(), won[0].json());
+
+    let again = put(&stage, &url, &png(200)).await;
+    assert_eq!(again.code(), "UPLOAD_URL_USED");
+    assert_eq!(list(&stage, "/files/a%2Fme/versions").await.len(), 1);
+    let token = url.rsplit('/').next().unwrap();
+    for response in [again, stage.ask("GET", "/audit/export").send().await] {
+        assert!(!String::from_utf8_lossy(&response.body).contains(token));
+    }
+    assert_eq!(stage.ask("GET", "/files").header("x-api-key", token).send().await.status, 401);
+}
+
+#[tokio::test]
+async fn tus_keeps_one_attempt_and_resumes_it_after_a_restart() {
+    let (stage, spool) = with_vault(|_| {}).await;
+    let vault = json!({"name": "b", "access": "private", "serverSideEncryption": true});
+    assert_eq!(stage.ask("POST", "/vaults").json(&vault).send().await.status, 201);
+    let url = create(&stage, &stage.key, "b").await;
+    let image = png(MAX_BYTES);
+    let (first, rest) = image.split_at(5_000);
+
+    let text = start(&stage, &url).await;
+    assert_eq!(patch(&stage, &text, 0, &[b'a'; 5_000]).await.status, 415);
+    let replaced = start(&stage, &url).await;
+    assert_eq!(patch(&stage, &replaced, 0, first).await.status, 204);
+    let current = start(&stage, &url).await;
+    assert_eq!(patch(&stage, &current, 0, first).await.status, 204);
+    assert_eq!(patch(&stage, &replaced, 5_000, rest).await.status, 404);
+    assert_eq!(lengths(&spool).len(), 1);
+
+    let stage = stage.restart().await;
+    assert_eq!(tus(&stage, "HEAD", &current).send().await.header("upload-offset"), "5000");
+    assert_eq!(patch(&stage, &current, 5_000, rest).await.status, 204);
+    assert_eq!(tus(&stage, "DELETE", &current).send().await.code(), "UPLOAD_URL_USED");
+    assert_eq!(tus(&stage, "HEAD", &current).send().await.header("upload-offset"), "10000");
+    let files = list(&stage, "/files").await;
+    assert_eq!(files.len(), 1);
+    assert_eq!(files[0]["name"], "me");
+    assert_eq!(files[0]["tags"], json!([]));
+    assert_eq!(stage.bare("GET", &url).send().await.json()["file"]["size"], MAX_BYTES);
+}
+
+#[tokio::test]
+async fn a_url_has_the_quota_of_its_key_and_ends_with_it_during_an_upload() {
+    let (stage, _spool) = with_vault(|_| {}).await;
+    let key = json!({"name": "app", "scopes": ["files:upload"], "maxBytes": 500});
+    let key = stage.ask("POST", "/keys").json(&key).send().await.json();
+    let url = create(&stage, key["key"].as_str().unwrap(), "a").await;
+    assert_eq!(put(&stage, &url, &png(501)).await.code(), "KEY_FULL");
+
+    // The interim response shows that the request was authenticated before the revocation.
+    let mut socket = TcpStream::connect(stage.plane.http_addr()).await.unwrap();
+    let head = format!(
+        "PUT {url} HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\
+         expect: 100-continue\r\nconnection: close\r\n\r\n"
+    );
+    socket.write_all(head.as_bytes()).await.unwrap();
+    let mut interim = [0; 12];
+    socket.read_exact(&mut interim).await.unwrap();
+    assert_eq!(&interim, b"HTTP/1.1 100");
+    assert!(stage.ask("DELETE", "/keys/app").send().await.status.is_success());
+    socket.write_all(&png(100)).await.unwrap();
+    let mut response = String::new();
+    socket.read_to_string(&mut response).await.unwrap();
+    assert!(response.contains("UPLOAD_URL_INVALID"), "{response}");
+    assert_eq!(stage.bare("GET", &url).send().await.status, 403);
+    assert!(list(&stage, "/files").await.is_empty());
+}
+
+#[tokio::test]
+async fn any_page_can_read_that_a_url_is_incorrect_or_expired() {
+    let (stage, _spool) = with_vault(|_| {}).await;
+    let url = create(&stage, &stage.key, "a").await;
+    let from_page =
+        |method: &str, path: &str| stage.bare(method, path).header("origin", "https://app.example");
+    for (path, origin) in [(url.as_str(), "*"), ("/api/v1/upload-urls", "")] {
+        let preflight = from_page("OPTIONS", path).header("access-control-request-method", "PUT");
+        assert_eq!(preflight.send().await.header("access-control-allow-origin"), origin);
+    }
+    assert_eq!(from_page("GET", &format!("{url}0")).send().await.status, 403);
+
+    let database = format!("sqlite://{}", stage.config.store.path.display());
+    let mut database = SqliteConnection::connect(&database).await.unwrap();
+    let age = sqlx::query("UPDATE upload_urls SET expires_at_ms = expires_at_ms - 3600001");
+    age.execute(&mut database).await.unwrap();
+    let expired = from_page("PUT", &url).body(png(100), "image/png").send().await;
+    assert_eq!(expired.code(), "UPLOAD_URL_INVALID");
+    assert_eq!(expired.header("access-control-allow-origin"), "*");
+}
+
+#[tokio::test]
+async fn creation_validates_each_field_and_uses_the_public_url() {
+    let base = "https://control.example";
+    let (stage, _spool) =
+        with_vault(|config| config.uploads.public_url = Some(base.parse().unwrap())).await;
+    let created = stage.ask("POST", "/upload-urls").json(&settings("a")).send().await.json();
+    assert_eq!(created["url"], format!("{base}{}", created["path"].as_str().unwrap()));
+    for (field, value) in [
+        ("maxBytes", json!(0)),
+        ("maxBytes", json!(1_u64 << 40)),
+        ("name", json!("")),
+        ("types", json!(["png"])),
+        ("expiresIn", json!("8d")),
+    ] {
+        let mut request = settings("a");
+        request[field] = value;
+        let response = stage.ask("POST", "/upload-urls").json(&request).send().await;
+        assert_eq!(response.json()["error"]["fields"][0]["field"], field, "{response:?}");
+    }
+}
