@@ -221,7 +221,7 @@ pub(crate) enum Command {
     /// A vault is a container for files, like an S3 bucket. Without a subcommand, lists vaults.
     #[command(after_long_help = examples(&["wcdn vaults list", "wcdn vaults create photos --renew"]) + help::VAULTS)]
     Vaults(Box<VaultsArgs>),
-    /// Signed URLs, which share files temporarily: create, rotate VAULT (revokes all), secret
+    /// Signed URLs and upload URLs: create, upload, rotate VAULT (revokes signed URLs), secret
     #[command(after_long_help = examples(&["wcdn links create photos/cat.jpg --expires 7d", "wcdn links rotate photos --wait"]) + help::LINKS)]
     Links(LinksArgs),
     /// Remove a URL, a file, a --vault or --all content from every edge's cache

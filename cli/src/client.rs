@@ -24,7 +24,8 @@ use wcdn_proto::pb::admin::v1::{
     key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
     member_service_client::MemberServiceClient, region_service_client::RegionServiceClient,
     site_service_client::SiteServiceClient, tenant_service_client::TenantServiceClient,
-    vault_service_client::VaultServiceClient, walrus_site_service_client::WalrusSiteServiceClient,
+    upload_url_service_client::UploadUrlServiceClient, vault_service_client::VaultServiceClient,
+    walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -47,6 +48,7 @@ pub(crate) struct Admin {
     pub(crate) keep_warm: KeepWarmServiceClient<Keyed>,
     pub(crate) keys: KeyServiceClient<Keyed>,
     pub(crate) links: LinkServiceClient<Keyed>,
+    pub(crate) upload_urls: UploadUrlServiceClient<Keyed>,
     pub(crate) analytics: AnalyticsServiceClient<Keyed>,
     pub(crate) audit: AuditServiceClient<Keyed>,
     pub(crate) hooks: HookServiceClient<Keyed>,
@@ -74,6 +76,7 @@ impl Admin {
             regions: RegionServiceClient::with_interceptor(channel.clone(), key.clone()),
             keep_warm: KeepWarmServiceClient::with_interceptor(channel.clone(), key.clone()),
             keys: KeyServiceClient::with_interceptor(channel.clone(), key.clone()),
+            upload_urls: UploadUrlServiceClient::with_interceptor(channel.clone(), key.clone()),
             links: LinkServiceClient::with_interceptor(channel.clone(), key.clone()),
             analytics: AnalyticsServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),

@@ -1,7 +1,7 @@
 //! Arguments of `wcdn links`.
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
-use wcdn_proto::{Region, Span};
+use wcdn_proto::{ByteSize, Region, Span};
 
 use super::{
     WaitArgs,
@@ -58,6 +58,11 @@ fn parse_link_target(text: &str) -> Result<LinkTarget, String> {
     }
 }
 
+fn parse_upload_target(text: &str) -> Result<LinkTarget, String> {
+    let file = parse_link_target(text).ok().filter(|target| !target.is_folder());
+    file.ok_or_else(|| "expected VAULT/NAME".to_owned())
+}
+
 #[derive(Debug, ClapArgs)]
 pub(crate) struct LinksArgs {
     #[command(subcommand)]
@@ -79,6 +84,28 @@ pub(crate) enum LinksCommand {
         "wcdn links create films/2026/ --region eu-west",
     ]) + help::LINK)]
     Create(LinkArgs),
+    /// Create an upload URL, which lets a browser or another client upload one file without an API key
+    ///
+    /// Send the file to the URL with PUT, as in `curl -T FILE URL`, or use the URL as a tus endpoint. The URL stops
+    /// working after one upload, when it expires, or when your API key is revoked.
+    #[command(after_long_help = examples(&[
+        "wcdn links upload photos/avatars/ann.jpg --max-bytes 10MiB --type image/jpeg",
+    ]) + "JSON output:\n  {path, url, expiresAt}")]
+    Upload {
+        /// File that the URL uploads
+        #[arg(value_name = "VAULT/NAME", value_parser = parse_upload_target)]
+        to: LinkTarget,
+        /// Maximum file size, such as 10MiB
+        #[arg(long, value_name = "SIZE")]
+        max_bytes: ByteSize,
+        /// Allowed media type, such as image/png or 'image/*'. Repeat for several [default: any except HTML, SVG, XML and
+        /// JavaScript]
+        #[arg(long = "type", value_name = "TYPE")]
+        types: Vec<String>,
+        /// Time in which the upload must be complete, at most 7d [default: 1h]
+        #[arg(long, value_name = "DURATION")]
+        expires: Option<Span>,
+    },
     /// Revoke all signed URLs of a vault by replacing its signing secret
     #[command(after_long_help = examples(&["wcdn links rotate photos --grace 24h --wait"]))]
     Rotate {

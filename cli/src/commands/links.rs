@@ -1,14 +1,17 @@
-//! `wcdn links`: creates and revokes signed URLs, and shows the signing secret.
+//! `wcdn links`: creates and revokes signed URLs, shows the signing secret, and creates upload URLs.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use wcdn_json::signed_urls::{Link, LinkSecret};
+use wcdn_json::{
+    signed_urls::{Link, LinkSecret},
+    upload_urls::UploadUrl,
+};
 use wcdn_proto::{
     Region, Span,
     pb::admin::v1::{
-        Change, CreateLinkRequest, CreateLinkResponse, GetFileRequest, GetLinkSecretRequest,
-        ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
+        Change, CreateLinkRequest, CreateLinkResponse, CreateUploadUrlRequest, GetFileRequest,
+        GetLinkSecretRequest, ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
     },
 };
 
@@ -160,6 +163,16 @@ pub(super) async fn run(
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
         LinksCommand::Create(args) => create(client, output, args).await,
+        LinksCommand::Upload { to, max_bytes, types, expires } => {
+            let request = CreateUploadUrlRequest {
+                vault: to.vault,
+                name: to.path,
+                max_bytes: max_bytes.bytes(),
+                types,
+                expires_in_ms: expires.map(|span| text::millis(span.duration())),
+            };
+            create_upload_url(client, output, request).await
+        }
         LinksCommand::Rotate { vault, grace, wait } => {
             // Round up, so that no URL expires before the grace period ends.
             let grace_s = text::millis(grace.duration()).div_ceil(1_000);
@@ -167,6 +180,31 @@ pub(super) async fn run(
         }
         LinksCommand::Secret { vault } => show_signing_secret(client, output, vault).await,
     }
+}
+
+/// Creates an upload URL. Standard output has only the URL, so that a script can capture it.
+async fn create_upload_url(
+    client: &mut Client,
+    output: &Output,
+    request: CreateUploadUrlRequest,
+) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.upload_urls.create_upload_url(request).await;
+    let created = UploadUrl::from(client.call("the upload URL", request, rpc).await?);
+    if output.is_json() {
+        output.document(&created)?;
+        return Ok(CommandOutcome::Done);
+    }
+    output.line(&text::plain(created.url.as_ref().unwrap_or(&created.path)))?;
+    if created.url.is_none() {
+        complain(
+            "uploads.public_url is not set, so only the path is shown; \
+             prefix it with the control plane's HTTP address",
+        );
+    }
+    if !output.is_quiet() {
+        complain(&format!("the upload URL expires at {}", created.expires_at.unwrap_or_default()));
+    }
+    Ok(CommandOutcome::Done)
 }
 
 async fn rotate_signing_key(

@@ -10,7 +10,7 @@ import {
 } from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
-import type { CostEstimate, File } from "./generated/schemas.js";
+import type { CostEstimate, File, NewUploadUrl, UploadUrl } from "./generated/schemas.js";
 import { type Message, parseEvents } from "./messages.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
@@ -103,6 +103,16 @@ export class Client {
     options: UploadOptions = {},
   ): Promise<File> {
     return upload(this, vault, content, name, options);
+  }
+
+  /**
+   * Creates a URL to which a browser can upload one file without an API key; see `uploadToUrl`. If the control plane has
+   * no `uploads.public_url`, the URL starts with this client's base URL.
+   */
+  async createUploadUrl(body: NewUploadUrl): Promise<UploadUrl & { url: string }> {
+    const created = await this.call("createUploadUrl", { body });
+    const origin = this.#baseUrl.slice(0, -"/api/v1".length);
+    return { ...created, url: created.url ?? origin + created.path };
   }
 
   /**

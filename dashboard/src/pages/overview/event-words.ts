@@ -149,6 +149,7 @@ export const eventText = selectTranslation({
       "site.update": createEventTitleFormatter("Site", "updated"),
       "tenant.limit": createEventTitleFormatter("Limits of", "changed"),
       "tusky.write": () => "Write request forwarded to Tusky",
+      "upload_url.create": createVaultEventFormatter("Upload URL created for"),
       "vault.create": createEventTitleFormatter("Vault", "created"),
       "vault.delete": createEventTitleFormatter("Vault", "deleted"),
       "vault.export": createVaultEventFormatter("Catalog and encryption keys exported from"),

@@ -12,7 +12,7 @@ from .deploys import Deployment, DeployProgress, DeployResult, SiteFiles
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
-from .generated.schemas import File
+from .generated.schemas import File, NewUploadUrl, UploadUrl
 from .uploads import Progress, ProgressCallback, Upload, is_transient
 
 MAX_FORM_BYTES = 1 << 20
@@ -96,6 +96,16 @@ class Client(Operations):
                 upload.begin(metadata)
             stored = upload.finish()
         return stored if wait is None else self.wait_for_file(stored, wait)
+
+    def create_upload_url(self, body: NewUploadUrl) -> UploadUrl:
+        """Creates a URL to which a browser can upload one file without an API key.
+
+        If the control plane has no `uploads.public_url`, `url` starts with this client's base URL.
+        """
+        created = super().create_upload_url(body)
+        if not created.get("url"):
+            created["url"] = self._base_url.removesuffix("/api/v1") + created["path"]
+        return created
 
     def wait_for_file(self, file: File, timeout: float = 300) -> File:
         """Waits until Walrus stores a file and edges serve it. Returns the updated file.
