@@ -1,0 +1,26 @@
+//! Decoders. Each checks the dimensions in the header before it allocates pixels.
+
+mod decoded;
+mod gif;
+mod jpeg;
+mod png;
+mod webp;
+
+use wcdn_resize::{ResizeError, SourceFormat};
+
+use self::decoded::Decoded;
+
+/// Decodes an image with enough detail for an output of `width`. Returns `None` for an animation.
+pub(crate) fn still_image(
+    format: SourceFormat,
+    source: &[u8],
+    width: u32,
+    max_pixels: u64,
+) -> Result<Option<Decoded>, ResizeError> {
+    match format {
+        SourceFormat::Jpeg => jpeg::decode(source, width, max_pixels).map(Some),
+        SourceFormat::Png => png::decode(source, max_pixels),
+        SourceFormat::Webp => webp::decode(source, max_pixels),
+        SourceFormat::Gif => gif::decode(source, max_pixels),
+    }
+}

@@ -1,0 +1,91 @@
+//! EXIF orientation, and the size of the output.
+
+use wcdn_resize::MAX_DIMENSION;
+
+use crate::raster::{Raster, Size};
+
+const ORIENTATION_TAG: usize = 0x0112;
+const TYPE_LONG: usize = 4;
+const ENTRY_BYTES: usize = 12;
+
+/// The steps that turn a stored image upright. The stored image is mirrored first, then transposed.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Orientation {
+    mirrors_x: bool,
+    mirrors_y: bool,
+    transposes: bool,
+}
+
+impl Orientation {
+    /// Reads the orientation. Missing or invalid EXIF data means upright, as in browsers.
+    pub(crate) fn from_exif(exif: Option<&[u8]>) -> Self {
+        let value = exif.and_then(orientation_value).unwrap_or(1);
+        Self {
+            mirrors_x: matches!(value, 2 | 3 | 7 | 8),
+            mirrors_y: matches!(value, 3 | 4 | 6 | 7),
+            transposes: matches!(value, 5..=8),
+        }
+    }
+
+    /// Returns the size to resample a stored image to, so that it is at most `max_width` wide when upright.
+    pub(crate) fn fit(self, stored: Size, max_width: u32) -> Size {
+        let upright = self.turn(stored);
+        let mut width = max_width.clamp(1, MAX_DIMENSION).min(upright.width);
+        let mut height = scale(upright.height, width, upright.width);
+        if height > MAX_DIMENSION {
+            height = MAX_DIMENSION;
+            width = scale(upright.width, height, upright.height);
+        }
+        self.turn(Size { width, height })
+    }
+
+    /// Turns a stored image upright.
+    pub(crate) fn apply(self, stored: Raster) -> Raster {
+        if self == Self::default() {
+            return stored;
+        }
+        let size = self.turn(stored.size);
+        let width = stored.size.width as usize;
+        let height = stored.size.height as usize;
+        let pixels = stored.pixels();
+        let mut bytes = Vec::with_capacity(stored.bytes.len());
+        for row in 0..size.height as usize {
+            for column in 0..size.width as usize {
+                let x = if self.transposes { row } else { column };
+                let y = if self.transposes { column } else { row };
+                let x = if self.mirrors_x { width - 1 - x } else { x };
+                let y = if self.mirrors_y { height - 1 - y } else { y };
+                bytes.extend_from_slice(&pixels[y * width + x]);
+            }
+        }
+        Raster { size, channels: stored.channels, bytes }
+    }
+
+    fn turn(self, size: Size) -> Size {
+        if self.transposes { Size { width: size.height, height: size.width } } else { size }
+    }
+}
+
+/// Multiplies a length by a fraction, and rounds it to at least one pixel.
+fn scale(length: u32, numerator: u32, denominator: u32) -> u32 {
+    let denominator = u64::from(denominator);
+    let scaled = (u64::from(length) * u64::from(numerator) + denominator / 2) / denominator;
+    u32::try_from(scaled).unwrap_or(u32::MAX).max(1)
+}
+
+/// Finds the orientation in the first TIFF directory. Nothing else is parsed, so damaged maker notes do not matter.
+fn orientation_value(exif: &[u8]) -> Option<usize> {
+    // Some WebP encoders keep JPEG's prefix.
+    let tiff = exif.strip_prefix(b"Exif\0\0").unwrap_or(exif);
+    let is_big_endian = tiff.starts_with(b"MM");
+    let number = |offset: usize, length: usize| {
+        let bytes = tiff.get(offset..)?.get(..length)?.iter();
+        let append = |value: usize, byte: &u8| (value << 8) | usize::from(*byte);
+        Some(if is_big_endian { bytes.fold(0, append) } else { bytes.rfold(0, append) })
+    };
+    let directory = number(4, 4)?;
+    let mut entries = (0..number(directory, 2)?).map(|index| directory + 2 + index * ENTRY_BYTES);
+    let entry = entries.find(|&entry| number(entry, 2) == Some(ORIENTATION_TAG))?;
+    let length = if number(entry + 2, 2)? == TYPE_LONG { 4 } else { 2 };
+    number(entry + 8, length)
+}

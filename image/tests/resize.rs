@@ -1,0 +1,220 @@
+//! The worker program, driven through its pool.
+//!
+//! The files in `images` are synthetic. Their quadrants are red and green above, and blue and white below.
+
+use std::{fs, path::Path, time::Duration};
+
+use bytes::Bytes;
+use wcdn_resize::{Format, Job, Limits, Outcome, Pool, ResizeError, Target};
+
+type Color = [u8; 4];
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_wcdn-image");
+const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
+
+const RED: Color = [255, 0, 0, 255];
+const GREEN: Color = [0, 255, 0, 255];
+const BLUE: Color = [0, 0, 255, 255];
+const WHITE: Color = [255; 4];
+const BLACK: Color = [0, 0, 0, 255];
+const CLEAR: Color = [0; 4];
+const UPRIGHT: [Color; 4] = [RED, GREEN, BLUE, WHITE];
+
+const THUMBNAIL: Job = Job { width: 48, target: Target::Png };
+
+fn pool(limits: Limits) -> Pool {
+    Pool::new(Some(PROGRAM.into()), limits).at_normal_priority()
+}
+
+fn image(name: &str) -> Bytes {
+    fs::read(Path::new(TESTS).join("images").join(name)).expect("the image exists").into()
+}
+
+/// Returns `photo.jpg` with little-endian EXIF data. `rotated.jpg` is big-endian.
+fn with_orientation(value: u8) -> Bytes {
+    let mut bytes = b"\xff\xd8\xff\xe1\0\x22Exif\0\0II*\0\x08\0\0\0\x01\0".to_vec();
+    bytes.extend([0x12, 1, 3, 0, 1, 0, 0, 0, value, 0, 0, 0, 0, 0, 0, 0]);
+    bytes.extend_from_slice(&image("photo.jpg")[2..]);
+    bytes.into()
+}
+
+async fn resize(pool: &Pool, job: Job, source: Bytes) -> (Format, Bytes) {
+    match pool.resize(job, &[source.slice(..5), source.slice(5..)]).await {
+        Ok(Outcome::Resized { format, bytes }) => (format, bytes),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[track_caller]
+fn assert_looks_like(png: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
+    let bitmap = lodepng::decode32(png).expect("the output is a PNG");
+    assert_eq!([bitmap.width, bitmap.height], size);
+    for ([x, y], expected) in [[1, 1], [3, 1], [1, 3], [3, 3]].into_iter().zip(quadrants) {
+        let pixel = bitmap.buffer[bitmap.height * y / 4 * bitmap.width + bitmap.width * x / 4];
+        let found: Color = [pixel.r, pixel.g, pixel.b, pixel.a];
+        let is_close = found.into_iter().zip(expected).all(|(a, b)| a.abs_diff(b) <= 32);
+        let is_invisible = expected == CLEAR && pixel.a == 0;
+        assert!(is_close || is_invisible, "{found:?} instead of {expected:?}");
+    }
+}
+
+#[tokio::test]
+async fn every_kind_of_source_keeps_its_colors() {
+    let pool = pool(Limits::default());
+    for (name, quadrants) in [
+        ("photo.jpg", UPRIGHT),
+        ("progressive.jpg", UPRIGHT),
+        ("cmyk.jpg", UPRIGHT),
+        ("gray.jpg", [WHITE, BLACK, BLACK, WHITE]),
+        ("16-bit.png", UPRIGHT),
+        ("interlaced.png", UPRIGHT),
+        ("palette.png", UPRIGHT),
+        ("lossy.webp", UPRIGHT),
+        ("lossless.webp", UPRIGHT),
+        ("still.gif", UPRIGHT),
+        // These store red and blue swapped, and their ICC profile swaps them back.
+        ("profile.jpg", UPRIGHT),
+        ("profile.png", UPRIGHT),
+    ] {
+        for (width, size) in [(48, [48, 36]), (16, [16, 12])] {
+            println!("{name} at width {width}");
+            let (_, png) = resize(&pool, Job { width, ..THUMBNAIL }, image(name)).await;
+            assert_looks_like(&png, size, quadrants);
+        }
+    }
+}
+
+#[tokio::test]
+async fn every_exif_orientation_is_turned_upright() {
+    let pool = pool(Limits::default());
+    for (source, height, quadrants) in [
+        (with_orientation(1), 36, UPRIGHT),
+        (with_orientation(2), 36, [GREEN, RED, WHITE, BLUE]),
+        (with_orientation(3), 36, [WHITE, BLUE, GREEN, RED]),
+        (with_orientation(4), 36, [BLUE, WHITE, RED, GREEN]),
+        (with_orientation(5), 64, [RED, BLUE, GREEN, WHITE]),
+        (image("rotated.jpg"), 64, [BLUE, RED, WHITE, GREEN]),
+        (with_orientation(7), 64, [WHITE, GREEN, BLUE, RED]),
+        (with_orientation(8), 64, [GREEN, WHITE, RED, BLUE]),
+        (with_orientation(99), 36, UPRIGHT),
+    ] {
+        let (_, png) = resize(&pool, THUMBNAIL, source).await;
+        assert_looks_like(&png, [48, height], quadrants);
+    }
+}
+
+#[tokio::test]
+async fn damaged_exif_data_does_not_fail_a_job() {
+    let pool = pool(Limits::default());
+    // These bytes are the TIFF header and its directory.
+    for offset in 12..38 {
+        let mut source = with_orientation(6).to_vec();
+        source[offset] = 0xff;
+        resize(&pool, THUMBNAIL, source.into()).await;
+    }
+}
+
+#[tokio::test]
+async fn transparency_is_kept_except_in_jpeg() {
+    let pool = pool(Limits::default());
+    for (target, expected, corner) in [
+        (Target::Source, Format::Png, CLEAR),
+        (Target::JpegOrPng, Format::Png, CLEAR),
+        (Target::Webp, Format::Webp, CLEAR),
+        (Target::Jpeg, Format::Jpeg, WHITE),
+    ] {
+        let (format, output) = resize(&pool, Job { width: 64, target }, image("alpha.png")).await;
+        assert_eq!(format, expected);
+        let (_, png) = resize(&pool, THUMBNAIL, output).await;
+        assert_looks_like(&png, [48, 36], [RED, corner, BLUE, WHITE]);
+    }
+}
+
+#[tokio::test]
+async fn small_images_lose_their_metadata_and_are_not_enlarged() {
+    let pool = pool(Limits::default());
+    let job = Job { width: 2048, target: Target::JpegOrPng };
+    let source = image("profile.jpg");
+    let (format, jpeg) = resize(&pool, job, source.clone()).await;
+    assert_eq!(format, Format::Jpeg);
+    for marker in ["Exif", "ICC_PROFILE"] {
+        assert!(String::from_utf8_lossy(&source).contains(marker));
+        assert!(!String::from_utf8_lossy(&jpeg).contains(marker));
+    }
+    let (_, png) = resize(&pool, Job { target: Target::Png, ..job }, jpeg).await;
+    assert_looks_like(&png, [64, 48], UPRIGHT);
+}
+
+#[tokio::test]
+async fn animations_and_other_formats_pass_through() {
+    let pool = pool(Limits::default());
+    let animations = ["animated.gif", "animated.png", "animated.webp"].map(image);
+    for source in animations.into_iter().chain([Bytes::from("<svg/>"), Bytes::new()]) {
+        assert_eq!(pool.resize(THUMBNAIL, &[source]).await, Ok(Outcome::PassThrough));
+    }
+}
+
+#[tokio::test]
+async fn truncated_images_are_rejected_and_trailing_data_is_ignored() {
+    let pool = pool(Limits::default());
+    for name in ["photo.jpg", "alpha.png", "lossy.webp", "still.gif"] {
+        let source = image(name);
+        let result = pool.resize(THUMBNAIL, &[source.slice(..source.len() / 3)]).await;
+        assert!(matches!(result, Err(ResizeError::Damaged(_))), "{name}: {result:?}");
+        let result = pool.resize(THUMBNAIL, &[source, Bytes::from("a motion photo's video")]).await;
+        assert!(matches!(result, Ok(Outcome::Resized { .. })), "{name}: {result:?}");
+    }
+}
+
+#[tokio::test]
+async fn pixel_and_memory_limits_fail_only_their_job() {
+    let error = pool(Limits::default()).resize(THUMBNAIL, &[image("huge.png")]).await.unwrap_err();
+    assert!(error.to_string().contains("20000x20000"), "{error}");
+
+    let pool = pool(Limits { max_pixels: u64::MAX, ..Limits::default() });
+    // The PNG decoder reports the failed allocation. The GIF's enlarged canvas aborts the process.
+    let mut gif = image("still.gif").to_vec();
+    gif[6..10].fill(0x40);
+    for source in [image("huge.png"), gif.into()] {
+        assert_eq!(pool.resize(THUMBNAIL, &[source]).await, Err(ResizeError::out_of_memory()));
+        resize(&pool, THUMBNAIL, image("photo.jpg")).await;
+    }
+}
+
+#[tokio::test]
+async fn a_stalled_worker_fails_at_the_deadline() {
+    let limits = Limits { deadline: Duration::from_millis(20), ..Limits::default() };
+    let pool = Pool::new(Some(Path::new(TESTS).join("stalled-worker")), limits);
+    assert_eq!(pool.resize(THUMBNAIL, &[image("photo.jpg")]).await, Err(ResizeError::Deadline));
+}
+
+#[tokio::test]
+async fn a_missing_program_is_reported() {
+    let pool = Pool::new(Some(Path::new(TESTS).join("missing")), Limits::default());
+    let error = pool.resize(THUMBNAIL, &[]).await.unwrap_err();
+    assert!(error.to_string().contains("wcdn-image is missing"), "{error}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_worker_limits_itself_and_exits_when_its_input_closes() {
+    use std::{
+        io::{Read, Write},
+        process::{Command, Stdio},
+    };
+
+    let mut command = Command::new(PROGRAM);
+    command.arg(wcdn_resize::PIPELINE_VERSION.to_string()).args(["1", "500000000", "7", "false"]);
+    let mut worker = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    // The response to an empty job shows that startup is complete.
+    worker.stdin.as_mut().unwrap().write_all(&[0; 13]).unwrap();
+    worker.stdout.as_mut().unwrap().read_exact(&mut [0; 9]).unwrap();
+    let limits = fs::read_to_string(format!("/proc/{}/limits", worker.id())).unwrap();
+    drop(worker.stdin.take());
+    assert!(worker.wait().unwrap().success());
+
+    let limits = limits.split_whitespace().collect::<Vec<_>>().join(" ");
+    for limit in ["cpu time 8 ", "open files 0 0", "processes 0 0", "address space 500000000"] {
+        assert!(limits.contains(limit), "{limit}: {limits}");
+    }
+}

@@ -1,0 +1,153 @@
+//! Resize jobs, their limits and their results.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+
+/// Version of the protocol and of the output's appearance. It is part of each variant's ETag.
+pub const PIPELINE_VERSION: u8 = 1;
+
+/// Maximum width and height of an output, which is WebP's limit.
+pub const MAX_DIMENSION: u32 = 16_383;
+
+/// Maximum size of an output.
+pub const MAX_OUTPUT_BYTES: usize = 32 << 20;
+
+/// The format of an output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Format {
+    /// JPEG. Transparent areas become white.
+    Jpeg,
+    /// PNG.
+    Png,
+    /// Lossy WebP.
+    Webp,
+}
+
+impl Format {
+    /// Returns the value of the `Content-Type` header.
+    pub const fn media_type(self) -> &'static str {
+        match self {
+            Self::Jpeg => "image/jpeg",
+            Self::Png => "image/png",
+            Self::Webp => "image/webp",
+        }
+    }
+}
+
+/// A format that the worker decodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SourceFormat {
+    /// JPEG.
+    Jpeg,
+    /// PNG.
+    Png,
+    /// WebP.
+    Webp,
+    /// GIF.
+    Gif,
+}
+
+impl SourceFormat {
+    /// Detects the format from the first 12 bytes of a file.
+    pub fn detect(first_bytes: &[u8]) -> Option<Self> {
+        match first_bytes {
+            [0xff, 0xd8, 0xff, ..] => Some(Self::Jpeg),
+            [0x89, b'P', b'N', b'G', ..] => Some(Self::Png),
+            [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some(Self::Webp),
+            [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => Some(Self::Gif),
+            _ => None,
+        }
+    }
+}
+
+/// Returns whether the first 12 bytes of a file indicate a format that the worker decodes.
+pub fn is_supported(first_bytes: &[u8]) -> bool {
+    SourceFormat::detect(first_bytes).is_some()
+}
+
+/// The requested output format. The discriminants are part of the protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Target {
+    /// JPEG.
+    Jpeg = 0,
+    /// PNG.
+    Png = 1,
+    /// WebP.
+    Webp = 2,
+    /// The source's format, or PNG for a GIF.
+    Source = 3,
+    /// PNG if any pixel is transparent, otherwise JPEG.
+    JpegOrPng = 4,
+}
+
+/// A request for one variant of an image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Job {
+    /// Maximum width of the upright image. A narrower image keeps its size.
+    pub width: u32,
+    /// The output format.
+    pub target: Target,
+}
+
+/// The result of a successful job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// An upright sRGB image without metadata.
+    Resized {
+        /// The format of `bytes`.
+        format: Format,
+        /// The encoded image.
+        bytes: Bytes,
+    },
+    /// The source is animated or has an unsupported format, so the caller serves the original.
+    PassThrough,
+}
+
+/// The reason that a job failed. The messages may be shown to viewers.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ResizeError {
+    /// The source cannot be decoded. A retry would fail too.
+    #[error("the image is damaged: {0}")]
+    Damaged(String),
+    /// The job exceeds the pixel, memory, CPU or output limit. A retry would fail too.
+    #[error("the image is too large to resize: {0}")]
+    TooLarge(String),
+    /// The worker did not get enough CPU time before the deadline.
+    #[error("resizing timed out because the edge is busy; retry later")]
+    Deadline,
+    /// The worker failed for a reason unrelated to the source.
+    #[error("image resizing is unavailable: {0}")]
+    Unavailable(String),
+}
+
+impl ResizeError {
+    /// Returns the error for a failed allocation in the worker.
+    pub fn out_of_memory() -> Self {
+        Self::TooLarge("it exceeds the memory limit".to_owned())
+    }
+}
+
+/// The resources that one job may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// Maximum number of pixels in a source.
+    pub max_pixels: u64,
+    /// Address space of each worker process.
+    pub memory_bytes: u64,
+    /// CPU time. The kernel counts whole seconds, so a job may get up to one more.
+    pub cpu_time: Duration,
+    /// Elapsed time, including the time that the worker waits for a CPU.
+    pub deadline: Duration,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            max_pixels: 120_000_000,
+            memory_bytes: 512 << 20,
+            cpu_time: Duration::from_secs(10),
+            deadline: Duration::from_secs(30),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Starting, reusing and stopping worker processes.
+
+use std::{env, io, path::PathBuf, time::Duration};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use crate::{
+    job::{Job, Limits, Outcome, ResizeError},
+    wire::Settings,
+    worker::Worker,
+};
+
+const PROGRAM: &str = "wcdn-image";
+
+/// Worker processes, started on demand. There is one for each concurrent job, so the caller must limit concurrency.
+#[derive(Debug)]
+pub struct Pool {
+    program: Option<PathBuf>,
+    settings: Settings,
+    deadline: Duration,
+    idle: Mutex<Vec<Worker>>,
+}
+
+impl Pool {
+    /// Creates an empty pool. By default, the program is `wcdn-image` beside the current program or on `PATH`.
+    pub fn new(program: Option<PathBuf>, limits: Limits) -> Self {
+        let settings = Settings {
+            max_pixels: limits.max_pixels,
+            memory_bytes: limits.memory_bytes,
+            cpu_seconds: limits.cpu_time.as_secs().max(1),
+            has_idle_priority: true,
+        };
+        Self { program, settings, deadline: limits.deadline, idle: Mutex::default() }
+    }
+
+    /// Runs workers at the caller's CPU priority. At the default idle priority, they starve on a saturated host.
+    #[must_use]
+    pub fn at_normal_priority(mut self) -> Self {
+        self.settings.has_idle_priority = false;
+        self
+    }
+
+    /// Resizes the image that consists of the chunks in `source`.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future kills its worker, and does not affect other jobs.
+    pub async fn resize(&self, job: Job, source: &[Bytes]) -> Result<Outcome, ResizeError> {
+        let mut worker = self.take_worker()?;
+        let result = tokio::time::timeout(self.deadline, worker.run(job, source)).await;
+        let outcome = result.unwrap_or(Err(ResizeError::Deadline))?;
+        self.idle.lock().push(worker);
+        Ok(outcome)
+    }
+
+    fn take_worker(&self) -> Result<Worker, ResizeError> {
+        let idle = self.idle.lock().pop();
+        if let Some(mut worker) = idle
+            && worker.is_reusable()
+        {
+            return Ok(worker);
+        }
+        // The search is repeated, because `make run` builds the program while the edge is already serving.
+        let spawned = match self.program.clone().or_else(find_program) {
+            Some(program) => Worker::spawn(&program, self.settings),
+            None => Err(io::ErrorKind::NotFound.into()),
+        };
+        spawned.map_err(|error| {
+            ResizeError::Unavailable(if error.kind() == io::ErrorKind::NotFound {
+                format!("{PROGRAM} is missing or still being built; install it beside wcdn-node")
+            } else {
+                format!("cannot start {PROGRAM}: {error}")
+            })
+        })
+    }
+}
+
+fn find_program() -> Option<PathBuf> {
+    let own_folder = env::current_exe().ok().map(|mut path| {
+        path.pop();
+        // Cargo puts test binaries one level below the programs.
+        if path.ends_with("deps") {
+            path.pop();
+        }
+        path
+    });
+    let search_path = env::var_os("PATH").unwrap_or_default();
+    let others = env::split_paths(&search_path).filter(|folder| folder.is_absolute());
+    own_folder
+        .into_iter()
+        .chain(others)
+        .map(|folder| folder.join(PROGRAM))
+        .find(|path| path.is_file())
+}
