@@ -26,6 +26,7 @@ pub(crate) mod propagation;
 pub(crate) mod redis;
 pub(crate) mod region;
 pub(crate) mod replicas;
+pub(crate) mod resize;
 pub(crate) mod s3;
 pub(crate) mod scale;
 pub(crate) mod sites;

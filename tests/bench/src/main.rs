@@ -151,6 +151,8 @@ enum Scenario {
     LiveUploads,
     /// Server-side encryption, compared with the same file unencrypted: TLS hits, a 1 GiB upload and a cold seek.
     Encryption,
+    /// CPU time and output size of image resizing, compared with libvips.
+    Resize,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
     /// Query latency of a large audit log, on SQLite and PostgreSQL.
@@ -225,6 +227,7 @@ impl Scenario {
             Self::Uploads => claims::uploads::measure,
             Self::LiveUploads => claims::live_uploads::measure,
             Self::Encryption => claims::encryption::measure,
+            Self::Resize => claims::resize::measure,
             Self::Fairness => claims::fairness::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,

@@ -1,0 +1,215 @@
+//! CPU time and output size of the image worker, compared with libvips on one thread.
+
+mod ssim;
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use anyhow::{Context, bail, ensure};
+use bytes::Bytes;
+use tokio::runtime::Builder;
+use wcdn_resize::{Job, Limits, Outcome, Pool, Target};
+
+use crate::{
+    cpu::{self, Stopwatch},
+    figures::{Figures, Unit},
+    process,
+};
+
+/// Debian's `mate-backgrounds`. The README of the benchmarks credits the photographers.
+const PHOTO_FOLDER: &str = "/usr/share/backgrounds/mate/nature";
+
+/// The photos with at least four megapixels.
+const PHOTOS: [&str; 6] = ["Wood", "Aqua", "Garden", "LadyBird", "TwoWings", "YellowFlower"];
+
+const WIDTH: u32 = 512;
+
+/// The worker's quality setting, at which libvips is timed too.
+const QUALITY: u8 = 80;
+
+/// An output format, and the options that make libvips write it as the worker does.
+struct Output {
+    name: &'static str,
+    target: Target,
+    extension: &'static str,
+    options: &'static str,
+}
+
+const OUTPUTS: [Output; 2] = [
+    Output {
+        name: "JPEG",
+        target: Target::Jpeg,
+        extension: "jpg",
+        options: "strip,optimize_coding",
+    },
+    Output { name: "WebP", target: Target::Webp, extension: "webp", options: "strip" },
+];
+
+/// The total size and mean SSIM of the thumbnails of all photos.
+#[derive(Clone, Copy, Default)]
+struct Score {
+    bytes: f64,
+    ssim: f64,
+}
+
+pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
+    let rounds = if is_quick { 2 } else { 8 };
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    prepare(folder)?;
+    let title = format!("resize: photos of 4 to 5 megapixels to width {WIDTH}, one thread");
+    let mut figures = Figures::new(title);
+    for (source, extension, cpu_target) in [("JPEG", "jpg", 1.5), ("PNG", "png", 1.0)] {
+        let sources = PHOTOS.map(|photo| folder.join(photo).with_extension(extension));
+        for output in &OUTPUTS {
+            let case = format!("{source} to {}", output.name);
+            let ours = cpu::pinned_to(0, || worker_millis(folder, &sources, output, rounds))?;
+            let our_score = score(folder, output)?;
+            let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, output, rounds))?;
+            let what = format!("{case}: CPU time, relative to libvips");
+            figures.at_most(what, ours / theirs, cpu_target, Unit::Times);
+            figures.detail(format!("{ours:.1} ms and {theirs:.1} ms per photo"));
+
+            let their_bytes = libvips_bytes_at(our_score.ssim, folder, &sources, output)?;
+            let what = format!("{case}: bytes at equal SSIM, relative to libvips");
+            figures.at_most(what, our_score.bytes / their_bytes, 1.1, Unit::Times);
+            figures.detail(format!("SSIM {:.4}", our_score.ssim));
+        }
+    }
+    Ok(vec![figures])
+}
+
+/// Writes each photo as JPEG and PNG, and its reference thumbnail. ffmpeg scales that, so it favors neither contender.
+fn prepare(folder: &Path) -> anyhow::Result<()> {
+    let scale = format!("scale={WIDTH}:-1:flags=lanczos+accurate_rnd+full_chroma_int");
+    for photo in PHOTOS {
+        let jpeg = format!("{photo}.jpg");
+        fs::copy(Path::new(PHOTO_FOLDER).join(&jpeg), folder.join(&jpeg))
+            .context("cannot copy the photos of mate-backgrounds; `make bench` installs them")?;
+        let png = format!("{photo}.png");
+        run(tool("vips", folder)?.arg("copy").arg(jpeg).arg(format!("{png}[strip,filter=all]")))?;
+        let mut ffmpeg = tool("ffmpeg", folder)?;
+        ffmpeg.arg("-i").arg(png).arg("-vf").arg(&scale);
+        run(ffmpeg.args(["-pix_fmt", "rgb24", "-f", "rawvideo"]).arg(format!("{photo}.rgb")))?;
+    }
+    run(tool("vips", folder)?.args(["black", "tiny.png", "8", "8"]))
+}
+
+/// Writes the worker's thumbnails. Returns the CPU time per photo, including the edge's side of the pipes.
+fn worker_millis(
+    folder: &Path,
+    sources: &[PathBuf],
+    output: &Output,
+    rounds: usize,
+) -> anyhow::Result<f64> {
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let pool = Pool::new(Some(process::sibling("wcdn-image")?), Limits::default());
+    let job = Job { width: WIDTH, target: output.target };
+    let mut inputs = Vec::new();
+    for (photo, source) in PHOTOS.into_iter().zip(sources) {
+        let input = [Bytes::from(fs::read(source)?)];
+        let Outcome::Resized { bytes, .. } = runtime.block_on(pool.resize(job, &input))? else {
+            bail!("{} was not resized", source.display());
+        };
+        fs::write(thumbnail(folder, photo, output), bytes)?;
+        inputs.push(input);
+    }
+    let jobs = rounds * inputs.len();
+    let stopwatch = Stopwatch::start(std::process::id());
+    for input in inputs.iter().cycle().take(jobs) {
+        runtime.block_on(pool.resize(job, input))?;
+    }
+    Ok(stopwatch.seconds()? * 1000.0 / jobs as f64)
+}
+
+/// Returns the CPU time of libvips per photo, without the startup of its process.
+fn libvips_millis(
+    folder: &Path,
+    sources: &[PathBuf],
+    output: &Output,
+    rounds: usize,
+) -> anyhow::Result<f64> {
+    let seconds = |sources: &[PathBuf]| -> anyhow::Result<f64> {
+        let (_, before) = cpu::of_this_and_ended()?;
+        for _ in 0..rounds {
+            run_libvips(folder, sources, output, QUALITY)?;
+        }
+        let (_, after) = cpu::of_this_and_ended()?;
+        Ok(after - before)
+    };
+    let startup = seconds(&[folder.join("tiny.png")])?;
+    Ok((seconds(sources)? - startup) * 1000.0 / (rounds * sources.len()) as f64)
+}
+
+/// Returns the bytes that libvips needs for an SSIM, interpolated between the two nearest qualities.
+fn libvips_bytes_at(
+    ssim: f64,
+    folder: &Path,
+    sources: &[PathBuf],
+    output: &Output,
+) -> anyhow::Result<f64> {
+    let score_at = |quality: u8| {
+        run_libvips(folder, sources, output, quality)?;
+        score(folder, output)
+    };
+    let mut quality = QUALITY;
+    let mut previous = score_at(quality)?;
+    let needs_more = previous.ssim < ssim;
+    while (10..=97).contains(&quality) {
+        quality = if needs_more { quality + 3 } else { quality - 3 };
+        let next = score_at(quality)?;
+        if (next.ssim >= ssim) == needs_more {
+            let share = (ssim - previous.ssim) / (next.ssim - previous.ssim);
+            return Ok(previous.bytes + share * (next.bytes - previous.bytes));
+        }
+        previous = next;
+    }
+    bail!("no libvips quality gives an SSIM of {ssim}")
+}
+
+fn run_libvips(
+    folder: &Path,
+    sources: &[PathBuf],
+    output: &Output,
+    quality: u8,
+) -> anyhow::Result<()> {
+    let pattern = thumbnail(folder, "%s", output);
+    let mut command = tool("vipsthumbnail", folder)?;
+    command.arg("--vips-concurrency=1").arg(format!("--size={WIDTH}x>"));
+    command.arg("-o").arg(format!("{}[Q={quality},{}]", pattern.display(), output.options));
+    run(command.args(sources))
+}
+
+/// Scores the thumbnails that either contender wrote last.
+fn score(folder: &Path, output: &Output) -> anyhow::Result<Score> {
+    let mut total = Score::default();
+    for photo in PHOTOS {
+        let file = thumbnail(folder, photo, output);
+        run(tool("vips", folder)?.arg("rawsave").arg(&file).arg("decoded.rgb"))?;
+        let decoded = fs::read(folder.join("decoded.rgb"))?;
+        let reference = fs::read(folder.join(photo).with_extension("rgb"))?;
+        ensure!(decoded.len() == reference.len(), "{} has the wrong size", file.display());
+        total.bytes += fs::metadata(&file)?.len() as f64;
+        total.ssim += ssim::ssim(&reference, &decoded, WIDTH as usize) / PHOTOS.len() as f64;
+    }
+    Ok(total)
+}
+
+fn thumbnail(folder: &Path, photo: &str, output: &Output) -> PathBuf {
+    folder.join(format!("{photo}-small.{}", output.extension))
+}
+
+fn tool(name: &str, folder: &Path) -> anyhow::Result<Command> {
+    let mut command = Command::new(process::program(name)?);
+    command.current_dir(folder);
+    Ok(command)
+}
+
+fn run(command: &mut Command) -> anyhow::Result<()> {
+    let output = command.output()?;
+    ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
