@@ -5,7 +5,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 ARGS ?=
 
 SERVERS := wcdn-dev wcdn-node wcdn-control-plane
-PROGRAMS := $(SERVERS) wcdn
+PROGRAMS := $(SERVERS) wcdn wcdn-image
 # `make run` enables the same features as the tests, so they share each crate that the test profile does not affect.
 TRIED := --locked --features wcdn-dev/as-tested
 TEST_BUILD := build --profile test $(TRIED) --workspace

@@ -59,7 +59,7 @@ COPY --from=build /out/doc /usr/share/doc/wcdn
 STOPSIGNAL SIGTERM
 
 FROM base AS node
-COPY --from=build /out/wcdn-node /usr/local/bin/
+COPY --from=build /out/wcdn-node /out/wcdn-image /usr/local/bin/
 # A new volume at /var/cache/wcdn inherits the owner and mode of this empty directory.
 COPY --from=build --chown=65532:0 /out/state /var/cache
 # For viewers; for the operator; gossip.

@@ -40,7 +40,8 @@ x-edge: &edge
     resources:
       limits:
         cpus: "2"
-        memory: 1G
+        # Includes 512 MiB for the image worker.
+        memory: 1536M
         pids: 512
 
 x-edge-environment: &edge-environment

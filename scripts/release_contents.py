@@ -12,7 +12,7 @@ from typing import Any
 # A JSON object, such as a package from `cargo metadata`.
 Json = dict[str, Any]
 
-PROGRAMS = ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"]
+PROGRAMS = ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"]
 
 TARGETS = {"amd64": "x86_64-unknown-linux-gnu", "arm64": "aarch64-unknown-linux-gnu"}
 

@@ -13,7 +13,10 @@ from manifests import Json, Manifests
 from plan import Options, Unusable, found, program
 
 # The binaries in each image. Third-party binaries have a fallback, used if they are not installed.
-WCDN_IMAGES = {"wcdn-node": ["wcdn-node"], "wcdn-control-plane": ["wcdn-control-plane", "wcdn"]}
+WCDN_IMAGES = {
+    "wcdn-node": ["wcdn-node", "wcdn-image"],
+    "wcdn-control-plane": ["wcdn-control-plane", "wcdn"],
+}
 THIRD_PARTY_IMAGES = {"valkey": {"valkey-server": "redis-server", "valkey-cli": "redis-cli"}}
 
 DNS_SEARCH = "search wcdn.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
@@ -188,7 +191,12 @@ def image_binaries(image: str, options: Options) -> dict[str, Path]:
     """Returns the host paths of an image's binaries, by name."""
     name = image_name(image)
     if name in WCDN_IMAGES:
-        return {binary: Path(program(options, binary)) for binary in WCDN_IMAGES[name]}
+        return {
+            binary: Path(program(options, binary))
+            for binary in WCDN_IMAGES[name]
+            # An upgrade may start from a version that has no image worker.
+            if binary != "wcdn-image" or (options.programs / binary).exists()
+        }
     if name in THIRD_PARTY_IMAGES:
         return {
             binary: Path(shutil.which(binary) or found(fallback))

@@ -51,7 +51,7 @@ impl Workshop {
         for folder in ["out/state/wcdn", "out/doc"] {
             fs::create_dir_all(programs.join(folder)).expect("a folder");
         }
-        for name in ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"] {
+        for name in ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"] {
             fs::copy(program(name), programs.join("out").join(name)).expect("it is built");
         }
         let mut build = self.build(&deploy::file("Dockerfile"), target);

@@ -92,7 +92,7 @@ fn pages_are_built_by_a_node_that_takes_them() {
 
 #[test]
 fn programs_link_nothing_that_the_image_lacks() {
-    for name in ["wcdn-node", "wcdn-control-plane", "wcdn", "wcdn-dev"] {
+    for name in ["wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn", "wcdn-dev"] {
         let output = Command::new("readelf").arg("-d").arg(program(name)).output().unwrap();
         let told = String::from_utf8(output.stdout).unwrap();
         let needed = told.lines().filter(|line| line.contains("(NEEDED)"));
@@ -160,7 +160,7 @@ fn every_image_has_its_programs_and_they_start_there() {
     for (target, programs) in [
         ("control-plane", &["wcdn-control-plane", "wcdn"][..]),
         ("walrus", &["wcdn-dev"]),
-        ("node", &["wcdn-node"]),
+        ("node", &["wcdn-node", "wcdn-image"]),
     ] {
         let image = workshop.image(target);
         for name in programs {

@@ -22,7 +22,7 @@ mod elsewhere;
 #[path = "single_server.rs"]
 mod single_server;
 
-const PROGRAMS: [&str; 4] = ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"];
+const PROGRAMS: [&str; 5] = ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"];
 
 /// The script, run by somebody whose new files are open to as many as this says.
 fn script(umask: &str) -> Command {
@@ -124,7 +124,7 @@ fn the_same_programs_make_the_same_release() {
     });
     let sums = |release: &TempDir| fs::read_to_string(release.path().join("SHA256SUMS")).unwrap();
     assert_eq!(sums(&made[0]), sums(&made[1]));
-    assert_eq!(sums(&made[0]).lines().count(), 11, "{}", sums(&made[0]));
+    assert_eq!(sums(&made[0]).lines().count(), 12, "{}", sums(&made[0]));
     let mut check = Command::new("sha256sum");
     check.args(["--check", "--quiet", "SHA256SUMS"]).current_dir(made[0].path());
     assert_eq!(told(check.output().unwrap()), "");

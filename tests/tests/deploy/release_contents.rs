@@ -104,7 +104,8 @@ fn each_program_has_a_valid_cyclonedx_sbom() {
         assert!(has(&list, "tokio"), "{name}");
         // What only tests use, and what only the compiler runs.
         assert!(!has(&list, "proptest") && !has(&list, "serde_derive"), "{name}");
-        assert_eq!(has(&list, "chitchat"), name != "wcdn", "{name}");
+        assert_eq!(has(&list, "chitchat"), !["wcdn", "wcdn-image"].contains(&name), "{name}");
+        assert_eq!(has(&list, "zune-jpeg"), name == "wcdn-image", "{name}");
         every_need_is_described(&list);
     }
 }

@@ -4,7 +4,8 @@ use std::{collections::BTreeSet, env, os::unix::fs::symlink, path::PathBuf, proc
 
 use super::{tree, tree_lines};
 
-const PROGRAMS: [&str; 4] = ["-pwcdn-dev", "-pwcdn-node", "-pwcdn-control-plane", "-pwcdn"];
+const PROGRAMS: [&str; 5] =
+    ["-pwcdn-dev", "-pwcdn-image", "-pwcdn-node", "-pwcdn-control-plane", "-pwcdn"];
 
 const WITH_TESTS: &str = "--edges=normal,build,dev";
 
