@@ -189,6 +189,8 @@ fn main() -> ExitCode {
             topology.control.uploads.max_file.max(topology.control.s3.max_object).bytes();
         topology.max_body = usize::try_from(max_file).unwrap_or(usize::MAX);
         topology.enable_walrus_sites();
+        // A build on the same host would otherwise starve the image workers.
+        topology.edge.images.low_priority = false;
         topology.edge.check()?;
         if topology.network == WalrusNetwork::Local {
             topology.control.health.known_blob = Some(seed::demo_blob(topology.encoding)?);

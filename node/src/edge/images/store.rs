@@ -109,7 +109,7 @@ impl VariantStore {
     /// Moves a variant that was computed while its file was pending to the file's ID on Walrus.
     pub(in crate::edge) fn adopt_pending(&self, image: &FileVariant) -> Option<Arc<Entry>> {
         let file = &image.file;
-        let upload = ContentId::Blob(file.upload.as_ref()?.id);
+        let upload = ContentId::Blob(file.upload()?.id);
         let kind =
             if file.encryption.is_some() { ImageSource::Decrypted } else { ImageSource::Upload };
         let key = ItemKey::resized(&upload, image.variant.number(), kind);

@@ -50,8 +50,8 @@ pub(super) async fn request(edge: &Edge, image: &FileVariant, vault: String) -> 
     let file = &image.file;
     let peers = images.peers.as_ref().filter(|_| image.key.is_none() || images.shares_decrypted)?;
     // The upload's ID keeps the owner the same across certification.
-    let owner = peers
-        .image_owner(file.upload.as_ref().map_or(file.content, |it| ContentId::Blob(it.id)))?;
+    let owner =
+        peers.image_owner(file.upload().map_or(file.content, |it| ContentId::Blob(it.id)))?;
     let request = ImageRequest {
         file: Some(Box::new(file.to_wire(NameKey::of_version(&file.id, file.version)))),
         vault,
