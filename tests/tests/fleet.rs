@@ -69,6 +69,8 @@ mod frozen_clock;
 mod healing;
 #[path = "fleet/health.rs"]
 mod health;
+#[path = "fleet/images.rs"]
+mod images;
 #[path = "fleet/ipfs.rs"]
 mod ipfs;
 #[path = "fleet/ipfs_removal.rs"]

@@ -33,6 +33,7 @@ pub(crate) mod sites;
 pub(crate) mod storm;
 pub(crate) mod traffic;
 pub(crate) mod uploads;
+pub(crate) mod variants;
 pub(crate) mod wide_area;
 pub(crate) mod zipf;
 

@@ -151,6 +151,8 @@ enum Scenario {
     LiveUploads,
     /// Server-side encryption, compared with the same file unencrypted: TLS hits, a 1 GiB upload and a cold seek.
     Encryption,
+    /// Resized images: a cached variant compared with a named hit, and hit latency during a resize storm.
+    Variants,
     /// CPU time and output size of image resizing, compared with libvips.
     Resize,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
@@ -228,6 +230,7 @@ impl Scenario {
             Self::LiveUploads => claims::live_uploads::measure,
             Self::Encryption => claims::encryption::measure,
             Self::Resize => claims::resize::measure,
+            Self::Variants => claims::variants::measure,
             Self::Fairness => claims::fairness::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,

@@ -4,6 +4,8 @@
 mod cache_file;
 #[path = "disk/faults.rs"]
 mod faults;
+#[path = "disk/images.rs"]
+mod images;
 #[path = "disk/pins.rs"]
 mod pins;
 #[path = "disk/process.rs"]

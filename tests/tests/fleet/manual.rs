@@ -121,6 +121,7 @@ fn follow(page: &str) {
     symlink(&programs, home.join("target/debug")).unwrap();
     fs::copy(Path::new(ROOT).join("README.md"), home.join("README.md")).unwrap();
     symlink(Path::new(ROOT).join("deploy"), home.join("deploy")).unwrap();
+    symlink(Path::new(ROOT).join("image"), home.join("image")).unwrap();
     let steps = with_setup(read_steps(page));
     for name in ["commands", "printed", "ended"] {
         fs::create_dir(home.join(name)).unwrap();
@@ -177,6 +178,7 @@ pages! {
     walrus_sites: "docs/guides/walrus-sites.md",
     private_files: "docs/guides/private-files.md",
     encryption: "docs/guides/encryption.md",
+    images: "docs/guides/images.md",
     caching: "docs/guides/caching.md",
     keep_warm: "docs/guides/keep-warm.md",
     takedowns: "docs/guides/takedowns.md",
