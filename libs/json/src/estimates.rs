@@ -37,14 +37,14 @@ struct PlannedFile {
 pub struct CostEstimate {
     /// Cost in FROST (10⁻⁹ WAL). Null if the vault uses Tusky.
     cost_frost: Option<u64>,
-    /// Number of blobs to buy. A batch is one blob.
+    /// Number of blobs to buy. A batch is one blob, and so is each part of a split file.
     blobs: u64,
     /// Number of files whose content is not stored yet. Identical files count once.
     files: u64,
     /// Total size of those files, in bytes.
     bytes: u64,
     /// Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
-    /// Omitted if there are none.
+    /// Split files that would take days to store are also described. Omitted if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<String>,

@@ -25,7 +25,7 @@ pub struct FileKey {
     pub identity: String,
     /// Number of the version that the key decrypts.
     pub version: u32,
-    /// Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one.
+    /// Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one, and for a split version.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     pub content: Option<String>,
 }

@@ -1,11 +1,14 @@
 //! JSON types for files and their versions.
 
+mod parts;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
+pub use self::parts::VersionPart;
 use crate::{keys::given, purge::Change, some, time, word};
 
 /// A file and its current version.
@@ -47,7 +50,7 @@ pub struct File {
     #[schema(format = DateTime)]
     pub trashed_at: Option<String>,
     /// Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
-    /// storage budget or the publishers' size limit.
+    /// storage budget or the publishers' size limit, or that will take days to store.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub warning: Option<String>,
@@ -63,9 +66,19 @@ pub struct Version {
     /// Version number, starting at 1.
     pub version: u32,
     /// ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-    /// patch ID). Null while a small file waits to be stored together with other files.
+    /// patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     pub blob_id: Option<String>,
+    /// True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a
+    /// named or signed URL. Once it is certified, `needsPin` is reported only together with `parts`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub split: bool,
+    /// Blobs of a split version, in order. Present only when you get one file or list its versions. The list is complete
+    /// once the version is certified.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub parts: Vec<VersionPart>,
     /// Storage status of the version:
     ///
     /// - `received`: the control plane has saved the upload to disk.
@@ -291,6 +304,8 @@ impl From<admin::Version> for Version {
             version: version.number,
             status: word(version.state().as_str_name(), "VERSION_STATE_"),
             blob_id: some(version.content_id),
+            split: version.split,
+            parts: version.parts.into_iter().map(VersionPart::from).collect(),
             problem: some(version.problem),
             next_try_at: time(version.next_try_at_ms),
             needs_operator: version.needs_operator,

@@ -91,7 +91,8 @@ pub async fn get(
     request: admin::GetFileRequest,
 ) -> Result<admin::GetFileResponse, Refusal> {
     let file = find(records, caller, &request.file).await?;
-    Ok(admin::GetFileResponse { file: Some(view.file(&file)) })
+    let file = view.file_with_parts(&records.store, &file).await?;
+    Ok(admin::GetFileResponse { file: Some(file) })
 }
 
 pub async fn update(
@@ -200,8 +201,9 @@ pub async fn list_file_versions(
         };
         let versions =
             records.store.in_time(records.store.list_file_versions(&file.id, before, rows)).await?;
+        let converted = view.versions_with_parts(&records.store, &file.id, &versions).await?;
         let keys = versions.iter().map(|version| version.number.to_be_bytes().to_vec());
-        page.extend(keys.zip(view.versions(&versions)));
+        page.extend(keys.zip(converted));
     }
     let (versions, next_page_token) = page.finish();
     Ok(admin::ListVersionsResponse { versions, next_page_token })
@@ -251,7 +253,8 @@ pub async fn watch_file_status(
     let permit = streams.acquire_permit(caller)?;
     let file = find(records, caller, &request.file).await?;
     // Smaller batches cost more, so a key that can only read must not close them.
-    if file.current.stored.content.is_none() && caller.needs(Scope::FilesUpload).is_ok() {
+    let is_unbatched = file.current.stored.content.is_none() && !file.current.is_split();
+    if is_unbatched && caller.needs(Scope::FilesUpload).is_ok() {
         records.store.hint_batch(&file.vault, BatchHint::Wait, file.changed_at_ms).await;
     }
     let (records, view, watcher) = (records.clone(), Arc::clone(view), caller.clone());
@@ -271,7 +274,8 @@ async fn stream_updates(
     loop {
         heads.mark_unchanged();
         let started = Instant::now();
-        let file = view.file(&find(records, caller, id.as_str()).await?);
+        let file = find(records, caller, id.as_str()).await?;
+        let file = view.file_with_parts(&records.store, &file).await?;
         let is_settled = view.is_in_final_state(&file);
         if sent.as_ref() != Some(&file) {
             sender.send(admin::WatchFileResponse { file: Some(file.clone()) }).await?;

@@ -14,10 +14,10 @@ use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES, vaults:
 
 use self::unstorable::PurchaseLimits;
 pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
-use super::{PriceModel, Publishing, plan::covers_requested_epochs};
+use super::{PriceModel, Publishing, estimate::SplitEstimate, plan::covers_requested_epochs};
 use crate::{
-    auth::Caller, files, ops::parse, records::Records, refusal::Refusal, uploads::UploadPipeline,
-    vaults,
+    auth::Caller, files, ops::parse, price::storage_units, records::Records, refusal::Refusal,
+    uploads::UploadPipeline, vaults,
 };
 
 /// Maximum number of files that the warnings of an estimate describe.
@@ -118,29 +118,53 @@ pub async fn estimate_cost(
     let batches = settings.is_none_or(|it| it.batches);
     let owner = vault.as_ref().map_or(OwnerKey::NONE, |vault| vault.owner_key());
     let mut costs = Vec::new();
+    let mut splits = Vec::new();
+    let uses_walrus = settings.is_none_or(|it| it.backend.is_empty());
+    let part_size = if uses_walrus { publishing.0.uploads.part_size.bytes() } else { 0 };
+    let blob_cost = |length| {
+        storage_units(publishing.0.encoding, length).saturating_mul(price.unit_frost(epochs))
+    };
     for (blob, sizes) in &groups {
+        let mut whole = Vec::new();
+        for &size in sizes {
+            match SplitEstimate::new(stored_size(vault.as_ref(), size), part_size, blob_cost) {
+                Some(split) => splits.push(split),
+                None => whole.push(size),
+            }
+        }
+        if whole.is_empty() {
+            continue;
+        }
         costs.extend(match blob {
-            None => publishing.estimate(price, sizes, batches, epochs),
+            None => publishing.estimate(price, &whole, batches, epochs),
             Some(blob) => {
                 let sizes = store.in_turn(owner, store.in_time(store.content_sizes(blob))).await?;
                 publishing.estimate(price, &sizes, sizes.len() > 1, epochs)
             }
         });
     }
-    let cost = costs.iter().copied().fold(0, u64::saturating_add);
+    let split_costs = splits.iter().map(|split| split.cost());
+    let cost = costs.iter().copied().chain(split_costs).fold(0, u64::saturating_add);
     let largest_cost = costs.iter().copied().max().unwrap_or(0);
     let warnings =
         unstorable_warnings(publishing, caller, vault.as_ref(), epochs, &new_files, largest_cost)
             .await?;
     Ok(admin::EstimateCostResponse {
-        cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),
-        blobs: costs.len() as u64,
+        cost_frost: uses_walrus.then_some(cost),
+        blobs: splits.iter().map(|it| it.parts).fold(costs.len() as u64, u64::saturating_add),
         files: groups.values().flatten().count() as u64,
         bytes: groups.into_values().flatten().fold(0, u64::saturating_add),
         warnings,
         max_file_bytes,
         oversized_files,
     })
+}
+
+/// Returns the size of a file after the vault's server-side encryption, if it has any.
+fn stored_size(vault: Option<&Vault>, size: u64) -> u64 {
+    let is_encrypted = vault.is_some_and(|vault| vault.settings.server_side_encryption);
+    // The size comes from the request, and must not overflow.
+    if is_encrypted && size > 0 { ciphertext_len(size.min(u64::MAX / 2)) } else { size }
 }
 
 /// Returns the warnings that uploading these files would give. Without a vault, they are for a new site of the caller.
@@ -159,12 +183,8 @@ async fn unstorable_warnings(
         None => vaults::ops::resolve_owner(caller, String::new()).unwrap_or_default(),
     };
     let limits = PurchaseLimits::load(publishing, &owner, epochs).await?;
-    let is_encrypted = vault.is_some_and(|vault| vault.settings.server_side_encryption);
-    let mut all = files.iter().filter_map(|file| {
-        let size =
-            if is_encrypted && file.size > 0 { ciphertext_len(file.size) } else { file.size };
-        limits.warning(&file.name, size)
-    });
+    let mut all =
+        files.iter().filter_map(|file| limits.warning(&file.name, stored_size(vault, file.size)));
     let mut warnings: Vec<String> = all.by_ref().take(MAX_WARNINGS).collect();
     let omitted = all.count();
     if omitted > 0 {

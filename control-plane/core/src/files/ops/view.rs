@@ -4,8 +4,15 @@ use std::{iter, sync::Arc};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_config::{Config, Sites};
-use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
-use wcdn_store::files::model::{File, Version};
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{self as admin, VersionState},
+};
+use wcdn_store::{
+    Store, StoreError,
+    files::model::{File, FileId, Version},
+    publishing::split::SplitPart,
+};
 
 use crate::{
     committee::CommitteeTracker,
@@ -30,6 +37,7 @@ pub struct FileView {
     /// Storage term of an upload for which neither the uploader nor the vault sets one.
     default_epochs: u32,
     quilt_bytes: u64,
+    part_size: u64,
     serves_pending: bool,
     sites: Sites,
 }
@@ -54,6 +62,7 @@ impl FileView {
             default_epochs: config.storing.epochs,
             serves_pending: config.uploads.serve_pending,
             quilt_bytes: config.storing.quilt_bytes.bytes(),
+            part_size: config.uploads.part_size.bytes(),
             sites: config.sites.clone(),
         }
     }
@@ -95,6 +104,7 @@ impl FileView {
             },
             ends_at_ms: expires_at_ms.filter(|_| uses_walrus).unwrap_or(0),
             batch_bytes: self.quilt_bytes,
+            part_size: if uses_walrus { self.part_size } else { 0 },
             serves_pending: self.serves_pending && self.nodes.sessions.all_serve_pending_files(),
         }
     }
@@ -110,11 +120,41 @@ impl FileView {
 
     pub fn versions(&self, versions: &[Version]) -> Vec<admin::Version> {
         let edges = self.edge_urls();
-        versions.iter().map(|version| self.version_with_urls(version, &edges)).collect()
+        versions.iter().map(|version| self.version_with_urls(version, &[], &edges)).collect()
+    }
+
+    /// Converts a file, and lists its parts if it is split.
+    pub(crate) async fn file_with_parts(
+        &self,
+        store: &Store,
+        file: &File,
+    ) -> Result<admin::File, StoreError> {
+        let parts = load_parts(store, &file.id, &file.current).await?;
+        Ok(self.convert_file(file, &parts, &self.edge_urls()))
+    }
+
+    /// Converts versions of one file, and lists the parts of those that are split.
+    pub(super) async fn versions_with_parts(
+        &self,
+        store: &Store,
+        file: &FileId,
+        versions: &[Version],
+    ) -> Result<Vec<admin::Version>, StoreError> {
+        let edges = self.edge_urls();
+        let mut converted = Vec::with_capacity(versions.len());
+        for version in versions {
+            let parts = load_parts(store, file, version).await?;
+            converted.push(self.version_with_urls(version, &parts, &edges));
+        }
+        Ok(converted)
     }
 
     pub(super) fn file_with_urls(&self, file: &File, edges: &EdgeUrls) -> admin::File {
-        let current = self.version_with_urls(&file.current, edges);
+        self.convert_file(file, &[], edges)
+    }
+
+    fn convert_file(&self, file: &File, parts: &[SplitPart], edges: &EdgeUrls) -> admin::File {
+        let current = self.version_with_urls(&file.current, parts, edges);
         // The name of a trashed file does not resolve.
         let path = (file.trashed_at_ms == 0).then(|| named_url_path(file));
         let served_path = path.as_deref().filter(|_| !current.needs_pin);
@@ -144,13 +184,24 @@ impl FileView {
         Some([root.strip_suffix('/')?, encode_segments(path.split('/').skip(1)).as_str()].concat())
     }
 
-    fn version_with_urls(&self, version: &Version, edges: &EdgeUrls) -> admin::Version {
+    fn version_with_urls(
+        &self,
+        version: &Version,
+        parts: &[SplitPart],
+        edges: &EdgeUrls,
+    ) -> admin::Version {
         let stored = &version.stored;
         let content_id = stored.content.map(|content| content.to_string()).unwrap_or_default();
         // There are no URLs until the content ID is known.
         let path = stored.content.map(|content| format!("/cdn/{content}"));
         let names_only = edges.restrictions.names_only;
-        let needs_pin = edges.restrictions.needs_pin(&self.log, stored.content);
+        let split = version.is_split();
+        let lacks_pin = |content| edges.restrictions.needs_pin(&self.log, content);
+        let needs_pin = if split && stored.state == VersionState::Certified {
+            parts.iter().any(|part| lacks_pin(Some(ContentId::Blob(part.blob))))
+        } else {
+            lacks_pin(stored.content)
+        };
         let is_usable = !names_only && !needs_pin && !version.has_server_side_encryption();
         let usable_path = path.as_deref().filter(|_| is_usable);
         admin::Version {
@@ -180,6 +231,8 @@ impl FileView {
             cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
             content_id,
             n_shards: self.n_shards.into(),
+            split,
+            parts: parts.iter().map(convert_part).collect(),
         }
     }
 
@@ -202,6 +255,27 @@ impl FileView {
 
     pub(crate) fn base_urls(&self) -> BaseUrls {
         BaseUrls::of(&self.nodes)
+    }
+}
+
+async fn load_parts(
+    store: &Store,
+    file: &FileId,
+    version: &Version,
+) -> Result<Vec<SplitPart>, StoreError> {
+    if !version.is_split() {
+        return Ok(Vec::new());
+    }
+    Box::pin(store.in_time(store.split_parts(file, version.number))).await
+}
+
+fn convert_part(part: &SplitPart) -> admin::VersionPart {
+    admin::VersionPart {
+        blob_id: part.blob.to_string(),
+        offset: part.offset,
+        size: part.length,
+        state: part.state.into(),
+        end_epoch: part.end_epoch,
     }
 }
 

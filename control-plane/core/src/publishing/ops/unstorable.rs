@@ -1,4 +1,5 @@
 //! Warnings for files that no amount of waiting gets onto Walrus, because they exceed a whole daily budget or the publishers' limit.
+//! The limits apply to each part of a split file, which gets a warning if its parts need the budgets of several days.
 //!
 //! A warning never states a budget: the uploader may be a tenant, or a member of another tenant's vault.
 
@@ -6,7 +7,7 @@ use wcdn_proto::{ByteSize, pb::admin::v1::VersionState};
 use wcdn_store::{StoreError, files::model::File, vaults::model::Vault};
 use wcdn_walrus::Encoding;
 
-use crate::publishing::{PriceModel, Publishing};
+use crate::publishing::{PriceModel, Publishing, estimate::SplitEstimate};
 
 const FROST_PER_WAL: u64 = 1_000_000_000;
 
@@ -17,6 +18,7 @@ const MIN_CHECKED_OBJECT_BYTES: u64 = 1 << 20;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PurchaseLimits {
     max_blob: ByteSize,
+    part_size: u64,
     /// Daily budgets in FROST.
     owner_budget: u64,
     deployment_budget: u64,
@@ -46,6 +48,7 @@ impl PurchaseLimits {
         };
         Ok(Self {
             max_blob: context.config.max_blob,
+            part_size: context.uploads.part_size.bytes(),
             owner_budget,
             deployment_budget,
             price: PriceModel::new(observed_price),
@@ -56,12 +59,47 @@ impl PurchaseLimits {
 
     /// Returns the warning for a file of `size` stored bytes, if it exceeds a limit. The name of a deploy's file is empty.
     pub(super) fn warning(&self, name: &str, size: u64) -> Option<String> {
-        let problem = self.problem(size)?;
+        let split = SplitEstimate::new(size, self.part_size, |length| self.cost(length));
+        let outcome = match split {
+            None => format!("cannot be stored on Walrus: {}", self.problem(size)?),
+            Some(split) => self.split_outcome(split)?,
+        };
         let file = match name {
             "" => format!("a file of {}", ByteSize::new(size)),
             name => format!("{:?}", String::from_iter(name.chars().take(200))),
         };
-        Some(format!("{file} cannot be stored on Walrus: {problem}"))
+        Some(format!("{file} {outcome}"))
+    }
+
+    /// Describes why a split file is stored late or never, as the rest of a sentence about the file.
+    fn split_outcome(&self, split: SplitEstimate) -> Option<String> {
+        if exceeds(self.part_size, self.max_blob.bytes()) {
+            return Some(format!(
+                "cannot be stored on Walrus: the publishers accept at most {}; ask an operator to \
+                 lower uploads.part_size",
+                self.max_blob
+            ));
+        }
+        if let Some(problem) = self.budget_problem(split.part_cost) {
+            return Some(format!("has a part that cannot be stored on Walrus: {problem}"));
+        }
+        let budgets = [self.owner_budget, self.deployment_budget];
+        let budget = budgets.into_iter().filter(|budget| *budget > 0).min()?;
+        let wait = match split.days_of_waiting(budget) {
+            0 => return None,
+            1 => "1 day".to_owned(),
+            days => format!("{days} days"),
+        };
+        let holder = if budget == self.owner_budget { "its owner's" } else { "the deployment's" };
+        Some(format!(
+            "will take at least {wait} to store on Walrus: its {} parts cost more than {holder} \
+             daily storage budget; to store it sooner, ask an operator to raise the budget",
+            split.parts
+        ))
+    }
+
+    fn cost(&self, length: u64) -> u64 {
+        self.price.estimate(self.encoding.encoded_len(length).unwrap_or(u64::MAX), self.epochs)
     }
 
     fn problem(&self, size: u64) -> Option<String> {
@@ -76,8 +114,7 @@ impl PurchaseLimits {
                 self.max_blob
             ));
         }
-        let encoded = self.encoding.encoded_len(size).unwrap_or(u64::MAX);
-        self.budget_problem(self.price.estimate(encoded, self.epochs))
+        self.budget_problem(self.cost(size))
     }
 
     /// Returns the warning for a quilt that costs `frost`, if it exceeds a budget.
@@ -169,6 +206,7 @@ mod tests {
     fn limits(owner_budget: u64, deployment_budget: u64) -> PurchaseLimits {
         PurchaseLimits {
             max_blob: ByteSize::mib(100),
+            part_size: 0,
             owner_budget,
             deployment_budget,
             price: PriceModel::default(),
@@ -185,6 +223,21 @@ mod tests {
         assert!(owner.contains("0.1650 WAL, which is more than its owner's"), "{owner}");
         let deployment = limits(0, SMALL_BLOB_FROST - 1).warning("a", 17).unwrap();
         assert!(deployment.ends_with("raise storing.max_frost_per_day"), "{deployment}");
+    }
+
+    #[test]
+    fn limits_apply_to_each_part_of_a_split_file() {
+        let part_cost = limits(0, 0).cost(100 << 20);
+        let warning = |budget, mib: u64| {
+            let limits = PurchaseLimits { part_size: 100 << 20, ..limits(budget, 0) };
+            limits.warning("a", mib << 20).unwrap_or_default()
+        };
+        assert_eq!(warning(0, 2_048), "");
+        assert_eq!(warning(2 * part_cost, 200), "");
+        assert_eq!(warning(2 * part_cost - 1, 101), "");
+        assert!(warning(2 * part_cost, 201).contains("at least 1 day to store"));
+        assert!(warning(2 * part_cost - 1, 500).contains("at least 4 days to store"));
+        assert!(warning(part_cost - 1, 200).contains("has a part that cannot be stored"));
     }
 
     #[test]

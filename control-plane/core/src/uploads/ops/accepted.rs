@@ -33,7 +33,7 @@ impl AcceptedFiles {
     /// Adds a file that was just stored.
     pub fn push(&mut self, view: &FileView, caller: &Caller, file: &File) {
         self.versions.push(UploadedVersion::from_file(file));
-        if file.current.stored.content.is_none() {
+        if file.current.stored.content.is_none() && !file.current.is_split() {
             self.unbatched_in = Some(file.vault.clone());
         }
         if self.snapshot_bytes < page::MAX_PAGE_BYTES {
