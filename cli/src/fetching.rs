@@ -16,7 +16,7 @@ use age::Decryptor;
 use futures_util::future::select_ok;
 use http::Uri;
 use tokio::{net::TcpStream, task::spawn_blocking, time::timeout};
-use wcdn_proto::pb::admin::v1::{File, VersionState};
+use wcdn_proto::pb::admin::v1::{File, GetFileRequest, VersionPart, VersionState};
 
 pub(crate) use self::signed::SigningScope;
 use self::{
@@ -25,7 +25,7 @@ use self::{
     verify::VerifyingDownloader,
 };
 use crate::{
-    client::Client,
+    client::{Admin, Client},
     encryption::{VaultKey, unlock_with_identity},
     failure::{Failure, FetchError},
 };
@@ -89,14 +89,19 @@ impl FileDownloader {
         mut writer: W,
     ) -> Result<W, Failure> {
         let name = format!("{}/{}", file.vault, file.name);
-        let current = file.current.clone().unwrap_or_default();
+        let mut current = file.current.clone().unwrap_or_default();
+        // An imported split file is verified by its parts, which a file list omits.
+        if current.split && current.digest.is_empty() && current.parts.is_empty() {
+            current.parts = Box::pin(fetch_parts(client, file)).await?;
+        }
         if !self.keys.contains_key(&file.vault_id) {
             let keys = unlock_with_identity(client, &file.vault_id).await?;
             self.keys.insert(file.vault_id.clone(), keys);
         }
         let keys = self.keys.get(&file.vault_id).cloned().flatten();
         if self.nearest.is_none() {
-            self.nearest = probe_nearest_region(&current.urls).await;
+            let urls = if current.split { &file.urls } else { &current.urls };
+            self.nearest = probe_nearest_region(urls).await;
         }
         let is_pending = matches!(current.state(), VersionState::Received | VersionState::Storing);
         let pending_message = || {
@@ -108,8 +113,8 @@ impl FileDownloader {
         let mut urls = self.urls_nearest_first(&current.urls);
         // Edges serve a version that has never been on Walrus only by name.
         let mut is_only_named = false;
-        if current.server_side_encryption {
-            // Its blob URLs return ciphertext.
+        if current.server_side_encryption || current.split {
+            // Its blob URLs return ciphertext, or it has none.
             let signed = self.signer.urls(client, file).await?;
             (urls, is_only_named) = (self.urls_nearest_first(&signed), true);
         } else if is_pending
@@ -163,7 +168,7 @@ impl FileDownloader {
         result.map(|()| writer).map_err(|attempt_error| match attempt_error {
             DownloadAttemptError::Unwritable(cause) => Failure::Output(cause),
             DownloadAttemptError::Transfer(cause)
-                if is_pending && current.server_side_encryption =>
+                if is_pending && (current.server_side_encryption || current.split) =>
             {
                 FetchError::NotServed { file: name, problem: format!("{cause}; {problem}") }.into()
             }
@@ -200,6 +205,12 @@ impl FileDownloader {
         urls.sort_by_key(|(region, _)| Some(*region) != self.nearest.as_ref());
         urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect()
     }
+}
+
+async fn fetch_parts(client: &mut Client, file: &File) -> Result<Vec<VersionPart>, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
+    let response = client.call("the file", GetFileRequest { file: file.id.clone() }, rpc).await?;
+    Ok(response.file.and_then(|file| file.current).unwrap_or_default().parts)
 }
 
 /// The failure of one download attempt.

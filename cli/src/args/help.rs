@@ -149,7 +149,7 @@ JSON output:
 pub(super) const EXPORT: &str = "\
 List columns:
   vault, name, version, current, status, blobId, size, contentType, tags, metadata, uploadedAt, uploadedBy, endEpoch, endsAt, \
-  fileId, encryption
+  fileId, encryption, parts
 
 JSON output with --catalog:
   {files, incompleteFiles}";

@@ -65,24 +65,28 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Command
     Ok(CommandOutcome::Done)
 }
 
-/// Returns whether an ID, or the quilt that contains it, is blocked; `false` if the API key cannot find out.
-pub(super) async fn is_blocked(client: &mut Client, id: &str) -> bool {
-    let Ok(content) = id.parse::<ContentId>() else { return false };
+/// Returns whether one of the IDs, or the quilt that contains it, is blocked; `false` if the API key cannot find out.
+pub(super) async fn is_any_blocked(client: &mut Client, ids: &[&str]) -> bool {
+    let contents: Vec<ContentId> = ids.iter().filter_map(|id| id.parse().ok()).collect();
+    let Some(first) = contents.first() else { return false };
     // A rejected request would be audited as `key.refused`, which can fire an alert.
     let scopes = global_scopes(client).await.unwrap_or(Scopes::NONE);
     if !scopes.has(Scope::BlocksRead) {
         return false;
     }
-    let blob = content.blob().to_string();
+    let blobs: Vec<String> = contents.iter().map(|content| content.blob().to_string()).collect();
     let request = ListBlocksRequest { page_size: PAGE, page_token: String::new() };
     let rpc = async |admin: &mut Admin, request| admin.list_blocks(request).await;
     let Ok(page) = client.call(WHAT, request, rpc).await else { return false };
-    let is_listed = page.blocks.iter().any(|block| block.id == id || block.id == blob);
+    let is_listed = page
+        .blocks
+        .iter()
+        .any(|block| ids.contains(&block.id.as_str()) || blobs.contains(&block.id));
     if is_listed || page.next_page_token.is_empty() || !scopes.has(Scope::CacheRead) {
         return is_listed;
     }
     // A denylist can have millions of entries. `Explain` looks up one, but waits for every node.
-    let request = ExplainRequest { id: id.to_owned() };
+    let request = ExplainRequest { id: first.to_string() };
     let rpc = async |admin: &mut Admin, request| admin.explain(request).await;
     client.call("explain", request, rpc).await.is_ok_and(|found| found.blocked)
 }

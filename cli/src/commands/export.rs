@@ -153,7 +153,8 @@ async fn add_versions_to_manifest(
     file: &File,
 ) -> Result<(), Failure> {
     let mut versions = match (&file.current, file.versions) {
-        (Some(current), 1) => vec![current.clone()],
+        // A file list omits the parts of split files.
+        (Some(current), 1) if !current.split => vec![current.clone()],
         _ => files::fetch_versions(client, &file.id).await?,
     };
     let current = file.current.as_ref().map(|current| current.number);

@@ -186,8 +186,12 @@ async fn fetch_display_details(
     if output.is_json() || output.is_quiet() {
         return print::FileDisplayDetails::default();
     }
-    let id = file.current.as_ref().map_or("", |version| version.content_id.as_str());
-    let is_blocked = blocks::is_blocked(client, id).await;
+    let mut ids = Vec::new();
+    if let Some(version) = &file.current {
+        ids.extend((!version.split).then_some(version.content_id.as_str()));
+        ids.extend(version.parts.iter().map(|part| part.blob_id.as_str()));
+    }
+    let is_blocked = blocks::is_any_blocked(client, &ids).await;
     print::FileDisplayDetails {
         signed: signed::signed_url_hint_if_not_public(client, file).await,
         is_blocked,

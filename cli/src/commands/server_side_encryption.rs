@@ -37,8 +37,8 @@ pub(super) async fn export_key(
         let route = if is_patch { "by-quilt-patch-id/" } else { "" };
         output.remark(&format!("# aggregator path: /v1/blobs/{route}{id}"))?;
     } else {
-        output
-            .remark("# not on Walrus yet; run this command again later for the aggregator path")?;
+        output.remark("# no aggregator path: the version is not on Walrus yet, or is split")?;
+        output.remark("# `wcdn files show` prints its state and its parts")?;
     }
     output.line(&plain(&key.identity))?;
     Ok(CommandOutcome::Done)

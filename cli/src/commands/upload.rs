@@ -191,6 +191,7 @@ impl PreparedUpload {
         let files = self.inspection.assets.iter().chain(&self.inspection.pages);
         let names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
         estimate::check_limits(&estimate, &names)?;
+        self.check_quota(is_encrypted, vault.as_ref())?;
         self.decide(&risks, vault.as_ref())?;
         Ok(CommandOutcome::Done)
     }

@@ -41,6 +41,12 @@ pub(crate) enum FetchError {
         #[source]
         reason: SignedUrlFallbackError,
     },
+    #[error("cannot download {file}, which is stored in parts and is served only by name")]
+    Split {
+        file: String,
+        #[source]
+        reason: SignedUrlFallbackError,
+    },
     #[error("cannot decrypt {file}: {problem}")]
     Decrypt { file: String, problem: String },
     #[error("{} already exists; choose another path with --output", path.display())]

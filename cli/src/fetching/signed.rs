@@ -1,9 +1,9 @@
-//! Signed URLs for files with server-side encryption, and for edges that reject blob URLs (`content.only`).
+//! Signed URLs for split files, for files with server-side encryption, and for edges that reject blob URLs (`content.only`).
 
 use std::{
     collections::HashMap,
     fmt, io,
-    time::{Duration, SystemTime},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -16,10 +16,15 @@ use super::remote::is_content_restricted_error;
 use crate::{
     client::{Admin, Client},
     failure::{Failure, FetchError, SignedUrlFallbackError},
+    text::quoted,
 };
 
 /// How long a signed URL is reused. The control plane's default lifetime is one hour, which leaves time to resume a download.
 const SIGNED_URL_REUSE_TIME: Duration = Duration::from_secs(15 * 60);
+
+/// Size above which a download may outlast the default lifetime, and the lifetime that is requested for it.
+const LONG_DOWNLOAD_BYTES: u64 = 1 << 30;
+const LONG_DOWNLOAD_TTL: Duration = Duration::from_secs(23 * 3_600);
 
 /// Characters of a file name that are percent-encoded in a URL.
 const FILE_NAME_ENCODE_SET: &AsciiSet =
@@ -73,6 +78,11 @@ impl SignedUrlProvider {
             )
             .into());
         }
+        if version.size > LONG_DOWNLOAD_BYTES
+            && let Some(urls) = Box::pin(long_lived_urls(client, file)).await
+        {
+            return Ok(urls);
+        }
         let (path, suffix) = match self.scope {
             SigningScope::File => (file.name.clone(), String::new()),
             SigningScope::Vault => {
@@ -108,9 +118,26 @@ impl fmt::Debug for SignedUrlProvider {
     }
 }
 
+/// Signs URLs for a long download. Returns `None` if that fails, as it can for an API key that expires sooner.
+async fn long_lived_urls(client: &mut Client, file: &File) -> Option<HashMap<String, String>> {
+    let expiry = SystemTime::now().duration_since(UNIX_EPOCH).ok()? + LONG_DOWNLOAD_TTL;
+    let request = CreateLinkRequest {
+        vault: file.vault_id.clone(),
+        path: file.name.clone(),
+        until_ms: expiry.as_secs() * 1_000,
+        ..CreateLinkRequest::default()
+    };
+    let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
+    let urls = client.call("the signed URL", request, rpc).await.ok()?.urls;
+    (!urls.is_empty()).then_some(urls)
+}
+
 /// Explains why a download by signed URL failed. `cause` is `None` if the bytes failed verification.
 pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchError {
-    let id = file.current.as_ref().map(|version| version.content_id.clone()).unwrap_or_default();
+    let id = match &file.current {
+        Some(version) if !version.split => version.content_id.clone(),
+        _ => quoted(&format!("{}/{}", file.vault, file.name)),
+    };
     let reason = match cause {
         Some(cause) if is_content_restricted_error(&cause) => {
             SignedUrlFallbackError::Unpinned { id }
@@ -119,7 +146,7 @@ pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchErr
             true => SignedUrlFallbackError::EncryptedSiteRuleFile { id },
             false => SignedUrlFallbackError::SiteRuleFile { id },
         },
-        Some(cause) if is_encrypted(file) => {
+        Some(cause) if is_encrypted(file) || is_split(file) => {
             return FetchError::Transfer { file: format!("{}/{}", file.vault, file.name), cause };
         }
         Some(cause) => SignedUrlFallbackError::Failed(cause),
@@ -132,10 +159,15 @@ fn restricted_error(file: &File, reason: SignedUrlFallbackError) -> FetchError {
     let path = format!("{}/{}", file.vault, file.name);
     match is_encrypted(file) {
         true => FetchError::Encrypted { file: path, reason },
+        false if is_split(file) => FetchError::Split { file: path, reason },
         false => FetchError::Restricted { file: path, reason },
     }
 }
 
 fn is_encrypted(file: &File) -> bool {
     file.current.as_ref().is_some_and(|version| version.server_side_encryption)
+}
+
+fn is_split(file: &File) -> bool {
+    file.current.as_ref().is_some_and(|version| version.split)
 }

@@ -1,6 +1,7 @@
 //! Downloads that are verified here before any of their bytes is used.
 //!
 //! An uploaded file is compared with the control plane's BLAKE3 digest. An imported file has no digest, so its blob ID is computed.
+//! For an imported split file, the blob ID of each part is computed.
 //! A patch ID says nothing about the patch's bytes: the whole quilt is verified, and the file is cut out of it.
 
 use std::{
@@ -91,6 +92,9 @@ impl VerifyingDownloader {
         // An older control plane does not report the number of shards.
         let shards = u16::try_from(version.n_shards).unwrap_or(0);
         let encoding = Encoding::new(shards).unwrap_or(Encoding::PUBLIC);
+        if version.split {
+            return self.download_parts(remote, encoding, version);
+        }
         match version
             .content_id
             .parse()
@@ -120,7 +124,36 @@ impl VerifyingDownloader {
         encoding: Encoding,
         id: BlobId,
     ) -> Result<SpooledTempFile, DownloadAttemptError> {
-        let mut blob = self.download_to_temp_file(remote)?;
+        self.verify_blob(self.download_to_temp_file(remote)?, encoding, id)
+    }
+
+    /// Downloads a split file, and verifies each range against the blob ID of its part.
+    fn download_parts(
+        &self,
+        mut remote: EdgeReader,
+        encoding: Encoding,
+        version: &Version,
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let mut joined = self.new_temp_file();
+        let mut offset = 0_u64;
+        for part in &version.parts {
+            let id = part.blob_id.parse::<BlobId>().map_err(|_| DownloadAttemptError::Mismatch)?;
+            let range =
+                DownloadRange::Part { from: offset, to: Some(offset.saturating_add(part.size)) };
+            let blob = copy_range(&mut remote, range, self.new_temp_file())?;
+            let mut blob = self.verify_blob(blob, encoding, id)?;
+            blob.rewind().map_err(DownloadAttemptError::Unwritable)?;
+            offset += io::copy(&mut blob, &mut joined).map_err(DownloadAttemptError::Unwritable)?;
+        }
+        if offset == version.size { Ok(joined) } else { Err(DownloadAttemptError::Mismatch) }
+    }
+
+    fn verify_blob(
+        &self,
+        mut blob: SpooledTempFile,
+        encoding: Encoding,
+        id: BlobId,
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
         let length = blob.seek(SeekFrom::End(0)).map_err(DownloadAttemptError::Unwritable)?;
         let workspace = BlobIdWorkspace { blob, scratch: self.new_temp_file(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));

@@ -1,6 +1,6 @@
 //! The CLI's reports about renewal, and about files that exceed a size limit or a budget.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use wcdn_proto::ByteSize;
 use wcdn_tests::{bytes, uploader::fleet};
 
@@ -91,4 +91,45 @@ async fn a_dry_run_warns_about_a_batch_above_the_budget() {
     }
     let (_, stderr) = user.succeed("upload dist/ --vault media --dry-run").await;
     assert!(stderr.contains("a batch of these files cannot be stored on Walrus"), "{stderr}");
+}
+
+#[tokio::test]
+async fn a_file_above_the_publishers_limit_is_stored_listed_and_downloaded_in_parts() {
+    let (fleet, operator) = fleet(|topology| {
+        topology.regions = 1;
+        topology.max_body = 1 << 20;
+        topology.control.storing.max_blob = ByteSize::mib(1);
+        topology.control.uploads.part_size = ByteSize::mib(1);
+    })
+    .await;
+    let user = User::of(&fleet);
+    let read = |name: &str| std::fs::read(user.home.path().join(name)).unwrap();
+    let content = |seed| bytes(seed, (1 << 20) + 100);
+    user.write("video.bin", content(0));
+    operator.has_vault(json!({"name": "tiny", "maxBytes": 1_024})).await;
+    let rejected = user.run("upload video.bin --vault tiny --dry-run").await;
+    assert_eq!(rejected.status.code(), Some(1), "{rejected:?}");
+
+    user.succeed("vaults create media").await;
+    let (_, estimate) = user.succeed("upload video.bin --vault media --dry-run").await;
+    assert!(
+        estimate.contains("in 2 blobs") && !estimate.contains("cannot be stored"),
+        "{estimate}"
+    );
+    // The second export must notice the new version, although neither has a blob ID.
+    for seed in [1, 2] {
+        user.write("video.bin", content(seed));
+        user.succeed("upload video.bin --vault media --wait").await;
+        user.succeed("vaults export media --to copy --list list.csv").await;
+        assert!(read("copy/video.bin") == content(seed));
+        let file = operator.file("media%2Fvideo.bin").await;
+        assert!(file["split"] == true && file["blobId"].is_null() && file["blobUrl"].is_null());
+        let ids = [0, 1].map(|index| file["parts"][index]["blobId"].as_str().unwrap());
+        assert!(String::from_utf8(read("list.csv")).unwrap().contains(&ids.join(" ")));
+    }
+
+    user.succeed("vaults create safe --encrypted --recovery-file recovery").await;
+    user.succeed("upload video.bin --vault safe --encrypt --wait").await;
+    user.succeed("download safe/video.bin --output decrypted.bin").await;
+    assert!(read("decrypted.bin") == content(2));
 }

@@ -9,7 +9,7 @@ use std::{
 
 use serde::Serialize;
 use wcdn_proto::{
-    pb::admin::v1::{self as admin, Version},
+    pb::admin::v1::{self as admin, Version, VersionState},
     written::{escape_spreadsheet_formulas, visible_json},
 };
 
@@ -54,6 +54,8 @@ struct ManifestRow<'a> {
     file_id: &'a str,
     /// Set if the blob is ciphertext.
     encryption: Option<&'static str>,
+    /// The space-separated blob IDs of a split version, in order.
+    parts: Option<String>,
 }
 
 impl ManifestWriter {
@@ -106,6 +108,7 @@ impl ManifestWriter {
             ends_at: text::time(version.ends_at_ms).filter(|_| version.ends_at_ms > 0),
             file_id: &file.id,
             encryption,
+            parts: part_ids(version),
         };
         match &mut self.format {
             ManifestFormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
@@ -137,6 +140,13 @@ impl ManifestWriter {
             None => Ok(()),
         }
     }
+}
+
+/// Joins the blob IDs of a split version. An incomplete list is omitted, because it would look like a shorter file.
+fn part_ids(version: &Version) -> Option<String> {
+    let is_complete = matches!(version.state(), VersionState::Certified | VersionState::Expired);
+    let ids: Vec<&str> = version.parts.iter().map(|part| part.blob_id.as_str()).collect();
+    (version.split && is_complete).then(|| ids.join(" "))
 }
 
 #[cfg(test)]

@@ -65,7 +65,12 @@ impl ExportJournal {
 }
 
 fn entry_key(file: &admin::File) -> Hash {
-    let content = file.current.as_ref().map_or("", |current| &current.content_id);
+    let content = match &file.current {
+        // A split file has no content ID.
+        Some(current) if current.split => format!("{}@{}", file.id, current.number),
+        Some(current) => current.content_id.clone(),
+        None => String::new(),
+    };
     blake3::hash(format!("{content} {}", file.name).as_bytes())
 }
 

@@ -156,7 +156,12 @@ fn print_fields(
     let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
-    let regions = text::count(version.urls.len() as u64, "region");
+    let regions = match version.split {
+        // A file in the trash has no named URLs.
+        true => file.urls_by_name.len().max(version.served.len()),
+        false => version.urls.len(),
+    };
+    let regions = text::count(regions as u64, "region");
     let served = match extras.is_blocked {
         true => format!("0 of {regions}: the content is blocked, so edges return 451"),
         // Regions report only certified content. They serve a pending file by name.
@@ -213,6 +218,9 @@ fn print_fields(
     if version.server_side_encryption {
         output.line(&format!("{:<15} server-side", "encrypted"))?;
     }
+    if version.split {
+        return print_parts(output, version);
+    }
     if version.names_only || version.needs_pin {
         return Ok(());
     }
@@ -232,6 +240,23 @@ fn print_fields(
     Ok(())
 }
 
+fn print_parts(output: &Output, version: &json::Version) -> io::Result<()> {
+    let summary = match version.status.as_str() {
+        "received" | "storing" | "failed" => {
+            "the list of parts is incomplete until the file is certified"
+        }
+        _ if version.parts.is_empty() => "`wcdn files show` lists the parts",
+        _ => "the file has no blob URL",
+    };
+    output.line(&format!("{:<15} yes; {summary}", "split"))?;
+    for (index, part) in version.parts.iter().enumerate() {
+        let size = output.size(part.size);
+        let line = format!("part {:<10} {}  {}  {size}", index + 1, part.blob_id, part.status);
+        output.line(&text::plain(&line))?;
+    }
+    Ok(())
+}
+
 /// Returns why a version has not been renewed or stored; empty if it has no error.
 fn error(version: &Version) -> &str {
     if version.renewal_problem.is_empty() { &version.problem } else { &version.renewal_problem }
@@ -242,7 +267,7 @@ pub(in crate::commands) fn path(file: &File) -> String {
     format!("{}/{}", file.vault, file.name)
 }
 
-/// Returns a version's content ID, or a placeholder while a small file waits for its quilt.
+/// Returns a version's content ID, or a placeholder if it is split or waits for its quilt.
 pub(in crate::commands) fn blob(version: &Version) -> &str {
     if version.content_id.is_empty() { NOTHING } else { &version.content_id }
 }

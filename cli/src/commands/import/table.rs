@@ -80,6 +80,11 @@ pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
                 list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
             }
             Ok(row) => list.rows.push(row),
+            Err(_) if columns.is_split(&record) => {
+                let problem =
+                    "the file is split; use `wcdn vaults export` with --catalog or --to".to_owned();
+                list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
+            }
             Err(problem) => {
                 let problem = match index == 0 && !contains_id_like_text(&record) {
                     true => "no blob ID found; if this line is a header or a title, \

@@ -72,7 +72,13 @@ impl<'a> StoragePurchases<'a> {
         // A quilt has a column for each file, and some for its index.
         let capacity = usize::from(self.encoding.columns()) * 9 / 10;
         let (mut blobs, mut quilt) = (Vec::new(), (0, 0));
-        for size in versions.iter().map(|version| version.size) {
+        for version in versions {
+            let size = version.size;
+            if version.split && terms.part_size > 0 {
+                blobs.extend((0..size / terms.part_size).map(|_| terms.part_size));
+                blobs.extend(Some(size % terms.part_size).filter(|rest| *rest > 0));
+                continue;
+            }
             if !batch || size > terms.batch_bytes {
                 blobs.push(size);
                 continue;
@@ -123,6 +129,18 @@ mod tests {
         assert_eq!(describe(&[&paid, &open], None), "0.2000 WAL so far; not known yet for 1 file");
         assert!(describe(&[&open], None).starts_with("not known yet"));
         assert_eq!(describe(&[], terms(false)), "0.0000 WAL; all content was already stored");
+    }
+
+    #[test]
+    fn a_split_file_is_estimated_per_part() {
+        let split = Version { split: true, ..version(1, 200 << 20, VersionState::Storing, 0) };
+        let halves = [2, 3].map(|digest| version(digest, 100 << 20, VersionState::Storing, 0));
+        let terms = UploadTerms { part_size: 100 << 20, ..terms(true).unwrap() };
+        let purchases = StoragePurchases::new(halves.iter(), Some(terms));
+        assert_eq!(
+            purchases.estimate_cost(&[&split], terms, true),
+            purchases.estimate_cost(&purchases.versions, terms, true)
+        );
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The checks of an upload that depend on its vault.
 
-use wcdn_proto::pb::admin::v1::Vault;
+use wcdn_proto::{ByteSize, pb::admin::v1::Vault};
 
 use super::{
     PreparedUpload,
@@ -10,7 +10,7 @@ use super::{
 use crate::{
     client::Client,
     commands::files::signed,
-    encryption::fetch_vault_secrets,
+    encryption::{FileEncryptor, fetch_vault_secrets},
     failure::{Failure, UploadError},
     output::complain,
 };
@@ -34,6 +34,37 @@ impl PreparedUpload {
         match is_encrypted {
             true => Ok(()),
             false => Err(UploadError::NotEncrypted { vault: name.clone() }.into()),
+        }
+    }
+
+    /// Fails a dry run if a file exceeds the vault's whole quota. Only the upload can tell whether the free space is enough.
+    pub(super) fn check_quota(
+        &self,
+        is_end_to_end: bool,
+        vault: Option<&Vault>,
+    ) -> Result<(), Failure> {
+        let Some(vault) = vault.filter(|vault| vault.max_bytes > 0) else { return Ok(()) };
+        let quota = ByteSize::new(vault.max_bytes);
+        let files = &self.selection.files;
+        let mut failed = 0;
+        for file in files.values() {
+            let size = if is_end_to_end {
+                FileEncryptor::ciphertext_len(file.size())
+            } else {
+                file.size()
+            };
+            if size > vault.max_bytes {
+                complain(&format!(
+                    "{}: the file exceeds the vault's quota of {quota}; raise it with \
+                     `wcdn vaults update`",
+                    file.name
+                ));
+                failed += 1;
+            }
+        }
+        match failed {
+            0 => Ok(()),
+            _ => Err(Failure::NotAll { failed, of: files.len(), what: "files would be rejected" }),
         }
     }
 

@@ -11,7 +11,7 @@ use crate::{
     commands::files::print::path,
     failure::Failure,
     progress::Progress,
-    text::count,
+    text::{bytes, count},
 };
 
 const CALL_LABEL: &str = "the file";
@@ -217,10 +217,19 @@ impl TrackedFiles<'_> {
         let line = format!("{settled} of {} finished", count(total, "file"));
         let Some(file) = self.pending.first().map(|index| &self.files[*index]) else { return line };
         let current = file.current.clone().unwrap_or_default();
+        let stored_parts = current.parts.iter().filter(|it| it.state() == VersionState::Certified);
+        let stored_bytes: u64 = stored_parts.map(|part| part.size).sum();
         let status = match current.state() {
             VersionState::Certified => {
-                let regions = count(current.urls.len() as u64, "region");
+                let regions = count(regional_urls(file).len() as u64, "region");
                 format!("stored on Walrus, and available in {} of {regions}", current.served.len())
+            }
+            _ if stored_bytes > 0 => {
+                let stored = format!("{} of {} stored", bytes(stored_bytes), bytes(current.size));
+                match current.problem.as_str() {
+                    "" => stored,
+                    problem => format!("{stored}; {problem}"),
+                }
             }
             _ if current.problem.is_empty() => "waiting to be stored on Walrus".to_owned(),
             _ => current.problem,
@@ -237,10 +246,15 @@ pub(super) fn is_in_progress(file: &File) -> bool {
     matches!(version_state(file), VersionState::Received | VersionState::Storing)
 }
 
+/// Returns a URL for each region that should serve the file. A split file has only named URLs.
+fn regional_urls(file: &File) -> &HashMap<String, String> {
+    file.current.as_ref().filter(|it| !it.split).map_or(&file.urls, |current| &current.urls)
+}
+
 /// Whether a file is served in every region, or never will be.
 pub(super) fn is_settled(file: &File) -> bool {
     match file.current.as_ref().filter(|it| it.state() == VersionState::Certified) {
-        Some(current) => current.urls.keys().all(|region| current.served.contains(region)),
+        Some(current) => regional_urls(file).keys().all(|region| current.served.contains(region)),
         None => !is_in_progress(file),
     }
 }

@@ -38,6 +38,7 @@ pub(super) struct ColumnLayout {
     /// Set only for an export. Earlier releases wrote no `encryption` column.
     size: Option<usize>,
     encryption: Option<usize>,
+    parts: Option<usize>,
     /// Number of cells in the header, if there is one.
     header_width: Option<usize>,
     /// Whether spaces around a name belong to it, as they do in an export.
@@ -100,6 +101,7 @@ impl ColumnLayout {
             media_type,
             size: export_column("size"),
             encryption: export_column("encryption"),
+            parts: export_column("parts"),
             header_width: Some(header.len()),
             keeps_whitespace: is_export,
         }
@@ -204,6 +206,12 @@ impl ColumnLayout {
             true => !cell.is_empty(),
             false => has_extension(cell) && !cell.contains("://"),
         })
+    }
+
+    /// Whether an export lists parts for the row.
+    pub(super) fn is_split(&self, record: &StringRecord) -> bool {
+        let cell = self.parts.and_then(|index| record.get(index));
+        cell.is_some_and(|parts| !parts.is_empty())
     }
 
     /// Whether an export marks the row's content as ciphertext.
