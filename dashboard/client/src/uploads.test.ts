@@ -32,6 +32,16 @@ it("polls until every region serves the file", async () => {
   expect((await client.upload("v", "x", "n", { wait: 600 })).served).toEqual(["eu", "us"]);
 });
 
+it("polls until every region serves a split file", async () => {
+  const split = { split: true, urls: {}, urlsByName: { eu: "", us: "" } };
+  const bodies = [
+    { files: [{ ...file("certified", []), ...split }] },
+    { ...file("certified"), ...split },
+  ];
+  const client = new Client({ fetch: async () => Response.json(bodies.shift()) });
+  expect((await client.upload("v", "x", "n", { wait: 600 })).served).toEqual(["eu", "us"]);
+});
+
 it("rejects streams, promises and other objects before any request", async () => {
   let requests = 0;
   const client = new Client({ fetch: async () => Response.json(requests++) });

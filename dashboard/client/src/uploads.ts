@@ -101,7 +101,9 @@ export function checkContent(content: unknown): void {
 function isServed(file: File): boolean {
   if (file.status === "failed" || file.status === "expired") throw new UploadFailed(file);
   if (file.status !== "certified") return false;
-  return Object.keys(file.urls).every((region) => file.served.includes(region));
+  // A split file has no blob URLs.
+  const urls = file.split ? file.urlsByName : file.urls;
+  return Object.keys(urls).every((region) => file.served.includes(region));
 }
 
 export function isTransient(error: unknown): boolean {

@@ -3,6 +3,7 @@
 import { useApiQuery } from "@/api/calls";
 import { formatInlineName } from "@/format/escape";
 import { fileLabel } from "@/format/files";
+import { FileParts } from "@/pages/files/parts";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
@@ -18,6 +19,20 @@ export function FileLookupView({ id }: { id: string }) {
   if (file?.blobId) {
     const isPatch = parseLookupTarget(file.blobId).kind === "patch";
     return <BlobLookupView id={file.blobId} isPatch={isPatch} file={file} />;
+  }
+  if (file?.split && (file.status === "certified" || file.status === "expired")) {
+    return (
+      <>
+        <PageHeader
+          name={shellWords.pages.explorer}
+          tone={file.status === "expired" ? "warn" : "ok"}
+          summary={statusText.split(formatInlineName(fileLabel(file)))}
+        />
+        <Panel>
+          <FileParts file={file} />
+        </Panel>
+      </>
+    );
   }
   if (file) {
     const hasFailed = file.status === "failed";

@@ -187,6 +187,7 @@ export const words = selectTranslation({
       matches: (count: number, isAll: boolean, searchText: string) =>
         `${isAll ? "" : "More than "}${plural(count, "# file matches", "# files match")} “${searchText}”`,
       noMatch: (searchText: string) => `No files match “${searchText}”`,
+      split: (name: string) => `${name} is split into several blobs`,
       notStored: (name: string) => `${name} is not stored on Walrus yet`,
       failed: (name: string) => `${name} could not be stored on Walrus`,
       blocked: (name: string) => `${name} is blocked`,

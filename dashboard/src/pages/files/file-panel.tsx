@@ -24,6 +24,7 @@ import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { EditFileDialog } from "./file-dialog";
 import { SignedUrlDialog, toSigningTarget } from "./link-dialog";
+import { FileParts } from "./parts";
 import { RetryButton } from "./retry";
 import { useUpdateSearchParams } from "./search";
 import { splitPath } from "./split-path";
@@ -138,6 +139,7 @@ function FileDetails({ file }: { file: File }) {
           )}
         </div>
       </PanelBody>
+      <FileParts file={file} />
       <FileVersions file={file} />
       {dialog === "link" && <SignedUrlDialog targets={[toSigningTarget(file)]} close={close} />}
       {dialog === "change" && <EditFileDialog file={file} close={close} />}

@@ -184,6 +184,10 @@ export const words = selectTranslation({
     rollbackFailed: "Could not change the current version",
     isCurrent: "Current",
     older: "Show older versions",
+    parts: {
+      stored: (count: number) => `Parts stored on Walrus: ${count}`,
+      hint: "This file is split into several blobs, so it has no blob URL.",
+    },
     versionsFoot:
       "A URL with the file's name serves the current version. A URL with a Walrus blob ID always serves the same version, and does not decrypt it.",
     link: "Create signed URL",

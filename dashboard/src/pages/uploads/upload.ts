@@ -57,11 +57,12 @@ export function isFailedOrExpired({ status }: Stored): boolean {
 }
 
 /** Returns the regions that should serve the file, and those that have fetched it. */
-export function regionCoverage({ urls, served }: Stored): {
+export function regionCoverage({ urls, urlsByName, split, served }: Stored): {
   all: string[];
   servedRegions: string[];
 } {
-  const all = Object.keys(urls).sort();
+  // A split file has no blob URLs.
+  const all = Object.keys(split ? urlsByName : urls).sort();
   return { all, servedRegions: all.filter((region) => served.includes(region)) };
 }
 

@@ -168,7 +168,11 @@ def is_served(file: File) -> bool:
     """Returns whether every region serves the file. Raises `UploadFailed` if none ever will."""
     if file["status"] in ("failed", "expired"):
         raise UploadFailed(file)
-    return file["status"] == "certified" and set(file["urls"]) <= set(file["served"])
+    if file["status"] != "certified":
+        return False
+    # A split file has no blob URLs.
+    urls = file["urlsByName"] if file.get("split") else file["urls"]
+    return set(urls) <= set(file["served"])
 
 
 def check_seconds(seconds: float) -> None:
