@@ -24,6 +24,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const DEFAULT_DISK_CACHE: ByteSize = ByteSize::mib(256);
 
+/// Body limit of the simulator's publisher while files are split, as in a new deployment.
+const PUBLISHER_MAX_BODY: ByteSize = ByteSize::mib(101);
+
 /// How often the control plane reads the simulated chain, so that it notices skipped epochs.
 const REFRESH_INTERVAL: Span = Span::secs(1);
 
@@ -52,7 +55,7 @@ Examples:
 
 const CONFIG_HELP: &str = "TOML file with edge settings to apply to every edge, in the format of \
     node/config.example.toml. Optional. It does not configure the control plane, and wcdn-dev \
-    sets each edge's ID, region and ports itself";
+    sets each edge's ID, region and ports itself. For upload limits, use --max-spool or --max-file";
 
 /// Run a complete WCDN network on this machine: edges in three regions, a control plane and a
 /// Walrus simulator.
@@ -96,6 +99,16 @@ struct Args {
     /// Size of each edge's memory cache. Defaults to cache.memory from --config, or the edge's default.
     #[arg(long, value_name = "SIZE")]
     memory_cache: Option<ByteSize>,
+    /// Store larger files as several blobs of this size (uploads.part_size); 0 disables splitting.
+    #[arg(long, value_name = "SIZE", default_value = "100MiB")]
+    part_size: ByteSize,
+    /// Disk space for uploads that are not on Walrus yet (uploads.max_spool). Defaults to 10GiB.
+    #[arg(long, value_name = "SIZE")]
+    max_spool: Option<ByteSize>,
+    /// Maximum size of an uploaded file (uploads.max_file). Defaults to half of --max-spool, or to
+    /// 100MiB without splitting.
+    #[arg(long, value_name = "SIZE")]
+    max_file: Option<ByteSize>,
     /// How long the Walrus simulator returns 404 for a newly stored blob, as real aggregators can.
     #[arg(long, value_name = "TIME", default_value = "0s")]
     visible_after: Span,
@@ -177,17 +190,14 @@ fn main() -> ExitCode {
             edges_per_region: args.edges_per_region,
             region_fills: args.region_fills,
             control_planes: args.control_planes,
-            data: args.data,
-            api_key: args.dev_key,
+            data: args.data.clone(),
+            api_key: args.dev_key.clone(),
             visible_after: args.visible_after.duration(),
             tusky_files: args.tusky_files,
             edge,
             ..Topology::default()
         };
-        // As deployments start theirs: it takes whatever can be uploaded.
-        let max_file =
-            topology.control.uploads.max_file.max(topology.control.s3.max_object).bytes();
-        topology.max_body = usize::try_from(max_file).unwrap_or(usize::MAX);
+        configure_uploads(&mut topology, &args);
         topology.enable_walrus_sites();
         // A build on the same host would otherwise starve the image workers.
         topology.edge.images.low_priority = false;
@@ -249,6 +259,21 @@ async fn skip_epochs(args: &SkipArgs) -> anyhow::Result<()> {
         tokio::time::sleep(EPOCH_PAUSE).await;
     }
     Ok(())
+}
+
+/// Applies the upload flags, and limits the simulator's publisher to the largest blob that they allow.
+fn configure_uploads(topology: &mut Topology, args: &Args) {
+    let uploads = &mut topology.control.uploads;
+    uploads.part_size = args.part_size;
+    uploads.max_spool = args.max_spool.unwrap_or(uploads.max_spool);
+    uploads.max_file = args.max_file.unwrap_or(uploads.max_file);
+    // A simulator that runs alone serves control planes that may not split files.
+    let max_body = if args.part_size.bytes() > 0 && args.command.is_none() {
+        args.part_size.max(PUBLISHER_MAX_BODY).bytes()
+    } else {
+        uploads.file_limit().max(topology.control.s3.object_limit(uploads))
+    };
+    topology.max_body = usize::try_from(max_body).unwrap_or(usize::MAX);
 }
 
 /// Applies the cache flags. Each edge uses a subdirectory of `cache.disk.path`.

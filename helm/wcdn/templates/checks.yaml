@@ -210,7 +210,12 @@
 {{- $setting := include "wcdn.controlPlane.largestSetting" . | fromJson }}
 {{- $settingName := splitList "." $setting.key | last }}
 {{- $memory := include "wcdn.mebibytes" .Values.publisher.resources.limits.memory | int64 }}
-{{- if and .Values.publisher.enabled (gt (mul 24 $largest) $memory) }}
+{{- if include "wcdn.controlPlane.partSize" . }}
+{{- $blob := include "wcdn.controlPlane.largestBlob" . | int64 }}
+{{- if and .Values.publisher.enabled (gt (mul 24 $blob) $memory) }}
+{{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but blobs of %d MiB need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit, or keep controlPlane.config.uploads.part_size within 100 MiB" .Values.publisher.resources.limits.memory (sub $blob 1) (mul 24 $blob)) }}
+{{- end }}
+{{- else if and .Values.publisher.enabled (gt (mul 24 $largest) $memory) }}
 {{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but files of %d MiB (controlPlane.config.%s) need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit or lower %s" .Values.publisher.resources.limits.memory (sub $largest 1) $setting.key (mul 24 $largest) $settingName) }}
 {{- end }}
 {{- if and $plane.enabled (not $plane.postgres.url) (not $plane.persistence.existingClaim) (not (include "wcdn.controlPlane.spoolClaim" .)) }}

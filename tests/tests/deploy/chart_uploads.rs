@@ -109,6 +109,14 @@ async fn a_token_is_made_when_a_publisher_is_added_and_stays() {
     assert!(!upgraded.contains("\n  jwt: "), "{upgraded}");
 }
 
+#[test]
+fn split_files_need_no_larger_publisher() {
+    let values = "controlPlane.config.uploads.part_size=100MiB,\
+                  controlPlane.config.uploads.max_file=2GiB";
+    let manifests = helm::template(4, &["--set", PUBLISHER, "--set", values]).unwrap();
+    assert!(manifests.contains("max_blob = \"101 MiB\""), "{manifests}");
+}
+
 /// A volume may have been made before there were uploads.
 #[test]
 fn a_small_volume_takes_small_files() {

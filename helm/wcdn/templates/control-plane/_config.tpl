@@ -29,10 +29,25 @@
 {{- add1 (include "wcdn.mebibytes" (include "wcdn.controlPlane.largestSetting" . | fromJson).size | int64) -}}
 {{- end }}
 
+{{/* uploads.part_size in MiB; empty if files are not split. */}}
+{{- define "wcdn.controlPlane.partSize" -}}
+{{- with include "wcdn.mebibytes" (dig "uploads" "part_size" 0 .Values.controlPlane.config) | int64 }}{{ . }}{{ end -}}
+{{- end }}
+
+{{/* The publisher's body limit in MiB. Small parts do not lower it, because renewals send older files whole. */}}
+{{- define "wcdn.controlPlane.largestBlob" -}}
+{{- with include "wcdn.controlPlane.partSize" . -}}
+{{- add1 (max 100 (int64 .)) -}}
+{{- else -}}
+{{- include "wcdn.controlPlane.largestFile" . -}}
+{{- end -}}
+{{- end }}
+
 {{/* The `key` and `size` of the setting that allows the largest file, and whether it `isSet` in the values. */}}
 {{- define "wcdn.controlPlane.largestSetting" -}}
 {{- $config := .Values.controlPlane.config -}}
 {{- $file := dig "uploads" "max_file" "" $config -}}
+{{- if eq (toString $file) "auto" }}{{ $file = "" }}{{ end -}}
 {{- $largest := dict "key" "uploads.max_file" "size" ($file | default "100 MiB") "isSet" (not (empty $file)) -}}
 {{- with and (include "wcdn.controlPlane.s3" . | fromJson).enabled (dig "s3" "max_object" "" $config) -}}
 {{- if gt (include "wcdn.mebibytes" . | int64) (include "wcdn.mebibytes" $largest.size | int64) -}}
@@ -60,7 +75,7 @@
 {{- $_ := set $storing "tokens" (concat $token ($storing.tokens | default list)) -}}
 {{- /* Other publishers may accept larger blobs than the region's own. */ -}}
 {{- if not (or $config.publisher (hasKey $storing "max_blob")) -}}
-{{- $_ := set $storing "max_blob" (printf "%s MiB" (include "wcdn.controlPlane.largestFile" .)) -}}
+{{- $_ := set $storing "max_blob" (printf "%s MiB" (include "wcdn.controlPlane.largestBlob" .)) -}}
 {{- end -}}
 {{- toJson (dict "publisher" (concat $own ($config.publisher | default list)) "storing" $storing) -}}
 {{- end }}
@@ -88,10 +103,17 @@
 {{- $_ := set $uploads "max_spool" (printf "%d MiB" $room) -}}
 {{- if lt $room 100 }}{{ $_ := set $uploads "max_file" (printf "%d MiB" $room) }}{{ end -}}
 {{- end -}}
+{{- $splits := include "wcdn.controlPlane.partSize" . -}}
 {{- if .Values.scanner.enabled -}}
+{{- /* The scanner receives whole files, and is sized for max_file. */ -}}
+{{- if and $splits (not $uploads.max_file) }}{{ $_ := set $uploads "max_file" "100 MiB" }}{{ end -}}
 {{- $_ := set $uploads "scanner" (printf "tcp://%s:3310" (include "wcdn.host" (dict "root" . "part" "scanner"))) -}}
 {{- end -}}
 {{- $given := deepCopy $values.config -}}
+{{- /* "auto" is the same as no value, so the chart's defaults apply. */ -}}
+{{- range $section, $key := dict "uploads" "max_file" "s3" "max_object" -}}
+{{- if eq (dig $section $key "" $given | toString) "auto" }}{{ $_ := unset (get $given $section) $key }}{{ end -}}
+{{- end -}}
 {{- if .Values.publisher.enabled -}}
 {{- $given = mustMergeOverwrite $given (include "wcdn.controlPlane.publishers" . | fromJson) -}}
 {{- end -}}
@@ -116,8 +138,8 @@
 {{- $s3 := include "wcdn.controlPlane.s3" . | fromJson -}}
 {{- if $s3.enabled -}}
 {{- $_ := set $own.listen "s3" (include "wcdn.everywhere" (dict "root" . "port" 4550 "values" $values)) -}}
-{{- /* The publisher's memory and the temporary volume are sized for max_file. */ -}}
-{{- $_ := set $own "s3" (dict "max_object" (dig "uploads" "max_file" ($uploads.max_file | default "100 MiB") $given)) -}}
+{{- /* Without splitting, the publisher's memory and the temporary volume are sized for max_file. */ -}}
+{{- $_ := set $own "s3" (dict "max_object" (dig "uploads" "max_file" ($uploads.max_file | default (empty $splits | ternary "100 MiB" "auto")) $given)) -}}
 {{- if $s3.existingSecret }}{{ $_ := set $own.s3 "key_file" "/run/secrets/s3/s3.key" }}{{ end -}}
 {{- end -}}
 {{- range $volume, $_ := include "wcdn.masterKey.secrets" . | fromJson -}}

@@ -118,7 +118,7 @@ spec:
         {{- /* With PostgreSQL, catalog segments pass through it too. A pod that exceeds the limit is evicted. */}}
         {{- $catalog := and $backup $values.postgres.url | empty | ternary 0 4096 }}
         - name: tmp
-          emptyDir: {sizeLimit: {{ add 256 $catalog (mul 12 (include "wcdn.controlPlane.largestFile" . | int64)) }}Mi}
+          emptyDir: {sizeLimit: {{ add 256 $catalog (mul 12 (include "wcdn.controlPlane.largestBlob" . | int64)) }}Mi}
         {{- end }}
         - name: state
           {{- if $values.postgres.url }}

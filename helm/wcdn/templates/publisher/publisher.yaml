@@ -59,7 +59,7 @@ spec:
             - name: PUBLISHER_JWT
               value: /run/secrets/publisher/jwt
             - name: PUBLISHER_MAX_BODY
-              value: {{ include "wcdn.controlPlane.largestFile" . | quote }}
+              value: {{ include "wcdn.controlPlane.largestBlob" . | quote }}
             - name: PUBLISHER_CLIENTS
               value: {{ $values.payers.count | quote }}
             - name: PUBLISHER_BALANCE
