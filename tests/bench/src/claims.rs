@@ -16,6 +16,7 @@ pub(crate) mod herd;
 pub(crate) mod huge;
 pub(crate) mod id;
 pub(crate) mod instructions;
+pub(crate) mod large_files;
 pub(crate) mod live_uploads;
 pub(crate) mod mainnet;
 pub(crate) mod memory;

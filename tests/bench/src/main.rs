@@ -149,6 +149,8 @@ enum Scenario {
     Uploads,
     /// Time until deploys are served with mainnet latency, their cost, and CPU time per small file.
     LiveUploads,
+    /// A split file, compared with one blob: its cost, the memory to store it, and a cold seek.
+    LargeFiles,
     /// Server-side encryption, compared with the same file unencrypted: TLS hits, a 1 GiB upload and a cold seek.
     Encryption,
     /// Resized images: a cached variant compared with a named hit, and hit latency during a resize storm.
@@ -228,6 +230,7 @@ impl Scenario {
             Self::Events => claims::events::measure,
             Self::Uploads => claims::uploads::measure,
             Self::LiveUploads => claims::live_uploads::measure,
+            Self::LargeFiles => claims::large_files::measure,
             Self::Encryption => claims::encryption::measure,
             Self::Resize => claims::resize::measure,
             Self::Variants => claims::variants::measure,

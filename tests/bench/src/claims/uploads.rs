@@ -3,6 +3,7 @@
 
 pub(super) mod huge;
 pub(super) mod plane;
+pub(super) mod split;
 mod tus;
 
 use std::time::Duration;

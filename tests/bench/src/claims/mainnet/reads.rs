@@ -5,6 +5,7 @@
 //! Four networks run concurrently, because reads mostly wait. Within a network, only one edge reads at a time.
 
 pub(crate) mod encrypted;
+pub(crate) mod split;
 
 use std::collections::HashMap;
 

@@ -48,7 +48,11 @@ pub(super) fn measure(runtime: &Runtime, mib: usize) -> anyhow::Result<Figures> 
 
 /// Uploads a file of `mib` MiB to a new control plane.
 pub(crate) fn send(runtime: &Runtime, mib: usize, is_encrypted: bool) -> anyhow::Result<Upload> {
-    let plane = Plane::start_with(runtime, is_encrypted)?;
+    send_to(&Plane::start_with(runtime, is_encrypted)?, mib)
+}
+
+/// Uploads a file of `mib` MiB under the name `huge`.
+pub(super) fn send_to(plane: &Plane, mib: usize) -> anyhow::Result<Upload> {
     let form = form(VAULT, "huge", &[]);
     let (begin, end) = form.split_at(form.len() - END.len());
     let head = format!(

@@ -56,8 +56,21 @@ impl Plane {
 
     /// Like [`Self::start`], with a choice of server-side encryption for the vault.
     pub(super) fn start_with(runtime: &Runtime, is_encrypted: bool) -> anyhow::Result<Self> {
-        let topology =
-            Topology { encoding: Encoding::PUBLIC, max_body: MOST_STORED, ..Topology::for_tests() };
+        Self::launch(runtime, is_encrypted, None)
+    }
+
+    /// Starts a control plane that splits files, and a publisher that accepts 1 MiB more than a part.
+    pub(super) fn start_splitting(runtime: &Runtime, part_mib: usize) -> anyhow::Result<Self> {
+        Self::launch(runtime, false, Some(part_mib))
+    }
+
+    fn launch(
+        runtime: &Runtime,
+        is_encrypted: bool,
+        part_mib: Option<usize>,
+    ) -> anyhow::Result<Self> {
+        let max_body = part_mib.map_or(MOST_STORED, |mib| (mib + 1) << 20);
+        let topology = Topology { encoding: Encoding::PUBLIC, max_body, ..Topology::for_tests() };
         let (shutdown, home) = (CancellationToken::new(), tempfile::tempdir()?);
         let here = [127, 0, 0, 1].into();
         let standin = runtime.block_on(walrus::start(&topology, here, shutdown.clone()))?;
@@ -67,6 +80,9 @@ impl Plane {
         fs::write(&config, text(home.path(), http, s3_port, admin, &publisher)?)?;
         let mut command = Command::new(sibling("wcdn-control-plane")?);
         command.args(["--log", "error", "--config"]).arg(config);
+        if let Some(mib) = part_mib {
+            command.env("WCDN_UPLOADS__PART_SIZE", format!("{mib} MiB"));
+        }
         let mut vault = json!({"name": VAULT});
         if is_encrypted {
             let master_key = home.path().join("master.key");
