@@ -171,6 +171,7 @@ pages! {
     security: "docs/security.md",
     uploads: "docs/guides/uploads.md",
     files: "docs/guides/files.md",
+    large_files: "docs/guides/large-files.md",
     renewal: "docs/guides/renewal.md",
     websites: "docs/guides/websites.md",
     custom_domains: "docs/guides/custom-domains.md",
