@@ -3,6 +3,7 @@
 mod blob;
 mod losses;
 mod page;
+pub(super) mod parts;
 mod totals;
 
 use serde_json::json;
@@ -135,6 +136,7 @@ impl Store {
                 // Their names may now resolve to a version that is still on Walrus, or to nothing. Those of recoverable rows keep their target.
                 names::enqueue_for_blobs(&mut tx, &expired).await?;
                 losses::record_expiry(&mut tx, &expired).await?;
+                parts::mark_recoverable(&mut tx, &expired).await?;
                 Ok(Commit(tx, expired))
             });
             let expired = batch.await?;
@@ -164,6 +166,7 @@ impl Store {
             .bind(last)
             .execute(&mut *tx)
             .await?;
+            parts::update_files(&mut tx, &[*blob]).await?;
             Ok(Commit(tx, ()))
         })
         .await

@@ -26,7 +26,8 @@ pub(crate) use is_live_version;
 macro_rules! is_deployed_version {
     () => {
         "EXISTS (SELECT 1 FROM deploy_files d CROSS JOIN deploys p WHERE d.name = f.name \
-         AND d.digest = COALESCE(r.plain_digest, b.digest) AND p.id = d.deploy AND p.vault = f.vault \
+         AND (b.split_of IS NOT NULL OR d.digest = COALESCE(r.plain_digest, b.digest)) \
+         AND p.id = d.deploy AND p.vault = f.vault \
          AND r.number = (SELECT MAX(s.number) FROM versions s CROSS JOIN blobs c \
          WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
          AND CASE WHEN c.length = 0 THEN 1 WHEN s.key_id IS NULL THEN 1 - p.encrypted \

@@ -5,7 +5,7 @@ use wcdn_proto::BlobId;
 use super::{
     budget::{self, ExceededBudget, Purchase},
     content_id_upper_bound,
-    expiry::{Cohort, RenewalProblem},
+    expiry::{Cohort, RenewalProblem, parts},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, db::states::with_states, jobs::FencingToken, now_ms, sql,
@@ -63,6 +63,8 @@ impl Store {
                 .execute(&mut *tx)
                 .await?;
             }
+            let blobs = Vec::from_iter(problems.iter().map(|(blob, ..)| *blob));
+            parts::update_files(&mut tx, &blobs).await?;
             Ok(Commit(tx, ()))
         })
         .await
@@ -75,7 +77,7 @@ impl Store {
         blob: &BlobId,
         is_missing: bool,
     ) -> Result<(), StoreError> {
-        let update = || {
+        self.transaction(fence, |mut tx| async {
             sqlx::query(
                 "UPDATE blobs SET missing = $1 WHERE content >= $2 AND content < $3 \
                  AND recoverable = 1 AND missing <> $1",
@@ -83,8 +85,12 @@ impl Store {
             .bind(i64::from(is_missing))
             .bind(blob.as_bytes().to_vec())
             .bind(content_id_upper_bound(blob))
-        };
-        self.execute(fence, update).await.map(drop)
+            .execute(&mut *tx)
+            .await?;
+            parts::update_files(&mut tx, &[*blob]).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Records the size of a blob or quilt that was stored before sizes were recorded, or only linked.

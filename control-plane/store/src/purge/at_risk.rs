@@ -129,7 +129,7 @@ fn select_renewing_vault(tx: &Tx) -> Statement {
     let mut select = Statement::new(
         tx,
         "SELECT v.name FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = b.id AND f.id = r.file AND v.id = f.vault",
+         WHERE r.blob = COALESCE(b.split_of, b.id) AND f.id = r.file AND v.id = f.vault",
     );
     select.push(IS_RENEWING_FILE_SQL);
     select

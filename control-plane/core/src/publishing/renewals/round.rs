@@ -1,5 +1,9 @@
 //! One renewal round: visits the blobs that are due in order of priority, and admits those that can be paid for.
 
+mod parts;
+
+use std::collections::BTreeSet;
+
 use futures_util::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::Mutex as AsyncMutex;
@@ -106,15 +110,29 @@ impl<'a> Round<'a> {
         let config = &self.leader.shared.config;
         let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan);
         let mut last = None;
+        let mut visited_parts = BTreeSet::new();
         while self.is_plan_current() {
             let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
             let page = store.retry_forever("list renewals", read_page).await;
             let mut blobs = page.renewals(config.epochs);
             blobs.retain(|blob| self.tier(cohort, blob) == tier);
             let mut tasks = Vec::new();
+            let split_files = page.split_files();
             for blob in blobs {
+                if visited_parts.contains(&blob.id) {
+                    continue;
+                }
                 let Some(due) = self.if_due(cohort, blob) else { continue };
-                tasks.extend(Box::pin(planner.add(due)).await);
+                match split_files.get(&due.blob.id) {
+                    Some(file) => tasks.extend(
+                        Box::pin(self.plan_parts(cohort, tier, *file, &mut visited_parts)).await,
+                    ),
+                    None => tasks.extend(Box::pin(planner.add(due)).await),
+                }
+                // Each blob of the page can add all parts of its file.
+                if !split_files.is_empty() && tasks.len() >= PAGE_ROWS as usize {
+                    Box::pin(self.run_tasks(std::mem::take(&mut tasks))).await;
+                }
             }
             self.run_tasks(tasks).await;
             last = page.last;

@@ -54,6 +54,7 @@ pub struct Holder {
     pub is_remote: bool,
     /// The longest term that the vault asked for.
     pub epochs: u32,
+    /// A split file counts only for the first of its parts that renew alike.
     pub files: u64,
 }
 

@@ -16,7 +16,8 @@ use crate::{
     files::served::is_served_by_id,
     number,
     publishing::{
-        CORRUPT_BLOB_ERROR, RequestedEpochs, content_id_upper_bound, live_version::is_live_version,
+        CORRUPT_BLOB_ERROR, RequestedEpochs, blob_key::BlobKey, content_id_upper_bound,
+        live_version::is_live_version,
     },
 };
 
@@ -65,6 +66,9 @@ from_row! {
         audience: i64,
         is_blocked: i64,
         is_pinned: i64,
+        split_of: Option<Vec<u8>>,
+        /// Whether an earlier part of the same file is in the cohort, and has a problem if this one has.
+        is_later_part: i64,
     }
 }
 
@@ -151,6 +155,22 @@ impl Store {
         Ok(ExpiryPage { rows, last: None }.blobs(default_epochs).pop())
     }
 
+    /// Reads the parts of a split file that are in a cohort.
+    pub async fn expiring_parts(
+        &self,
+        cohort: Cohort,
+        file: BlobKey,
+    ) -> Result<ExpiryPage, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let mut select = begin_file_counts(&tx, cohort);
+        // Other vaults with the same blobs can pay too.
+        select.push(" AND b.content IN (SELECT p.content FROM blobs p WHERE p.split_of = ");
+        select.bind(file.to_vec()).push(") GROUP BY b.id, v.id");
+        let rows = select.build_as().fetch_all(&mut *tx).await?;
+        tx.rollback().await?;
+        Ok(ExpiryPage { rows, last: None })
+    }
+
     /// Lists the certified quilts of a vault that end after `end_epoch`, the earliest first. In a large vault, it finds only some.
     pub async fn later_quilts(
         &self,
@@ -211,6 +231,13 @@ impl ExpiryPage {
         rows_by_blob.into_iter().map(to_blob).filter(|blob| !blob.holders.is_empty()).collect()
     }
 
+    /// Maps each blob that is a part to the row of one of its files.
+    pub fn split_files(&self) -> BTreeMap<BlobId, BlobKey> {
+        let to_entry =
+            |row: &Row| content_blob_id(&row.content).zip(BlobKey::parse(row.split_of.as_deref()?));
+        self.rows.iter().filter_map(to_entry).collect()
+    }
+
     /// Returns the blobs that have a file in a vault that renews.
     pub fn renewals(&self, default_epochs: u32) -> Vec<StoredBlob> {
         let mut blobs = self.blobs(default_epochs);
@@ -264,7 +291,9 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
         });
         let epochs = RequestedEpochs(row.epochs).longest_with_default(default_epochs);
         holder.epochs = holder.epochs.max(epochs);
-        holder.files += number(row.files);
+        if row.is_later_part == 0 {
+            holder.files += number(row.files);
+        }
     }
     let mut holders: Vec<Holder> = by_vault.into_values().collect();
     holders.sort_by_key(|holder| Reverse((holder.renews, holder.epochs)));
@@ -309,13 +338,27 @@ pub(super) fn file_counts_statement(
     start: &[u8],
     last: &BlobId,
 ) -> Statement {
+    let mut select = begin_file_counts(conn, cohort);
+    select.push(" AND b.content > ").bind(start.to_vec());
+    select.push(" AND b.content < ").bind(content_id_upper_bound(last));
+    select.push(" GROUP BY b.id, v.id");
+    select
+}
+
+/// Starts a statement that returns a [`Row`] for each row `b` of a cohort and each vault `v`, once it is grouped by them.
+fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
     let mut select = Statement::new(
         conn,
         // An older row that several vaults share has the longest term of them all. Only names with a deploy's hash prefix
         // can belong to a site.
         "SELECT b.content, b.length, b.walrus_length, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 \
          FROM versions s CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
-         THEN v.epochs ELSE b.epochs END AS epochs, b.certified_at_ms, b.renewal_problem, \
+         THEN v.epochs ELSE b.epochs END AS epochs, b.split_of, \
+         CAST(CASE WHEN b.split_of IS NULL THEN 0 ELSE COALESCE((SELECT 1 FROM blobs p \
+         WHERE p.split_of = b.split_of AND p.split_offset < b.split_offset \
+         AND p.end_epoch = b.end_epoch AND (p.renewal_problem = '') = (b.renewal_problem = '') \
+         ORDER BY p.split_offset DESC LIMIT 1), 0) END AS BIGINT) AS is_later_part, \
+         b.certified_at_ms, b.renewal_problem, \
          b.renewal_failed_ms, b.renewal_retry_ms, v.id AS vault, v.name AS vault_name, v.owner, \
          v.backend, v.renews, v.repacks, \
          CAST(CASE WHEN LENGTH(b.digest) > 0 THEN 1 ELSE 0 END AS BIGINT) AS is_uploaded, \
@@ -336,12 +379,14 @@ pub(super) fn file_counts_statement(
          AND EXISTS (SELECT 1 FROM sites t CROSS JOIN deploy_files d WHERE t.vault = f.vault \
          AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site \
          FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = b.id AND f.id = r.file AND v.id = f.vault AND ",
+         WHERE r.blob = COALESCE(b.split_of, b.id) AND f.id = r.file AND v.id = f.vault AND ",
     );
     select.push(with_states!(is_live_version!())).push(" AND ");
     select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));
-    select.push(" AND b.content > ").bind(start.to_vec());
-    select.push(" AND b.content < ").bind(content_id_upper_bound(last));
-    select.push(" GROUP BY b.id, v.id");
+    // The parts of a failed or lost upload are not worth renewing.
+    select.push(with_states!(
+        " AND (b.split_of IS NULL OR (SELECT o.state <= {blob.certified} \
+         OR (o.state = {blob.expired} AND o.recoverable = 1) FROM blobs o WHERE o.id = b.split_of))"
+    ));
     select
 }

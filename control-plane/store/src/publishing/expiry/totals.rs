@@ -25,7 +25,7 @@ impl ExpiryTotals {
         let warning_at_ms = at_ms.saturating_sub(u64::from(days) * DAY_MS);
         // The owner of a file that was stored for less than the warning period expects it to expire.
         let blobs = blobs.iter().filter(|blob| blob.certified_at_ms < warning_at_ms);
-        for holder in blobs.flat_map(|blob| &blob.holders) {
+        for holder in blobs.flat_map(|blob| &blob.holders).filter(|it| it.files > 0) {
             if !holder.renews {
                 self.files_expiring += holder.files;
             }
