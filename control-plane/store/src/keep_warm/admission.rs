@@ -3,15 +3,19 @@
 
 use std::collections::BTreeMap;
 
+use wcdn_proto::BlobId;
+
 /// The charge for each file, which bounds the number of names on every edge.
 pub(super) const NAME_BYTES: i64 = 1 << 10;
 
 /// The version that a name serves.
 pub(super) struct ServedFile {
     pub(super) length: i64,
-    /// The ID of the blob or quilt. Empty for a pending or empty file.
+    /// The ID of the blob or quilt. Empty for a pending, empty or split file.
     pub(super) blob: Vec<u8>,
     pub(super) blob_size: i64,
+    /// The sizes of a split file's blobs, by ID.
+    pub(super) parts: BTreeMap<Vec<u8>, i64>,
     /// Whether `blob_size` is a lower bound, for a quilt whose length was never recorded.
     pub(super) is_estimated: bool,
     pub(super) is_quilt: bool,
@@ -39,6 +43,8 @@ pub(super) enum FileState {
 pub(super) struct FileEntry {
     pub(super) state: FileState,
     pub(super) blob: Vec<u8>,
+    /// The IDs of a split file's blobs, concatenated. A deletion removes their rows before the entry is released.
+    pub(super) parts: Vec<u8>,
     pub(super) length: i64,
     pub(super) seq: i64,
 }
@@ -72,19 +78,32 @@ pub(super) struct Ledger {
     pub(super) blobs: BTreeMap<Vec<u8>, BlobEntry>,
 }
 
+impl ServedFile {
+    /// Returns the ID and size of each blob.
+    pub(super) fn blobs(&self) -> impl Iterator<Item = (&Vec<u8>, &i64)> {
+        self.parts.iter().chain((!self.blob.is_empty()).then_some((&self.blob, &self.blob_size)))
+    }
+}
+
+impl FileEntry {
+    pub(super) fn blob_ids(&self) -> impl Iterator<Item = &[u8]> {
+        self.blob.chunks(size_of::<BlobId>()).chain(self.parts.chunks(size_of::<BlobId>()))
+    }
+}
+
 impl BlobEntry {
     pub(super) fn charged_bytes(self) -> i64 {
         if self.files > 0 { self.size } else { 0 }
     }
 
     /// Returns the entry after `file` is admitted.
-    fn with_file(mut self, file: &ServedFile) -> Self {
+    fn with_file(mut self, file: &ServedFile, size: i64) -> Self {
         let is_size_known = self.files > 0 && self.measure_at_ms == 0;
         if !file.is_estimated {
-            self.size = file.blob_size;
+            self.size = size;
             self.measure_at_ms = 0;
         } else if !is_size_known {
-            self.size = file.blob_size.max(self.charged_bytes());
+            self.size = size.max(self.charged_bytes());
             self.measure_at_ms = self.measure_at_ms.max(1);
         }
         self.is_quilt |= file.is_quilt;
@@ -99,7 +118,8 @@ impl Ledger {
         self.release(old);
         let Some(file) = file else { return FileEntry { seq: old.seq, ..FileEntry::default() } };
         let state = self.admit(file);
-        FileEntry { state, blob: file.blob.clone(), length: file.length, seq: old.seq }
+        let parts = file.parts.keys().flatten().copied().collect();
+        FileEntry { state, blob: file.blob.clone(), parts, length: file.length, seq: old.seq }
     }
 
     fn release(&mut self, old: &FileEntry) {
@@ -108,25 +128,37 @@ impl Ledger {
             FileState::Rejected { .. } => self.totals.rejected_bytes -= old.length.max(1),
             FileState::Admitted | FileState::AdmittedFallback => {
                 self.totals.used_bytes -= NAME_BYTES;
-                let Some(blob) = self.blobs.get_mut(&old.blob) else {
+                if old.blob_ids().next().is_none() {
                     self.totals.pending_bytes -= old.length;
-                    return;
-                };
-                blob.files -= 1;
-                if blob.files == 0 {
-                    blob.measure_at_ms = 0;
-                    self.totals.used_bytes -= blob.size;
-                    self.totals.blob_bytes -= blob.size;
+                }
+                for id in old.blob_ids() {
+                    self.release_blob(id);
                 }
             }
         }
     }
 
+    fn release_blob(&mut self, id: &[u8]) {
+        let Some(blob) = self.blobs.get_mut(id) else { return };
+        blob.files -= 1;
+        if blob.files == 0 {
+            blob.measure_at_ms = 0;
+            self.totals.used_bytes -= blob.size;
+            self.totals.blob_bytes -= blob.size;
+        }
+    }
+
+    /// Admits all blobs of a file, or none.
     fn admit(&mut self, file: &ServedFile) -> FileState {
-        let blob = self.blobs.get(&file.blob).copied().unwrap_or_default();
-        let entry = blob.with_file(file);
+        let mut entries = Vec::new();
         // This is negative if the length of a quilt was overestimated.
-        let added_bytes = entry.size - blob.charged_bytes();
+        let mut added_bytes = 0_i64;
+        for (id, size) in file.blobs() {
+            let blob = self.blobs.get(id).copied().unwrap_or_default();
+            let entry = blob.with_file(file, *size);
+            added_bytes += entry.size - blob.charged_bytes();
+            entries.push((id.clone(), entry));
+        }
         let cost = NAME_BYTES + added_bytes.max(0);
         let fits = cost <= self.limit - self.totals.used_bytes;
         if file.is_fallback && !(fits && self.admits_fallbacks) {
@@ -139,10 +171,10 @@ impl Ledger {
         }
         self.totals.used_bytes += NAME_BYTES + added_bytes;
         self.totals.blob_bytes += added_bytes;
-        if file.blob.is_empty() {
+        if entries.is_empty() {
             self.totals.pending_bytes += file.length;
         } else {
-            self.blobs.insert(file.blob.clone(), entry);
+            self.blobs.extend(entries);
         }
         if file.is_fallback { FileState::AdmittedFallback } else { FileState::Admitted }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use futures_util::future::BoxFuture;
 
 use super::{
-    admission::{FileState, Ledger},
+    admission::{FileEntry, FileState, Ledger, ServedFile},
     rows,
     vault::{WarmVault, effective_setting},
 };
@@ -77,8 +77,9 @@ pub(super) async fn refresh(
     }
     let served = rows::load_served(tx, vault, names).await?;
     let mut old_files = rows::load_files(tx, &vault.id, names).await?;
-    let mut ids = BTreeSet::from_iter(served.values().map(|file| file.blob.clone()));
-    ids.extend(old_files.values().map(|file| file.blob.clone()));
+    let mut ids =
+        BTreeSet::from_iter(served.values().flat_map(ServedFile::blobs).map(|(id, _)| id.clone()));
+    ids.extend(old_files.values().flat_map(FileEntry::blob_ids).map(<[u8]>::to_vec));
     let old_blobs = rows::load_blobs(tx, &vault.id, &ids).await?;
     let mut ledger = Ledger {
         limit: vault.limit,
@@ -121,11 +122,15 @@ pub(super) async fn refresh(
     }
 
     rows::save_files(tx, &vault.id, files).await?;
-    rows::save_blobs(tx, &vault.id, blobs).await?;
+    for blobs in blobs.chunks(ROWS) {
+        rows::save_blobs(tx, &vault.id, blobs.to_vec()).await?;
+    }
     vault.save_totals(tx, ledger.totals, seq).await?;
     let has_rejected_files = ledger.totals.rejected_bytes > 0;
     if has_rejected_files || vault.is_site() {
-        rows::discount_rejected(tx, &vault.id, &admitted_blobs).await?;
+        for blobs in admitted_blobs.chunks(ROWS) {
+            rows::discount_rejected(tx, &vault.id, blobs).await?;
+        }
     }
     let had_rejected_files = vault.totals.rejected_bytes > 0;
     if has_rejected_files

@@ -10,10 +10,12 @@ use super::{
     vault::WarmVault,
 };
 use crate::{
-    StoreError, Tx,
+    ROWS, StoreError, Tx,
     db::{row::from_row, statement::Statement, states::with_states},
     files::served::{is_served_by_id, is_served_from_spool},
-    now_ms, sql,
+    now_ms,
+    publishing::split::{SplitPart, load_parts},
+    sql,
 };
 
 /// Columns of a quilt on the public Walrus networks, for estimating a length that was never recorded.
@@ -30,11 +32,15 @@ from_row! {
         walrus_length: i64,
         is_stored: i64,
         is_fallback: i64,
+        id: Vec<u8>,
+        is_split: i64,
     }
 }
 
 impl VersionRow {
-    fn to_file(&self) -> ServedFile {
+    fn to_file(&self, parts: &BTreeMap<Vec<u8>, Vec<SplitPart>>) -> ServedFile {
+        let parts = parts.get(&self.id).into_iter().flatten();
+        let parts = parts.map(|it| (it.blob.as_bytes().to_vec(), sql(it.length).min(MAX_LENGTH)));
         let length = self.length.min(MAX_LENGTH);
         let content = ContentId::try_from(&self.content[..]).ok().filter(|_| self.is_stored != 0);
         let blob_size = match content {
@@ -55,6 +61,7 @@ impl VersionRow {
             length,
             blob,
             blob_size,
+            parts: parts.collect(),
             is_estimated,
             is_quilt,
             is_fallback: self.is_fallback != 0,
@@ -90,7 +97,8 @@ pub(super) async fn load_served(
         select.push("SELECT CAST(0 AS BIGINT)");
     }
     select.push(with_states!(concat!(
-        " AS is_fallback, f.name, b.content, b.length, b.walrus_length, CAST(CASE WHEN ",
+        " AS is_fallback, f.name, b.id, b.is_split, b.content, b.length, b.walrus_length, \
+         CAST(CASE WHEN ",
         is_served_by_id!(),
         " THEN 1 ELSE 0 END AS BIGINT) AS is_stored FROM k CROSS JOIN files f CROSS JOIN blobs b \
          WHERE f.name = k.id AND f.trashed_at_ms = 0 AND b.id = (SELECT s.blob FROM versions s \
@@ -112,7 +120,10 @@ pub(super) async fn load_served(
     }
     select.push(" ORDER BY s.number DESC LIMIT 1) AND f.vault = ").bind(&vault.id);
     let rows: Vec<VersionRow> = select.build_as().fetch_all(&mut **tx).await?;
-    Ok(rows.iter().map(|row| (row.name.clone(), row.to_file())).collect())
+    let split = rows.iter().filter(|row| row.is_split != 0 && row.is_stored != 0);
+    let split = Vec::from_iter(split.map(|row| row.id.clone()));
+    let parts = load_parts(tx, &split).await?;
+    Ok(rows.iter().map(|row| (row.name.clone(), row.to_file(&parts))).collect())
 }
 
 /// Returns the existing entries, by name. `names` must not be empty.
@@ -123,13 +134,13 @@ pub(super) async fn load_files(
 ) -> Result<BTreeMap<Vec<u8>, FileEntry>, StoreError> {
     let mut select = with_keys(tx, names);
     select.push(
-        "SELECT w.name, w.state, w.blob, w.length, w.cost, w.seq FROM k CROSS JOIN warm_files w \
-         WHERE w.name = k.id AND w.vault = ",
+        "SELECT w.name, w.state, w.blob, w.length, w.cost, w.seq, w.parts \
+         FROM k CROSS JOIN warm_files w WHERE w.name = k.id AND w.vault = ",
     );
     select.bind(vault);
-    let select = select.build_as::<(Vec<u8>, i64, Vec<u8>, i64, i64, i64)>();
+    let select = select.build_as::<(Vec<u8>, i64, Vec<u8>, i64, i64, i64, Option<Vec<u8>>)>();
     let mut entries = BTreeMap::new();
-    for (name, state, blob, length, cost, seq) in select.fetch_all(&mut **tx).await? {
+    for (name, state, blob, length, cost, seq, parts) in select.fetch_all(&mut **tx).await? {
         let state = match state {
             1 => FileState::Admitted,
             2 => FileState::Rejected { cost },
@@ -137,7 +148,8 @@ pub(super) async fn load_files(
             4 => FileState::RejectedFallback { cost },
             _ => FileState::Removed,
         };
-        entries.insert(name, FileEntry { state, blob, length, seq });
+        let parts = parts.unwrap_or_default();
+        entries.insert(name, FileEntry { state, blob, parts, length, seq });
     }
     Ok(entries)
 }
@@ -148,18 +160,18 @@ pub(super) async fn load_blobs(
     ids: &BTreeSet<Vec<u8>>,
 ) -> Result<BTreeMap<Vec<u8>, BlobEntry>, StoreError> {
     let mut entries = BTreeMap::new();
-    if ids.is_empty() {
-        return Ok(entries);
-    }
-    let mut select = with_keys(tx, ids);
-    select.push(
-        "SELECT w.blob, w.size, w.is_quilt, w.measure_at_ms, w.files, w.seq \
-         FROM k CROSS JOIN warm_blobs w WHERE w.blob = k.id AND w.vault = ",
-    );
-    select.bind(vault);
-    let select = select.build_as::<(Vec<u8>, i64, i64, i64, i64, i64)>();
-    for (id, size, is_quilt, measure_at_ms, files, seq) in select.fetch_all(&mut **tx).await? {
-        entries.insert(id, BlobEntry { size, is_quilt: is_quilt != 0, measure_at_ms, files, seq });
+    for ids in Vec::from_iter(ids).chunks(ROWS) {
+        let mut select = with_keys(tx, ids.iter().copied());
+        select.push(
+            "SELECT w.blob, w.size, w.is_quilt, w.measure_at_ms, w.files, w.seq \
+             FROM k CROSS JOIN warm_blobs w WHERE w.blob = k.id AND w.vault = ",
+        );
+        select.bind(vault);
+        let select = select.build_as::<(Vec<u8>, i64, i64, i64, i64, i64)>();
+        for (id, size, is_quilt, measure_at_ms, files, seq) in select.fetch_all(&mut **tx).await? {
+            entries
+                .insert(id, BlobEntry { size, is_quilt: is_quilt != 0, measure_at_ms, files, seq });
+        }
     }
     Ok(entries)
 }
@@ -175,10 +187,12 @@ pub(super) async fn save_files(
     let now = sql(now_ms());
     let mut insert = Statement::new(
         tx,
-        "INSERT INTO warm_files (vault, name, blob, length, seq, changed_ms, state, cost) VALUES ",
+        "INSERT INTO warm_files (vault, name, blob, length, seq, changed_ms, parts, state, \
+         cost) VALUES ",
     );
     insert.rows(entries, |row, (name, entry)| {
         row.bind(vault).bind(name).bind(entry.blob).bind(entry.length).bind(entry.seq).bind(now);
+        row.bind(entry.parts);
         match entry.state {
             FileState::Removed => row.bind(0_i64).bind(0_i64),
             FileState::Admitted => row.bind(1_i64).bind(0_i64),
@@ -190,7 +204,7 @@ pub(super) async fn save_files(
     insert.push(
         " ON CONFLICT (vault, name) DO UPDATE SET blob = excluded.blob, length = excluded.length, \
          seq = excluded.seq, changed_ms = excluded.changed_ms, state = excluded.state, \
-         cost = excluded.cost",
+         cost = excluded.cost, parts = excluded.parts",
     );
     insert.build().execute(&mut **tx).await?;
     Ok(())
