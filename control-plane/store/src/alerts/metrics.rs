@@ -39,7 +39,8 @@ impl Store {
                  AND (b.problem <> '' OR COALESCE(v.batch_delay_s, 0) * b.batches = 0 \
                  OR b.received_at_ms + v.batch_delay_s * 1000 <= $2)), \
                  (SELECT COUNT(*) FROM blobs WHERE retained <> '' AND state <> {blob.received}), \
-                 (SELECT COUNT(*) FROM blobs WHERE state = {blob.failed} AND received_at_ms > $1), \
+                 (SELECT COUNT(*) FROM blobs WHERE state = {blob.failed} AND received_at_ms > $1 \
+                 AND split_of IS NULL), \
                  (SELECT CAST(COALESCE(SUM(frost), 0) AS BIGINT) FROM spent WHERE at_ms > $1)"
             ))
             .bind(day_ago)

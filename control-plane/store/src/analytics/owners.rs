@@ -49,12 +49,14 @@ macro_rules! select_owners {
             "SELECT ",
             $id,
             " AS id, f.name AS file, v.id AS vault, v.name AS vault_name, v.owner, b.digest, \
-             (SELECT MIN(r.created_at_ms) FROM versions r WHERE r.blob = b.id) AS held_since_ms FROM ",
+             (SELECT MIN(r.created_at_ms) FROM versions r \
+              WHERE r.blob = COALESCE(b.split_of, b.id)) AS held_since_ms FROM ",
             $tables,
             " JOIN files f ON f.id = COALESCE( \
                (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
-                JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
-               (SELECT r.file FROM versions r WHERE r.blob = b.id LIMIT 1)) \
+                JOIN vaults w ON w.id = g.vault \
+                WHERE r.blob = COALESCE(b.split_of, b.id) AND w.owner = b.owner LIMIT 1), \
+               (SELECT r.file FROM versions r WHERE r.blob = COALESCE(b.split_of, b.id) LIMIT 1)) \
              JOIN vaults v ON v.id = f.vault WHERE ",
             $id,
             " IN "

@@ -125,7 +125,8 @@ impl Store {
     ) -> Result<Option<ContentAttribution>, StoreError> {
         let row: Option<(Vec<u8>, String, String)> = sqlx::query_as(
             "SELECT f.name, v.name AS vault_name, v.owner FROM blobs b CROSS JOIN versions r \
-             CROSS JOIN files f CROSS JOIN vaults v WHERE b.content = $1 AND r.blob = b.id \
+             CROSS JOIN files f CROSS JOIN vaults v WHERE b.content = $1 \
+             AND r.blob = COALESCE(b.split_of, b.id) \
              AND f.id = r.file AND f.vault = $2 AND v.id = f.vault LIMIT 1",
         )
         .bind(content)

@@ -236,7 +236,9 @@ async fn release_unreferenced_blobs(
     let mut current_blobs = BTreeSet::new();
     for row in delete_unreferenced_blob_rows(tx, &Vec::from_iter(owners.keys())).await? {
         current_blobs.extend(row.content.first_chunk::<32>().copied());
-        for id in row.former_patches.iter().chain([&row.content]).filter(|id| !id.is_empty()) {
+        current_blobs.extend(row.parts.iter().filter_map(|id| id.first_chunk::<32>().copied()));
+        let ids = row.former_patches.iter().chain(&row.parts).chain([&row.content]);
+        for id in ids.filter(|id| !id.is_empty()) {
             released.push(UnreferencedVaultContent {
                 content: id[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
                 owner: owners.get(&row.id).cloned().unwrap_or_default(),
@@ -253,13 +255,15 @@ pub(crate) struct DeletedBlobRow {
     id: Vec<u8>,
     content: Vec<u8>,
     former_patches: Vec<Vec<u8>>,
+    /// The blob IDs of a split file's parts.
+    parts: Vec<Vec<u8>>,
     digest_length: i64,
     received_at_ms: i64,
     pub(crate) state: i64,
     pub(crate) spool: String,
 }
 
-/// Deletes those of these rows of `blobs` that no version refers to.
+/// Deletes those of these rows of `blobs` that no version refers to, with their parts.
 pub(crate) async fn delete_unreferenced_blob_rows(
     tx: &mut Tx,
     keys: &[&Vec<u8>],
@@ -277,14 +281,16 @@ pub(crate) async fn delete_unreferenced_blob_rows(
         let mut delete = Statement::new(tx, "DELETE FROM blobs WHERE id IN ");
         delete.list(keys()).push(
             " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
-             RETURNING id, content, LENGTH(digest), received_at_ms, state, spool",
+             RETURNING id, content, LENGTH(digest), received_at_ms, state, spool, is_split",
         );
-        let rows = delete.build_as().fetch_all(&mut **tx).await?;
-        for (id, content, digest_length, received_at_ms, state, spool) in rows {
+        let rows = delete.build_as::<(Vec<u8>, _, _, _, _, _, i64)>().fetch_all(&mut **tx).await?;
+        for (id, content, digest_length, received_at_ms, state, spool, is_split) in rows {
+            let parts = if is_split == 0 { Vec::new() } else { delete_parts(tx, &id).await? };
             deleted.push(DeletedBlobRow {
                 id,
                 content,
                 former_patches: Vec::new(),
+                parts,
                 digest_length,
                 received_at_ms,
                 state,
@@ -298,4 +304,10 @@ pub(crate) async fn delete_unreferenced_blob_rows(
         row.former_patches = patches.remove(&row.id).unwrap_or_default();
     }
     Ok(deleted)
+}
+
+/// Deletes the parts of a split file's row, and returns their blob IDs.
+async fn delete_parts(tx: &mut Tx, whole: &[u8]) -> Result<Vec<Vec<u8>>, StoreError> {
+    let delete = sqlx::query_scalar("DELETE FROM blobs WHERE split_of = $1 RETURNING content");
+    Ok(delete.bind(whole).fetch_all(&mut **tx).await?)
 }

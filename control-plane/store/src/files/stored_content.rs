@@ -9,20 +9,22 @@ use crate::{
     ROWS, Store, StoreError,
     db::{statement::Statement, states::with_states},
     number,
-    publishing::content_id_upper_bound,
+    publishing::{blob_key::BlobKey, content_id_upper_bound},
     vaults::model::VaultId,
 };
 
-/// The blob or quilt that holds certified content, and its end epoch.
+/// The blob, quilt or split file that holds certified content, and its end epoch.
 type CertifiedCopy = (BlobId, u32);
 
 impl Store {
-    /// Returns the size of a blob, or the sizes of a quilt's files that have not been deleted.
+    /// Returns the size of a blob or a split file, or the sizes of a quilt's files that have not been deleted.
     pub async fn content_sizes(&self, blob: &BlobId) -> Result<Vec<u64>, StoreError> {
         let select = sqlx::query_scalar(
-            "SELECT MAX(length) FROM blobs WHERE content >= $1 AND content < $2 GROUP BY content",
+            "SELECT MAX(length) FROM blobs WHERE content >= $1 AND content < $2 GROUP BY content \
+             UNION ALL SELECT DISTINCT length FROM blobs WHERE id >= $1 AND id < $3 AND is_split = 1",
         );
         let select = select.bind(blob.as_bytes().to_vec()).bind(content_id_upper_bound(blob));
+        let select = select.bind(BlobKey::key_range(blob).1);
         Ok(select.fetch_all(&self.readers).await?.into_iter().map(number).collect())
     }
 
@@ -38,7 +40,9 @@ impl Store {
             let mut select = Statement::new(
                 &tx,
                 with_states!(
-                    "SELECT COALESCE(r.plain_digest, b.digest), b.content, CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
+                    "SELECT COALESCE(r.plain_digest, b.digest), \
+                     CASE WHEN b.is_split = 1 THEN SUBSTR(b.id, 1, 32) ELSE b.content END, \
+                     CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
                      FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
                      AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
                      AND b.state <= {blob.certified} AND LENGTH(b.digest) > 0 \

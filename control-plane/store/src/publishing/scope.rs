@@ -32,7 +32,7 @@ pub(crate) async fn ensure_blob_row(
     let (start, end) = BlobKey::key_range(&new.blob.id);
     // An older row of another owner is not reused: its content may be a patch of that owner's quilt.
     let existing: Option<Vec<u8>> = sqlx::query_scalar(with_states!(
-        "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 \
+        "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 AND b.split_of IS NULL \
          AND (b.vault = $3 OR (b.vault = '' AND b.owner = $4 AND EXISTS (SELECT 1 FROM versions r \
          JOIN files f ON f.id = r.file WHERE r.blob = b.id AND f.vault = $3))) \
          ORDER BY CASE WHEN b.state = {blob.certified} THEN 0 ELSE b.state END LIMIT 1"
@@ -162,35 +162,22 @@ async fn assign_blob_row_to_vault(
     .execute(&mut **tx)
     .await?;
     if claimed.rows_affected() > 0 {
+        sqlx::query("UPDATE blobs SET vault = $1, owner = $2 WHERE split_of = $3")
+            .bind(vault.id.as_str())
+            .bind(&vault.settings.owner)
+            .bind(key.to_vec())
+            .execute(&mut **tx)
+            .await?;
         return Ok(key);
     }
     let copy = BlobKey::random(key.blob());
-    // Both rows may name the same spool entry, which stays until neither needs it. The copy leaves a quilt that is
-    // not stored yet.
-    sqlx::query(with_states!(concat!(
-        "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, \
-         retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
-         publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
-         preload_skipped, chunk_hashes, walrus_length, recoverable) \
-         SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
-         CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
-         problem, CASE WHEN NOT ",
-        is_served_by_id!(),
-        " AND LENGTH(content) > 32 THEN $4 \
-         ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
-         ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
-         served, preload_skipped, chunk_hashes, walrus_length, recoverable \
-         FROM blobs b WHERE id = $5"
-    )))
-    .bind(copy.to_vec())
-    .bind(vault.id.as_str())
-    .bind(&vault.settings.owner)
-    .bind(Vec::<u8>::new())
-    .bind(key.to_vec())
-    // An older row has the longest term that any of its vaults asked for.
-    .bind(i64::from(vault.settings.epochs))
-    .execute(&mut **tx)
-    .await?;
+    copy_row(tx, key, copy, None, vault).await?;
+    let select = sqlx::query_scalar("SELECT id FROM blobs WHERE split_of = $1");
+    let parts: Vec<Vec<u8>> = select.bind(key.to_vec()).fetch_all(&mut **tx).await?;
+    for part in parts {
+        let part = BlobKey::parse(&part).ok_or(CORRUPT_BLOB_ERROR)?;
+        copy_row(tx, part, BlobKey::random(part.blob()), Some(copy), vault).await?;
+    }
     sqlx::query(
         "INSERT INTO former_patches (patch, blob) SELECT patch, $1 FROM former_patches \
          WHERE blob = $2",
@@ -209,6 +196,45 @@ async fn assign_blob_row_to_vault(
     .execute(&mut **tx)
     .await?;
     Ok(copy)
+}
+
+/// Copies the row `key` into a vault. The copy of a part belongs to the row `split_of`.
+async fn copy_row(
+    tx: &mut Tx,
+    key: BlobKey,
+    copy: BlobKey,
+    split_of: Option<BlobKey>,
+    vault: &Vault,
+) -> Result<(), StoreError> {
+    // Both rows may name the same spool entry, which stays until neither needs it. The copy leaves a quilt that is
+    // not stored yet.
+    sqlx::query(with_states!(concat!(
+        "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, \
+         retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
+         publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
+         preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, split_offset, \
+         split_epochs, split_of) \
+         SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
+         CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
+         problem, CASE WHEN NOT ",
+        is_served_by_id!(),
+        " AND LENGTH(content) > 32 THEN $4 \
+         ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
+         ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
+         served, preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, \
+         split_offset, split_epochs, $7 FROM blobs b WHERE id = $5"
+    )))
+    .bind(copy.to_vec())
+    .bind(vault.id.as_str())
+    .bind(&vault.settings.owner)
+    .bind(Vec::<u8>::new())
+    .bind(key.to_vec())
+    // An older row has the longest term that any of its vaults asked for.
+    .bind(i64::from(vault.settings.epochs))
+    .bind(split_of.map(BlobKey::to_vec))
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
 }
 
 /// Transfers the rows of a file that has just been moved into the vault `to`.

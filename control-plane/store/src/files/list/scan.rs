@@ -212,6 +212,8 @@ impl FileScan<'_> {
             select.push(" AND (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob");
             select.push(" AND (");
             push_content_condition(&mut select, "b.content", content);
+            select.push(" OR (b.is_split = 1 AND (SELECT 1 FROM blobs p WHERE p.split_of = b.id");
+            select.push(" AND p.content = ").bind(content.to_vec()).push(" LIMIT 1) = 1)");
             select.push(" OR (SELECT 1 FROM former_patches m WHERE m.blob = b.id AND ");
             push_content_condition(&mut select, "m.patch", content);
             select.push(" LIMIT 1) = 1) LIMIT 1) IS NOT NULL");
@@ -236,7 +238,8 @@ impl FileScan<'_> {
             }
             (CandidateSource::Content, Some(content)) => {
                 select.push(
-                    "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id AND ",
+                    "SELECT r.file AS id FROM blobs b CROSS JOIN versions r \
+                     WHERE r.blob = COALESCE(b.split_of, b.id) AND ",
                 );
                 push_content_condition(select, "b.content", content);
                 select.push(" UNION ALL SELECT r.file FROM former_patches m CROSS JOIN versions r");
