@@ -3,6 +3,7 @@
 pub(crate) mod link;
 pub mod model;
 mod plan;
+pub mod split;
 mod vaults;
 
 use serde_json::json;

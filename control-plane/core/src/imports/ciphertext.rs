@@ -64,7 +64,7 @@ impl Importer {
         Err(Refusal::NotEncrypted { vault: vault.to_owned() })
     }
 
-    /// Verifies that `key` encrypted the content, and that its plaintext has `size` bytes.
+    /// Verifies that `key` encrypted the content, and that the content has `stored_length` bytes.
     ///
     /// Edges cache decrypted copies by content ID, so a version with a wrong key could read another tenant's copy. Only bytes that
     /// an edge has verified count as evidence.
@@ -72,12 +72,12 @@ impl Importer {
         &self,
         content: ContentId,
         key: &ContentKey,
-        size: u64,
+        stored_length: u64,
     ) -> Result<(), Refusal> {
         for edge in self.0.sources.edges() {
             let read = timeout(EDGE_TIMEOUT, Box::pin(read_verified_header(&edge, content)));
             let Ok(Some((header, length))) = read.await else { continue };
-            if length == ciphertext_len(size) && key.matches_header(&header) {
+            if length == stored_length && key.matches_header(&header) {
                 return Ok(());
             }
             let problem = format!("has a key that does not decrypt {content}; export it again");

@@ -36,7 +36,7 @@ const RULES: &[Rule] = &[
     rule(
         "UPDATE OF state, content, end_epoch, vault, spool ON blobs",
         "file",
-        "file FROM versions WHERE blob = NEW.id",
+        "file FROM versions WHERE blob = COALESCE(NEW.split_of, NEW.id)",
     )
     .when(
         "NEW.state <> OLD.state OR NEW.content <> OLD.content OR NEW.end_epoch <> OLD.end_epoch \

@@ -48,6 +48,9 @@ pub(crate) async fn read_files(
     keys.dedup();
 
     let blobs: Vec<BlobRow> = select(tx, "id", &keys).await?;
+    let split = blobs.iter().filter(|blob| blob.is_split != 0);
+    let split = Vec::from_iter(split.map(|blob| blob.id.0.clone()));
+    let parts = read_parts(tx, &split).await?;
     let blobs = BTreeMap::from_iter(blobs.into_iter().map(|blob| (blob.id.clone(), blob)));
     let mut patches: BTreeMap<Binary, Vec<Binary>> = BTreeMap::new();
     for row in select::<FormerPatchRow, _>(tx, "blob", &keys).await? {
@@ -64,7 +67,22 @@ pub(crate) async fn read_files(
             continue;
         };
         let former_patches = patches.get(&version.blob).cloned().unwrap_or_default();
-        file.versions.push(VersionRecord { version, blob: blob.clone(), former_patches });
+        let parts = parts.get(&version.blob).cloned().unwrap_or_default();
+        file.versions.push(VersionRecord { version, blob: blob.clone(), former_patches, parts });
     }
     Ok(files)
+}
+
+/// Reads the parts of these rows of `blobs`, in order.
+pub(crate) async fn read_parts(
+    tx: &mut Tx,
+    keys: &[Vec<u8>],
+) -> Result<BTreeMap<Binary, Vec<BlobRow>>, StoreError> {
+    let mut rows: Vec<BlobRow> = select(tx, "split_of", keys).await?;
+    rows.sort_by_key(|row| row.split_offset);
+    let mut parts: BTreeMap<Binary, Vec<BlobRow>> = BTreeMap::new();
+    for row in rows {
+        parts.entry(row.split_of.clone().unwrap_or_default()).or_default().push(row);
+    }
+    Ok(parts)
 }

@@ -81,6 +81,9 @@ pub struct VersionRecord {
     /// The locations before repacks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_patches: Vec<Binary>,
+    /// The blobs of a split file, in order. `blob` then has no `content`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<BlobRow>,
 }
 
 /// A change that only a copy of the database can restore. The catalog names it, so that a recovery can report it.

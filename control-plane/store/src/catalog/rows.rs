@@ -203,6 +203,10 @@ table_rows! {
         recoverable: i64,
         missing: i64,
         planned_quilt: String,
+        is_split: i64,
+        split_of: Option<Binary>,
+        split_offset: i64,
+        split_epochs: i64,
     }
 
     struct FormerPatchRow in "former_patches" {

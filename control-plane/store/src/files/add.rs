@@ -2,13 +2,20 @@
 
 pub(crate) mod rules;
 
+use std::collections::BTreeMap;
+
+use wcdn_proto::BlobId;
+
 use super::{
     FileRefused,
     model::{AddedVersion, NewVersion},
 };
 use crate::{
     Commit, Rollback, Store, StoreError,
-    imports::model::LinkedContent,
+    imports::{
+        model::LinkedContent,
+        split::{LinkedPart, link_parts},
+    },
     jobs::fence::FencingToken,
     s3::{
         model::{ObjectRefused, ObjectWrite},
@@ -56,6 +63,15 @@ impl Store {
         &self,
         versions: Vec<(NewVersion, LinkedContent, Option<ObjectWrite>)>,
     ) -> Result<Result<(), FileRefused>, StoreError> {
+        self.add_versions_with_parts(versions, &BTreeMap::new()).await
+    }
+
+    /// Like [`Self::add_versions_from_catalog`]. `parts` has the parts of each split version, by the ID of its link.
+    pub async fn add_versions_with_parts(
+        &self,
+        versions: Vec<(NewVersion, LinkedContent, Option<ObjectWrite>)>,
+        parts: &BTreeMap<BlobId, Vec<LinkedPart>>,
+    ) -> Result<Result<(), FileRefused>, StoreError> {
         let puts = Vec::from_iter(versions.into_iter().map(|(new, link, write)| Put {
             new,
             write,
@@ -67,6 +83,9 @@ impl Store {
                 let Some(vault) = vaults::load_and_lock(&mut tx, &put.new.vault).await? else {
                     return Ok(Rollback(Err(FileRefused::NoVault)));
                 };
+                if let Some(parts) = parts.get(&put.new.blob.id) {
+                    Box::pin(link_parts(&mut tx, &vault, &put.new, parts)).await?;
+                }
                 if let Err(refused) = to_added(Box::pin(write_one(&mut tx, &vault, put)).await?)? {
                     return Ok(Rollback(Err(refused)));
                 }

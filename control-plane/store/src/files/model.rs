@@ -118,7 +118,8 @@ impl Version {
     /// Returns the ID by which the version is blocked. A file that waits for its batch has only a CID.
     pub fn removal_target(&self) -> Option<RemovalTarget> {
         let cid = || self.cid.clone().map(RemovalTarget::Ipfs);
-        self.stored.content.map(RemovalTarget::Walrus).or_else(cid)
+        let imported_split = || self.is_split().then(|| ContentId::Blob(self.blob).into());
+        self.stored.content.map(RemovalTarget::Walrus).or_else(cid).or_else(imported_split)
     }
 }
 

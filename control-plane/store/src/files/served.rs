@@ -158,9 +158,12 @@ impl ServedRow {
 
     /// Returns whether edges read the version from several blobs.
     pub(crate) fn has_parts(&self) -> bool {
+        // An imported file has no digest.
+        let is_split_row =
+            |key: BlobKey| self.digest.is_empty() || is_split(&key.blob(), &self.digest);
         self.content.is_empty()
             && !self.is_pending()
-            && BlobKey::parse(&self.blob).is_some_and(|key| is_split(&key.blob(), &self.digest))
+            && BlobKey::parse(&self.blob).is_some_and(is_split_row)
     }
 
     /// Returns the ID under which edges serve the version.

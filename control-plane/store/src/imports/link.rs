@@ -22,7 +22,7 @@ pub(crate) async fn mark_linked_blob_certified(
     sqlx::query(
         "UPDATE blobs SET state = $1, content = $2, end_epoch = $3, problem = '', \
          recoverable = 0, missing = 0, renewal_problem = '', renewal_failed_ms = 0, \
-         renewal_retry_ms = 0, certified_at_ms = $4 WHERE id = $5 AND state > $1",
+         renewal_retry_ms = 0, certified_at_ms = $4 WHERE id = $5 AND state > $1 AND is_split = 0",
     )
     // The states after this one are failed and expired.
     .bind(i64::from(VersionState::Certified as i32))

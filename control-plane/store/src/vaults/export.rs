@@ -1,12 +1,13 @@
 //! Reading a vault as catalog records for its owner. Only the columns that a tenant may see are copied.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Vault, VaultId};
 use crate::{
     Store, StoreError,
     catalog::{
         column::{Binary, TableRow as _},
+        read::read_parts,
         record::{FileRecord, VaultRecord, VersionRecord},
         rows::{BlobRow, FileRow, SealedCopyRow, VaultRow, VaultSecretRow, VersionRow},
     },
@@ -19,6 +20,9 @@ use crate::{
 
 /// Maximum number of versions of one file in an export, and of all files in one import request.
 pub const MAX_VERSIONS: usize = 50;
+
+/// Maximum number of parts of one file's versions in an export, and of all files in one import request.
+pub const MAX_PARTS: usize = 1_024;
 
 /// The format of an export with end-to-end encryption. A reader of format 1 would import its ciphertext as plain files.
 pub const END_TO_END_FORMAT: u32 = 2;
@@ -52,6 +56,8 @@ from_row! {
         state: i64,
         content: Vec<u8>,
         end_epoch: i64,
+        blob: Vec<u8>,
+        is_split: i64,
     }
 }
 
@@ -122,7 +128,7 @@ impl Store {
         let mut rows: Vec<Row> = sqlx::query_as(
             "SELECT r.number, r.media_type, r.created_at_ms, r.etag, r.s3_details, r.key_id, \
              r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, b.length, b.state, \
-             b.content, b.end_epoch FROM versions r CROSS JOIN blobs b \
+             b.content, b.end_epoch, r.blob, b.is_split FROM versions r CROSS JOIN blobs b \
              WHERE r.file = $1 AND b.id = r.blob \
              ORDER BY CASE WHEN r.number = $2 THEN 0 ELSE 1 END, r.number DESC LIMIT $3",
         )
@@ -131,12 +137,17 @@ impl Store {
         .bind(sql(MAX_VERSIONS as u64 + 1))
         .fetch_all(&mut *tx)
         .await?;
+        let split = rows.iter().filter(|row| row.is_split != 0);
+        let split = Vec::from_iter(split.map(|row| row.blob.clone()));
+        let parts = read_parts(&mut tx, &split).await?;
         tx.rollback().await?;
         let has_more_versions = rows.len() > MAX_VERSIONS;
         rows.truncate(MAX_VERSIONS);
         rows.sort_by_key(|row| row.number);
-        let versions =
-            rows.into_iter().map(|row| row.into_record(&file.name.0)).collect::<Result<_, _>>()?;
+        let versions = rows
+            .into_iter()
+            .map(|row| row.into_record(&file.name.0, &parts))
+            .collect::<Result<_, _>>()?;
         let has_spelling = file.spelling_of.as_ref() == Some(&file.name);
         let entry = FileRow {
             name: file.name,
@@ -165,7 +176,11 @@ impl Store {
 }
 
 impl Row {
-    fn into_record(self, name: &str) -> Result<VersionRecord, StoreError> {
+    fn into_record(
+        self,
+        name: &str,
+        parts: &BTreeMap<Binary, Vec<BlobRow>>,
+    ) -> Result<VersionRecord, StoreError> {
         let s3_details = StoredDetails::for_export(&self.s3_details, &self.media_type, name)?;
         let version = VersionRow {
             number: self.number,
@@ -187,6 +202,12 @@ impl Row {
             end_epoch: self.end_epoch,
             ..BlobRow::default()
         };
-        Ok(VersionRecord { version, blob, former_patches: Vec::new() })
+        let parts = parts.get(&Binary(self.blob)).into_iter().flatten().map(|part| BlobRow {
+            length: part.length,
+            content: part.content.clone(),
+            end_epoch: part.end_epoch,
+            ..BlobRow::default()
+        });
+        Ok(VersionRecord { version, blob, former_patches: Vec::new(), parts: parts.collect() })
     }
 }

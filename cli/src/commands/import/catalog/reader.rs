@@ -79,7 +79,7 @@ impl CatalogReader {
         let mut batch = self.head.clone();
         let mut versions = 0;
         while let Some(line) = &self.next {
-            let more = parse_json(line)["file"]["versions"].as_array().map_or(0, Vec::len).max(1);
+            let more = count_blobs(&parse_json(line)).max(1);
             if versions > 0 && (versions + more > BATCH_VERSIONS || batch.len() > BATCH_BYTES) {
                 break;
             }
@@ -98,6 +98,12 @@ impl CatalogReader {
             _ => Err(CatalogError::Damaged { path: self.path.clone() }),
         }
     }
+}
+
+/// Counts the versions of a file record. Each part of a split version counts, because the control plane looks it up.
+fn count_blobs(record: &Value) -> usize {
+    let versions = record["file"]["versions"].as_array().into_iter().flatten();
+    versions.map(|version| version["parts"].as_array().map_or(1, Vec::len)).sum()
 }
 
 fn parse_json(line: &str) -> Value {

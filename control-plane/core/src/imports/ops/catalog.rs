@@ -5,7 +5,10 @@
 
 mod destination;
 mod input;
+mod location;
 mod vault_keys;
+
+use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use wcdn_proto::{ContentId, pb::admin::v1 as admin};
@@ -16,12 +19,18 @@ use wcdn_store::{
         media_type::for_name,
         model::{Encryption, NewVersion},
     },
-    imports::model::LinkedContent,
+    imports::{
+        model::LinkedContent,
+        split::{LinkedPart, linked_split_id},
+    },
     s3::model::{ObjectWrite, WriteConditions},
     vaults::model::Vault,
 };
 
-use self::input::{Catalog, CatalogFile, CatalogVersion};
+use self::{
+    input::{Catalog, CatalogFile, CatalogVersion},
+    location::{Location, locate},
+};
 use super::check_size;
 use crate::{
     auth::{Caller, Operation},
@@ -57,6 +66,7 @@ struct VerifiedVersion {
     new: NewVersion,
     write: Option<ObjectWrite>,
     link: LinkedContent,
+    parts: Vec<LinkedPart>,
     renewal_cost_frost: u64,
 }
 
@@ -149,10 +159,17 @@ impl CatalogImport<'_> {
     async fn count_imported(&self, file: &CatalogFile) -> Result<usize, Refusal> {
         let store = &self.records.store;
         let object = store.in_time(store.find_object(&self.vault.id, &file.key)).await?;
-        let Some(current) = object.and_then(|it| it.content).map(|it| it.version) else {
+        let Some(object) = object.and_then(|it| it.content) else {
             return Ok(0);
         };
-        match file.versions.iter().rposition(|it| Some(it.content) == current.stored.content) {
+        let current = &object.version;
+        let content = if current.is_split() {
+            let parts = store.in_time(store.split_parts(&object.file, current.number)).await?;
+            Some(ContentId::Blob(linked_split_id(parts.iter().map(|part| part.blob))))
+        } else {
+            current.stored.content
+        };
+        match file.versions.iter().rposition(|it| Some(it.content) == content) {
             Some(index) => {
                 // Earlier releases imported ciphertext from a list, without its key.
                 let lacks_key =
@@ -169,18 +186,21 @@ impl CatalogImport<'_> {
         file: &CatalogFile,
         version: &CatalogVersion,
     ) -> Result<VerifiedVersion, Refusal> {
-        if self.is_blocked(version.content) {
+        if self.is_blocked(version.content)
+            || version.parts.iter().any(|part| self.is_blocked(ContentId::Blob(*part)))
+        {
             return Err(Refusal::ContentBlocked);
         }
-        let found = Box::pin(self.importer.resolve_content(self.vault, version.content)).await?;
-        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } = found;
+        let Location { whole, first, parts } =
+            Box::pin(locate(self.importer, self.vault, version)).await?;
+        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } = whole;
         if bytes != version.length {
             let problem =
                 format!("expects {} bytes in {content}, but Walrus has {bytes}", version.length);
             return Err(Refusal::invalid("catalog", problem));
         }
         check_size(self.caller, version.encryption.as_ref().map_or(bytes, |it| it.size))?;
-        let encryption = self.verify_encryption(version).await?;
+        let encryption = self.verify_encryption(version, first).await?;
         let link = LinkedContent { content, end_epoch };
         let mut details = version.details.clone();
         details.attributes.tags.clone_from(&file.tags);
@@ -188,11 +208,11 @@ impl CatalogImport<'_> {
         let served = for_name(&version.media_type, name);
         let mut media_type = version.media_type.clone();
         if self.vault.settings.is_encrypted {
-            Box::pin(self.importer.check_sealed(&self.vault.name, found)).await?;
+            Box::pin(self.importer.check_sealed(&self.vault.name, first)).await?;
             OPAQUE_MEDIA_TYPE.clone_into(&mut media_type);
             details.attributes.headers.remove("content-type");
         } else if encryption.is_none()
-            && self.importer.is_mislabeled_age_file(&served, name, found).await
+            && self.importer.is_mislabeled_age_file(&served, name, first).await
         {
             AGE_MEDIA_TYPE.clone_into(&mut media_type);
             if let Some(header) = details.attributes.headers.get_mut("content-type") {
@@ -214,7 +234,7 @@ impl CatalogImport<'_> {
         let write =
             ObjectWrite { key: file.key.clone(), details, conditions: WriteConditions::default() };
         let write = Some(write).filter(|write| !write.details.etag.is_empty());
-        Ok(VerifiedVersion { new, write, link, renewal_cost_frost })
+        Ok(VerifiedVersion { new, write, link, parts, renewal_cost_frost })
     }
 
     fn is_blocked(&self, content: ContentId) -> bool {
@@ -226,6 +246,7 @@ impl CatalogImport<'_> {
     async fn verify_encryption(
         &self,
         version: &CatalogVersion,
+        first: ExistingWalrusContent,
     ) -> Result<Option<Box<Encryption>>, Refusal> {
         let Some(claimed) = &version.encryption else { return Ok(None) };
         if self.vault.settings.is_encrypted {
@@ -237,7 +258,7 @@ impl CatalogImport<'_> {
         {
             return Err(Refusal::ContentBlocked);
         }
-        self.importer.verify_key(version.content, &claimed.key, claimed.size).await?;
+        self.importer.verify_key(first.content, &claimed.key, first.bytes).await?;
         // Edges cache keys by ID for all vaults together.
         let key_id = base32::encode(&rand::random::<[u8; 15]>());
         Ok(Some(Box::new(Encryption {
@@ -260,11 +281,13 @@ impl CatalogImport<'_> {
         let renewed =
             plan.versions.last().filter(|it| it.renewal_cost_frost > 0 && it.new.blob.length > 0);
         let renewal = renewed.map(|it| (it.link.content.blob().to_string(), it.renewal_cost_frost));
+        let split = plan.versions.iter().filter(|it| !it.parts.is_empty());
+        let parts = BTreeMap::from_iter(split.map(|it| (it.link.id(), it.parts.clone())));
         let versions =
             Vec::from_iter(plan.versions.into_iter().map(|it| (it.new, it.link, it.write)));
         let count = u32::try_from(versions.len()).unwrap_or(u32::MAX);
         if !self.request.dry_run && count > 0 {
-            Box::pin(self.records.store.add_versions_from_catalog(versions)).await??;
+            Box::pin(self.records.store.add_versions_with_parts(versions, &parts)).await??;
         }
         result.versions_added = count;
         (result.renewal_blob_id, result.renewal_cost_frost) = renewal.unwrap_or_default();

@@ -16,7 +16,7 @@ use wcdn_store::{
     files::model::WrappedKey,
     now_ms,
     vaults::{
-        export::{END_TO_END_FORMAT, ExportedFile, MAX_VERSIONS},
+        export::{END_TO_END_FORMAT, ExportedFile, MAX_PARTS, MAX_VERSIONS},
         model::Vault,
     },
 };
@@ -170,6 +170,16 @@ impl Page {
         });
         let numbers = BTreeSet::from_iter(versions.iter().map(|record| record.version.number));
         let current = numbers.range(..=entry.current).next_back().copied();
+        let mut parts: usize = versions.iter().map(|record| record.parts.len()).sum();
+        versions.retain(|record| {
+            let number = record.version.number;
+            if parts <= MAX_PARTS || record.parts.is_empty() || Some(number) == current {
+                return true;
+            }
+            parts -= record.parts.len();
+            omitted.push(format!("version {number} (the limit is {MAX_PARTS} parts per file)"));
+            false
+        });
         self.incomplete_files += u32::from(current != Some(entry.current));
         if !omitted.is_empty() {
             let effect = match current {

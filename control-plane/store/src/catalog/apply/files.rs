@@ -89,12 +89,16 @@ async fn insert_rows(tx: &mut Tx, files: Vec<FileRecord>) -> Result<(), StoreErr
     let mut entries = Vec::new();
     let mut versions = Vec::new();
     let mut blobs = BTreeMap::new();
+    let mut parts = BTreeMap::new();
     let mut patches = BTreeSet::new();
     for file in files {
         entries.push(file.entry);
         for record in file.versions {
             let key = &record.version.blob;
             patches.extend(record.former_patches.into_iter().map(|patch| (patch, key.clone())));
+            if record.blob.is_split != 0 {
+                parts.insert(key.0.clone(), record.parts);
+            }
             blobs.insert(key.0.clone(), record.blob);
             versions.push(record.version);
         }
@@ -105,6 +109,9 @@ async fn insert_rows(tx: &mut Tx, files: Vec<FileRecord>) -> Result<(), StoreErr
     // Other files may share these rows, so the deletion may have kept them.
     replace(tx, "id", &keys, &blobs).await?;
     replace(tx, "blob", &keys, &patches).await?;
+    for (key, rows) in parts {
+        replace(tx, "split_of", &[key], &rows).await?;
+    }
     insert(tx, &entries).await?;
     insert(tx, &versions).await
 }

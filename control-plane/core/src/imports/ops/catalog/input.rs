@@ -9,7 +9,7 @@ use wcdn_crypto::{
     sealing::Sealer,
 };
 use wcdn_ipfs::Cid;
-use wcdn_proto::{ContentId, stored_headers::STORED_HEADERS};
+use wcdn_proto::{BlobId, ContentId, stored_headers::STORED_HEADERS};
 use wcdn_site::media_type::MediaType;
 use wcdn_store::{
     catalog::{
@@ -17,8 +17,9 @@ use wcdn_store::{
         rows::VersionRow,
     },
     files::{media_type, model::MAX_TAGS},
+    imports::split::linked_split_id,
     s3::model::{ObjectAttributes, ObjectChecksum, ObjectDetails, ObjectKey},
-    vaults::export::{END_TO_END_FORMAT, MAX_VERSIONS},
+    vaults::export::{END_TO_END_FORMAT, MAX_PARTS, MAX_VERSIONS},
 };
 
 use crate::{ops::parse, refusal::Refusal};
@@ -51,7 +52,9 @@ pub(super) struct CatalogFile {
 
 pub(super) struct CatalogVersion {
     pub(super) number: i64,
+    /// For a split file, the ID that is derived from `parts`.
     pub(super) content: ContentId,
+    pub(super) parts: Vec<BlobId>,
     /// The size that the content must have on Walrus.
     pub(super) length: u64,
     /// The value to store.
@@ -94,7 +97,7 @@ impl Catalog {
         let Some(Ok(Record::Vault(vault))) = records.next() else {
             return Err(damaged("vault record"));
         };
-        let mut files = Vec::new();
+        let mut files: Vec<FileRecord> = Vec::new();
         let mut versions = 0;
         for record in records {
             let Ok(Record::File(file)) = record else { return Err(damaged("file record")) };
@@ -105,6 +108,13 @@ impl Catalog {
                 )));
             }
             files.push(*file);
+        }
+        let parts: usize =
+            files.iter().flat_map(|file| &file.versions).map(|it| it.parts.len()).sum();
+        if parts > MAX_PARTS {
+            return Err(invalid(&format!(
+                "has more than {MAX_PARTS} parts; send fewer files in each request"
+            )));
         }
         Ok(Self { sealer, vault, files })
     }
@@ -177,10 +187,18 @@ impl CatalogVersion {
             Some(encryption) => ciphertext_len(encryption.size),
             None => u64::try_from(blob.length).map_err(|_| damaged("length"))?,
         };
+        let parts = record.parts.iter().map(|part| BlobId::try_from(&part.content.0[..]));
+        let parts = parts.collect::<Result<Vec<_>, _>>().map_err(|_| damaged("part"))?;
+        let content = if parts.is_empty() {
+            ContentId::try_from(&blob.content.0[..]).map_err(|_| damaged("blob ID"))?
+        } else {
+            ContentId::Blob(linked_split_id(parts.iter().copied()))
+        };
         let served = MediaType::declared(&media_type::for_name(&version.media_type, name));
         Ok(Self {
             number: version.number,
-            content: ContentId::try_from(&blob.content.0[..]).map_err(|_| damaged("blob ID"))?,
+            content,
+            parts,
             length,
             media_type: served
                 .map(|it| media_type::to_exact_type(it.as_str(), name))
