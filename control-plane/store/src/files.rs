@@ -18,6 +18,7 @@ pub(crate) mod quota;
 pub mod selected;
 pub(crate) mod serve_pending;
 pub(crate) mod served;
+pub mod split_ids;
 mod stored_content;
 pub(crate) mod tags;
 

@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     Store,
-    files::{FileChange, delete::delete_first_batch, log_change::FileDeletion, model::FileName},
+    files::{
+        FileChange, delete::delete_first_batch, log_change::FileDeletion, model::FileName,
+        split_ids::tests::add_split_file,
+    },
     jobs::FencingToken,
     keys::api_key::ApiKey,
     testing::{Backend, StoreExt as _, add_file, add_vault, author, on_both},
@@ -20,6 +23,7 @@ use crate::{
 
 on_both!(
     random_changes_are_reproduced,
+    split_files_are_restored_with_their_parts,
     access_is_restricted_but_never_widened,
     a_change_during_a_segment_is_also_in_the_next_one,
     blocks_are_restored_and_revocations_are_reported,
@@ -79,6 +83,22 @@ async fn rows_have_every_column_of_their_table() {
         let list = sqlx::query("SELECT name FROM pragma_table_info($1)").bind(*table);
         assert_eq!(list.fetch_all(&store.readers).await.unwrap().len(), *fields, "{table}");
     }
+}
+
+async fn split_files_are_restored_with_their_parts(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let fence = capture(&source).await;
+    let vault = add_vault(&source, "videos").await;
+    let file = add_split_file(&source, &vault, "a", &[1, 2]).await;
+    add_split_file(&source, &vault, "same bytes", &[1, 2]).await;
+    apply(&copy, segment(&source, fence).await).await;
+
+    source.run("UPDATE blobs SET end_epoch = 50 WHERE split_offset > 0").await;
+    apply(&copy, segment(&source, fence).await).await;
+    assert_eq!(all_files(&copy).await, all_files(&source).await);
+    let parts = copy.split_parts(&file, 1).await.unwrap();
+    assert_eq!(Vec::from_iter(parts.iter().map(|part| part.end_epoch)), [40, 50]);
 }
 
 async fn random_changes_are_reproduced(on: Backend) {

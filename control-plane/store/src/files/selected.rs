@@ -14,6 +14,7 @@ use super::{
     log_change::Selector,
     parse_blob_id,
     served::{is_served_from_spool, pending_id},
+    split_ids::any_parts,
 };
 use crate::{
     ROWS, Store, StoreError,
@@ -29,14 +30,21 @@ const FILES_PER_PAGE: u16 = 240;
 /// A tag with more subjects than this is found by scanning vaults instead of the tag index.
 const MAX_TAG_MATCHES_FOR_INDEX_SCAN: i64 = 50_000;
 
-/// Selects the blobs `b` of versions `r` that edges serve from the spool. The upload time is -1 if another owner has the same bytes pending.
+/// Selects the blobs `b` of versions `r` that edges serve from the spool, and uploaded split files, which keep their pending ID.
+/// The upload time is -1 if another owner has the same bytes pending.
 const SELECT_PENDING: &str = with_states!(concat!(
     "SELECT b.id, b.digest, b.cid, CASE WHEN EXISTS (SELECT 1 FROM blobs o WHERE o.cid <> '' \
      AND o.cid = b.cid AND o.owner <> b.owner AND LENGTH(o.spool || o.retained) > 0) \
      THEN -1 ELSE b.received_at_ms END \
-     FROM versions r JOIN blobs b ON b.id = r.blob WHERE ",
-    is_served_from_spool!()
+     FROM versions r JOIN blobs b ON b.id = r.blob \
+     WHERE ((b.is_split = 1 AND LENGTH(b.digest) > 0) OR ",
+    is_served_from_spool!(),
+    ")"
 ));
+
+/// The conditions that join a version `r` to its own row `b`, and to its parts.
+const OWN_ROW: &str = "b.id = r.blob";
+const PART_ROWS: &str = "b.split_of = r.blob";
 
 /// A file's ID and name, and 1 if the selector matches it.
 type FileMatchRow = (String, Vec<u8>, i64);
@@ -72,10 +80,13 @@ impl Store {
         let ids: Vec<String> = files.into_iter().filter(|it| it.2 == 1).map(|it| it.0).collect();
         let mut claims = OwnedBlobUploadTimes::new();
         for ids in ids.chunks(ROWS) {
-            let select =
-                contents_statement(connection, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
-            for (id, since) in select.fetch_all(&mut *connection).await? {
-                claims.insert(parse_blob_id(&id)?, since);
+            for join in content_joins(connection).await? {
+                let select = contents_statement(connection, &selector.reach, ids, join);
+                for (id, since) in
+                    select.build_as::<(Vec<u8>, i64)>().fetch_all(&mut *connection).await?
+                {
+                    claims.insert(parse_blob_id(&id)?, since);
+                }
             }
             let mut select = Statement::new(connection, SELECT_PENDING);
             select.push(" AND r.file IN ").list(ids.iter().cloned());
@@ -108,26 +119,45 @@ impl Store {
     /// Counts the blobs that a purge of these files would remove.
     pub async fn count_selected_blobs(&self, selector: &Selector) -> Result<u64, StoreError> {
         let mut readers = self.readers.acquire().await?;
-        let mut count = Statement::new(
-            &readers,
-            "SELECT COUNT(DISTINCT substr(b.content, 1, 32)) FROM files f \
-             JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
-             WHERE length(b.content) > 0 AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1",
-        );
-        push_vault_conditions(&mut count, selector);
-        count.push(")");
-        exclude_linked_content(&mut count, &selector.reach);
-        if let Some(tag) = &selector.tag {
-            count.push(" AND f.id IN (SELECT subject FROM tagged WHERE tag = ").bind(tag.clone());
-            count.push(
-                " UNION SELECT g.id FROM tagged t JOIN files g ON g.vault = t.subject WHERE t.tag = ",
-            );
-            count.bind(tag.clone()).push(")");
+        let mut total = 0;
+        for join in content_joins(&mut readers).await? {
+            let count = count_statement(&readers, selector, join).build_scalar::<i64>();
+            total += crate::number(count.fetch_one(&mut *readers).await?);
         }
-        push_name_conditions(&mut count, selector);
-        let count: i64 = count.build_scalar().fetch_one(&mut *readers).await?;
-        Ok(crate::number(count))
+        Ok(total)
     }
+}
+
+/// Returns the joins that together find all blobs of a version. With `OR` in one join, the planners would use neither index.
+async fn content_joins(connection: &mut AnyConnection) -> Result<Vec<&'static str>, StoreError> {
+    Ok(if any_parts(connection).await? { vec![OWN_ROW, PART_ROWS] } else { vec![OWN_ROW] })
+}
+
+fn count_statement(
+    connection: &AnyConnection,
+    selector: &Selector,
+    join: &'static str,
+) -> Statement {
+    let mut count = Statement::new(
+        connection,
+        "SELECT COUNT(DISTINCT substr(b.content, 1, 32)) FROM files f \
+         JOIN versions r ON r.file = f.id JOIN blobs b ON ",
+    );
+    count
+        .push(join)
+        .push(" WHERE length(b.content) > 0 AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1");
+    push_vault_conditions(&mut count, selector);
+    count.push(")");
+    exclude_linked_content(&mut count, &selector.reach);
+    if let Some(tag) = &selector.tag {
+        count.push(" AND f.id IN (SELECT subject FROM tagged WHERE tag = ").bind(tag.clone());
+        count.push(
+            " UNION SELECT g.id FROM tagged t JOIN files g ON g.vault = t.subject WHERE t.tag = ",
+        );
+        count.bind(tag.clone()).push(")");
+    }
+    push_name_conditions(&mut count, selector);
+    count
 }
 
 /// Runs a statement that starts with [`SELECT_PENDING`].
@@ -265,12 +295,13 @@ fn contents_statement(
     connection: &AnyConnection,
     scope: &VaultScope,
     files: &[String],
+    join: &'static str,
 ) -> Statement {
     let mut select = Statement::new(
         connection,
-        "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r \
-         JOIN blobs b ON b.id = r.blob WHERE length(b.content) > 0 AND r.file IN ",
+        "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r JOIN blobs b ON ",
     );
+    select.push(join).push(" WHERE length(b.content) > 0 AND r.file IN ");
     select.list(files.iter().cloned());
     exclude_linked_content(&mut select, scope);
     select

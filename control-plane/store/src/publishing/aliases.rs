@@ -12,7 +12,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    files::served::is_served_by_id,
+    files::{served::is_served_by_id, split_ids::parts_of_files},
     number,
 };
 
@@ -151,11 +151,17 @@ impl Store {
         ids: &[RemovalTarget],
     ) -> Result<BTreeSet<String>, StoreError> {
         const FILES: &str = " CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-                             WHERE r.blob = b.id AND f.id = r.file AND v.id = f.vault AND ";
+                             WHERE r.blob = COALESCE(b.split_of, b.id) \
+                             AND f.id = r.file AND v.id = f.vault AND ";
         let (mut tx, mut owners) = (self.begin_index_scan_snapshot().await?, BTreeSet::new());
         let aliases = all_content_aliases(&mut tx, &Vec::from_iter(ids)).await?;
         let all: BTreeSet<_> = ids.iter().chain(aliases.iter().flatten()).collect();
-        for ids in Vec::from_iter(all).chunks(ROWS) {
+        let mut all = Vec::from_iter(all);
+        let parts = parts_of_files(&mut tx, &all, None).await?;
+        let parts: Vec<RemovalTarget> =
+            parts.into_values().flatten().map(|id| ContentId::Blob(id).into()).collect();
+        all.extend(&parts);
+        for ids in all.chunks(ROWS) {
             let mut select = Statement::new(&tx, "WITH a (id, upper_id, cid) AS (VALUES ");
             select.rows(ids, |row, id| {
                 let (first, cid) = (id.id().to_vec(), id.cid().map(ToString::to_string));

@@ -4,7 +4,8 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 
 use crate::{
-    Store, StoreError, Tx, jobs::FencingToken, log::read::content, number, publishing::aliases, sql,
+    Store, StoreError, Tx, files::split_ids::is_split_file_or_uploaded_part, jobs::FencingToken,
+    log::read::content, number, publishing::aliases, sql,
 };
 
 /// The author of a change that extends a block to identical bytes. Such a change never restores a removed block.
@@ -50,9 +51,11 @@ impl Store {
         self.execute(fence, || sqlx::query(update)).await.map(drop)
     }
 
-    /// Returns whether the CID of a blob is known, from an upload or from an earlier match.
+    /// Returns whether the CID of a blob is known, from an upload or from an earlier match. For a part, that of its file counts.
     pub async fn has_known_cid(&self, blob: BlobId) -> Result<bool, StoreError> {
-        Ok(!known_cids(&mut self.read_at_once().await?, blob).await?.is_empty())
+        let mut tx = self.read_at_once().await?;
+        Ok(!known_cids(&mut tx, blob).await?.is_empty()
+            || is_split_file_or_uploaded_part(&mut tx, &blob).await?)
     }
 
     /// Returns whether an upload has the blob's CID, and that CID is not blocked.

@@ -9,6 +9,7 @@ mod deploy;
 pub(crate) mod hosts;
 mod listed;
 pub(crate) mod named;
+mod split;
 mod walrus_site;
 
 use std::{
@@ -91,6 +92,8 @@ struct UrlResolver<'a> {
     /// The site that was used last, with its host name.
     last_site: Option<(String, LoadedSite)>,
     loaded_sites: usize,
+    /// Loaded for the first URL that resolves.
+    has_split_files: Option<bool>,
 }
 
 /// A URL that needs a lookup.
@@ -242,7 +245,18 @@ impl<'a> UrlResolver<'a> {
     fn new(context: &'a UrlContext, caller: &'a Caller) -> Self {
         let (hosts, vaults, rules, last_site, loaded_sites) = Default::default();
         let (records, budget) = (&context.records, MAX_URLS);
-        Self { context, records, caller, budget, hosts, vaults, rules, last_site, loaded_sites }
+        Self {
+            context,
+            records,
+            caller,
+            budget,
+            hosts,
+            vaults,
+            rules,
+            last_site,
+            loaded_sites,
+            has_split_files: None,
+        }
     }
 
     fn operation(&self) -> Option<Operation> {
@@ -319,6 +333,10 @@ impl<'a> UrlResolver<'a> {
         };
         if resolved.contents.is_empty() {
             return Err(NOT_FOUND_MESSAGE.into());
+        }
+        // The log extends a block to the parts of every copy.
+        if !is_takedown && self.operation() != Some(ExplainUrl) {
+            Box::pin(self.expand_split_files(&mut resolved)).await?;
         }
         if !is_takedown && !matches!(self.operation(), Some(Explain | ExplainUrl | Purge)) {
             resolved.contents.retain(|content| content.cid().is_none());

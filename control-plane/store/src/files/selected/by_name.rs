@@ -24,12 +24,13 @@ impl Store {
         version: Option<u32>,
     ) -> Result<Option<(RemovalTarget, bool)>, StoreError> {
         let row: Option<(Vec<u8>, String, i64)> = sqlx::query_as(with_states!(concat!(
-            "SELECT b.content, b.cid, CAST(CASE WHEN ",
+            "SELECT CASE WHEN b.is_split = 1 AND b.cid = '' THEN SUBSTR(b.id, 1, 32) \
+             ELSE b.content END, b.cid, CAST(CASE WHEN ",
             is_served_by_id!(),
             " THEN 1 ELSE 0 END AS BIGINT) AS is_served \
              FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
              WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 \
-             AND LENGTH(b.content) + LENGTH(b.cid) > 0 AND (r.number = $3 OR $3 < 0 \
+             AND LENGTH(b.content) + LENGTH(b.cid) + b.is_split > 0 AND (r.number = $3 OR $3 < 0 \
              AND r.number <= f.current) ORDER BY is_served DESC, r.number DESC LIMIT 1"
         )))
         .bind(vault.as_str())

@@ -47,7 +47,8 @@ pub(crate) const BLOB_ROWS_OPEN_SQL: &str =
     " FROM blobs b WHERE b.content >= a.place AND b.content < a.behind";
 
 /// Opens a condition: row `b` has a file `f`, in vault `v`, that satisfies what follows.
-pub(crate) const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r WHERE r.blob = b.id AND \
+pub(crate) const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r \
+    WHERE r.blob = COALESCE(b.split_of, b.id) AND \
     (SELECT 1 FROM files f JOIN vaults v ON v.id = f.vault WHERE f.id = r.file";
 
 /// Closes [`HAS_FILE_OPEN_SQL`].

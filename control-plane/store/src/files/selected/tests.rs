@@ -114,7 +114,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     let files: Vec<String> = (0..9).map(|n| format!("fil_00000000000000001000000{n}")).collect();
     let reads = [
         vault_files_page_statement(&tx, &selector, vault.as_str(), b"1"),
-        contents_statement(&tx, &selector.reach, &files),
+        contents_statement(&tx, &selector.reach, &files, OWN_ROW),
         sharing::matching_blobs_statement(&tx, &selector, &[id, seeded(20_001)]),
         sharing::evictable_statement(&tx, &selector.reach, &[(&id, &1), (&seeded(2), &1)]),
     ];

@@ -10,10 +10,11 @@ use crate::{
     files::{
         log_change::{Certification, PatchMove},
         names::{self, NAME_BATCH_SIZE, NameChangeCause},
+        split_ids,
     },
     fleet::pins,
     publishing::{aliases, certify, former_patches, repack::switch, reupload},
-    purge::blocks,
+    purge::{block_matching::is_blocked, blocks},
     webhooks::model::AffectedFile,
 };
 
@@ -45,6 +46,7 @@ pub(super) async fn apply(
         blocked: block_new_ids(tx, &certified, now).await?,
         ..ChangeEffect::default()
     };
+    effect.blocked.extend(Box::pin(block_new_parts(tx, &certified, now)).await?);
     effect.blocked.extend(switch::extend_blocks(tx, &certification.moves, now).await?);
     let quilt = certification.announced.id;
     if !reuploaded.is_empty() {
@@ -100,4 +102,27 @@ async fn block_new_ids(
     let mut alias_groups = aliases::all_content_aliases(tx, &Vec::from_iter(&ids)).await?;
     former_patches::remove_repacked(tx, &mut alias_groups).await?;
     blocks::complete(tx, &alias_groups, now).await
+}
+
+/// Blocks the certified parts of blocked files. Returns the IDs that were not blocked yet.
+async fn block_new_parts(
+    tx: &mut Tx,
+    certification: &Certification,
+    now: i64,
+) -> Result<Vec<ContentId>, StoreError> {
+    let standalone =
+        certification.blobs.iter().filter(|it| matches!(it.content, ContentId::Blob(_)));
+    let keys = Vec::from_iter(standalone.map(|blob| blob.id));
+    let mut blocked = Vec::new();
+    for (file, parts) in split_ids::parts_among(tx, &keys).await? {
+        // The block may name only the file's plain text, or one blob with all of its bytes.
+        let alias_groups = aliases::all_content_aliases(tx, &[&file]).await?;
+        blocked.extend(blocks::complete(tx, &alias_groups, now).await?);
+        if is_blocked(tx, file.id()).await? {
+            let mut group = BTreeSet::from([file]);
+            group.extend(parts.into_iter().map(ContentId::Blob).map(RemovalTarget::from));
+            blocked.extend(blocks::complete(tx, &[group], now).await?);
+        }
+    }
+    Ok(blocked)
 }

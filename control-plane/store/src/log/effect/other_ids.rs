@@ -7,7 +7,7 @@ use wcdn_proto::{BlobId, ContentId, Purge, RemovalTarget};
 use crate::{
     StoreError, Tx,
     db::states::with_states,
-    files::served::is_served_by_id,
+    files::{served::is_served_by_id, split_ids},
     log::{Batch, model::Action},
     publishing::{aliases, content_id_upper_bound},
 };
@@ -19,6 +19,7 @@ impl Batch {
         targets: &[&RemovalTarget],
     ) -> Result<Vec<BTreeSet<RemovalTarget>>, StoreError> {
         let mut groups = aliases::all_content_aliases(&mut self.tx, targets).await?;
+        add_parts(&mut self.tx, targets, &mut groups).await?;
         groups.extend(self.former_patches.block_groups(&mut self.tx, targets).await?);
         Ok(groups)
     }
@@ -64,6 +65,25 @@ impl Batch {
             _ => return Ok(None),
         }))
     }
+}
+
+/// Adds the parts of split files to their groups. A part selects no other ID, because unrelated files can share it.
+async fn add_parts(
+    tx: &mut Tx,
+    targets: &[&RemovalTarget],
+    groups: &mut Vec<BTreeSet<RemovalTarget>>,
+) -> Result<(), StoreError> {
+    let mut ids = BTreeSet::from_iter(targets.iter().copied());
+    ids.extend(groups.iter().flatten());
+    let ids = Vec::from_iter(ids);
+    for (file, parts) in split_ids::parts_of_files(tx, &ids, None).await? {
+        let parts = parts.into_iter().map(ContentId::Blob).map(RemovalTarget::from);
+        match groups.iter_mut().find(|group| group.contains(&file)) {
+            Some(group) => group.extend(parts),
+            None => groups.push(parts.chain([file]).collect()),
+        }
+    }
+    Ok(())
 }
 
 /// Checks whether edges still serve a file from this quilt.
