@@ -2,6 +2,7 @@
 
 mod alerts;
 mod analytics;
+mod auto_size;
 mod backup;
 mod cdn;
 mod encryption;
@@ -26,6 +27,7 @@ use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 pub use self::{
     alerts::Alerts,
     analytics::Analytics,
+    auto_size::AUTO_SIZE,
     backup::{Backup, BackupDestination},
     cdn::Cdn,
     encryption::Encryption,

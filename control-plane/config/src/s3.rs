@@ -7,6 +7,8 @@ use wcdn_daemon::config::Problems;
 use wcdn_proto::ByteSize;
 use wcdn_walrus::BaseUrl;
 
+use crate::{auto_size::AUTO_SIZE, uploads::Uploads};
+
 /// Settings of the S3 API, which `listen.s3` enables.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -18,6 +20,8 @@ pub struct S3 {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_file: Option<PathBuf>,
     /// Maximum object size for an API key without its own file size limit. `uploads.max_spool` also limits it.
+    /// It can be [`AUTO_SIZE`]; [`Self::object_limit`] returns the effective value.
+    #[serde(with = "crate::auto_size")]
     pub max_object: ByteSize,
     /// S3 requests per minute for an API key without its own limit; 0 for no limit.
     pub per_minute: u32,
@@ -25,16 +29,23 @@ pub struct S3 {
 
 impl Default for S3 {
     fn default() -> Self {
-        Self {
-            public_url: None,
-            key_file: None,
-            max_object: ByteSize::mib(5 << 10),
-            per_minute: 300_000,
-        }
+        Self { public_url: None, key_file: None, max_object: AUTO_SIZE, per_minute: 300_000 }
     }
 }
 
 impl S3 {
+    /// Returns the maximum object size in bytes for an API key without its own limit.
+    pub fn object_limit(&self, uploads: &Uploads) -> u64 {
+        const DEFAULT_BYTES: u64 = 5 << 30;
+        if self.max_object != AUTO_SIZE {
+            self.max_object.bytes()
+        } else if uploads.is_splitting() {
+            uploads.file_limit().max(DEFAULT_BYTES)
+        } else {
+            DEFAULT_BYTES
+        }
+    }
+
     /// Returns the lowercase host name of `public_url`.
     #[doc(hidden)]
     pub fn public_host(&self) -> Option<String> {

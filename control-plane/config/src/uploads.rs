@@ -4,16 +4,20 @@ use std::{fmt, path::PathBuf, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{ByteSize, Span};
+use wcdn_proto::{ByteSize, Span, chunks::CHUNK_BYTES};
+use wcdn_walrus::BaseUrl;
 
-use crate::{not_zero, takes_time};
+use crate::{auto_size::AUTO_SIZE, not_zero, takes_time};
 
 /// Limits and content filters for uploads.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Uploads {
-    /// Maximum file size.
+    /// Maximum file size, or [`AUTO_SIZE`]. [`Self::file_limit`] returns the effective value.
+    #[serde(with = "crate::auto_size")]
     pub max_file: ByteSize,
+    /// Size above which a file is stored as several blobs; 0 disables splitting.
+    pub part_size: ByteSize,
     /// Maximum total size of the uploads that are not on Walrus yet.
     pub max_spool: ByteSize,
     /// Directory for the uploads that are not on Walrus yet. All control planes of one database must share it.
@@ -29,6 +33,9 @@ pub struct Uploads {
     pub encrypt_private: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
+    /// The URL at which browsers reach the REST API. Upload URLs start with it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_url: Option<BaseUrl>,
     /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
     pub allow: Vec<MediaRange>,
     /// Denied media types, matched against the content and the file name. Takes precedence over `allow`.
@@ -79,7 +86,8 @@ pub struct InvalidScanner {
 impl Default for Uploads {
     fn default() -> Self {
         Self {
-            max_file: ByteSize::mib(100),
+            max_file: AUTO_SIZE,
+            part_size: ByteSize::new(0),
             max_spool: ByteSize::mib(10 << 10),
             spool_dir: None,
             max_at_once: 512,
@@ -87,6 +95,7 @@ impl Default for Uploads {
             serve_pending: true,
             encrypt_private: false,
             expire_after: Span::secs(86_400),
+            public_url: None,
             allow: Vec::new(),
             deny: Vec::new(),
             scanner: None,
@@ -96,14 +105,73 @@ impl Default for Uploads {
 }
 
 impl Uploads {
+    /// Maximum number of parts of a split file.
+    pub const MAX_PARTS: u64 = 1024;
+
+    /// Maximum size of a split file.
+    pub const MAX_SPLIT_FILE: ByteSize = ByteSize::mib(50 << 10);
+
+    /// The default file size limit without splitting.
+    const DEFAULT_BLOB: ByteSize = ByteSize::mib(100);
+
+    /// Returns whether large files are split.
+    pub fn is_splitting(&self) -> bool {
+        self.part_size.bytes() > 0
+    }
+
+    /// Returns whether a file is split. The stored length of an encrypted file is that of its ciphertext.
+    pub fn splits(&self, stored_length: u64) -> bool {
+        self.is_splitting() && stored_length > self.part_size.bytes()
+    }
+
+    /// Returns the size of the parts of a split file, even if splitting has been disabled since its upload.
+    pub fn part_bytes(&self, stored_length: u64) -> u64 {
+        // This leaves a margin below `MAX_PARTS` for the short parts that a change of the part size creates.
+        const PLANNED_PARTS: u64 = 1000;
+        let configured = if self.is_splitting() { self.part_size } else { Self::DEFAULT_BLOB };
+        configured.bytes().max(stored_length.div_ceil(PLANNED_PARTS)).next_multiple_of(CHUNK_BYTES)
+    }
+
+    /// Returns the lengths of the blobs that a file is stored as.
+    pub fn part_lengths(&self, stored_length: u64) -> Vec<u64> {
+        if !self.splits(stored_length) {
+            return vec![stored_length];
+        }
+        let size = self.part_bytes(stored_length);
+        (0..stored_length.div_ceil(size)).map(|n| size.min(stored_length - n * size)).collect()
+    }
+
+    /// Returns the maximum file size in bytes for an API key without its own limit.
+    pub fn file_limit(&self) -> u64 {
+        if self.max_file == AUTO_SIZE && self.is_splitting() {
+            (self.max_spool.bytes() / 2).min(Self::MAX_SPLIT_FILE.bytes())
+        } else {
+            self.unsplit_file_limit()
+        }
+    }
+
+    /// Returns the value that [`Self::file_limit`] has without splitting.
+    pub fn unsplit_file_limit(&self) -> u64 {
+        if self.max_file == AUTO_SIZE { Self::DEFAULT_BLOB.bytes() } else { self.max_file.bytes() }
+    }
+
     pub(crate) fn check(&self, problems: &mut Problems) {
-        if self.max_spool < self.max_file {
-            let (spool, file) = (self.max_spool, self.max_file);
+        let part = self.part_size;
+        if !part.bytes().is_multiple_of(CHUNK_BYTES) || part > ByteSize::mib(10 << 10) {
+            let problem = format!("is {part}; use a multiple of 1 MiB up to 10 GiB, or 0");
+            problems.push("uploads.part_size", problem);
+        }
+        let spool = self.max_spool;
+        let file = ByteSize::new(self.file_limit());
+        if spool < file {
             let problem = format!("is {spool}; it must be at least uploads.max_file ({file})");
             problems.push("uploads.max_spool", problem);
         }
         if self.spool_dir.as_ref().is_some_and(|path| path.as_os_str().is_empty()) {
             problems.push("uploads.spool_dir", "is empty; set it to a directory, or remove it");
+        }
+        if let Some(url) = self.public_url.as_ref().filter(|url| url.join("/").path() != "/") {
+            problems.push("uploads.public_url", format!("is {url}; remove the path"));
         }
         not_zero(problems, [("uploads.max_at_once", self.max_at_once)]);
         takes_time(
@@ -215,6 +283,25 @@ mod tests {
         for wrong in ["", "image", "image/", "/png", "*/*", "image/p ng", "image/png;a=b"] {
             assert!(wrong.parse::<MediaRange>().is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn splitting_raises_the_default_file_limit_to_half_of_the_spool() {
+        let limit = |text: &str| toml::from_str::<Uploads>(text).unwrap().file_limit();
+        assert_eq!(limit(""), 100 << 20);
+        assert_eq!(limit("part_size = '100 MiB'"), 5 << 30);
+        assert_eq!(limit("part_size = '100 MiB'\nmax_spool = '1 TiB'"), 50 << 30);
+        assert_eq!(limit("part_size = '10 MiB'\nmax_file = '100 MiB'"), 100 << 20);
+    }
+
+    #[test]
+    fn parts_cover_the_file_and_their_number_is_limited() {
+        let config = Uploads { part_size: ByteSize::mib(1), ..Uploads::default() };
+        assert_eq!(config.part_lengths(1 << 20), [1 << 20]);
+        assert_eq!(config.part_lengths((1 << 20) + 1), [1 << 20, 1]);
+        let parts = config.part_lengths(50 << 30);
+        assert_eq!(parts.iter().sum::<u64>(), 50 << 30);
+        assert!(parts.len() as u64 <= Uploads::MAX_PARTS);
     }
 
     #[test]

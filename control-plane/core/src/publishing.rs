@@ -26,6 +26,7 @@ mod renewals;
 mod request;
 mod schedule;
 pub(crate) mod sources;
+mod split;
 mod tusky;
 mod unsent;
 mod worker;
@@ -116,6 +117,7 @@ pub struct PublishingDeps {
 #[derive(Debug)]
 struct PublishingContext {
     config: config::Storing,
+    uploads: config::Uploads,
     encoding: Encoding,
     batching: BatchingLimits,
     empty_blob: BlobId,
@@ -183,6 +185,7 @@ impl Publishing {
         let batching = batching_limits(&storing, encoding, config.uploads.serve_pending);
         let shared = Arc::new(PublishingContext {
             config: storing,
+            uploads: config.uploads.clone(),
             empty_blob: wcdn_walrus::empty_blob_id(encoding),
             encoding,
             batching,

@@ -199,6 +199,11 @@ impl UploadPipeline {
         intake
     }
 
+    /// Returns the upload settings.
+    pub fn config(&self) -> &Uploads {
+        &self.0.config
+    }
+
     /// Returns the default maximum file size in bytes.
     pub fn max_file_bytes(&self) -> u64 {
         self.size_limit(0)
@@ -350,6 +355,10 @@ impl UploadPipeline {
         length: u64,
     ) -> Result<(), Refusal> {
         self.check_file_size(max_file, length)?;
+        // Tusky stores a file as one blob, so splitting does not raise its limit.
+        if max_file == 0 && !vault.settings.backend.is_empty() {
+            self.check_file_size(self.0.config.unsplit_file_limit(), length)?;
+        }
         let max_bytes = vault.settings.max_bytes;
         match max_bytes > 0 && length > max_bytes {
             true => Err(Refusal::VaultFull { most: max_bytes }),
@@ -399,7 +408,10 @@ impl UploadPipeline {
 
     /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
     pub(crate) fn size_limit(&self, max_file: u64) -> u64 {
-        let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
+        let mut configured = if max_file > 0 { max_file } else { self.0.config.file_limit() };
+        if self.0.config.is_splitting() {
+            configured = configured.min(Uploads::MAX_SPLIT_FILE.bytes());
+        }
         if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE_BYTES) } else { configured }
     }
 

@@ -26,12 +26,13 @@ mod retained;
 pub(crate) mod reupload;
 pub(crate) mod scope;
 mod served;
+pub mod split;
 pub(crate) mod trashed;
 mod unsent;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use self::blob_key::{BlobKey, is_placeholder};
+use self::blob_key::{BlobKey, is_placeholder, is_split};
 pub(crate) use self::served::content_id_upper_bound;
 use crate::{
     StoreError, Tx, db::states::BATCHING_REQUIRED, files::model::NewVersion, now_ms, sql,
@@ -116,7 +117,12 @@ pub(crate) async fn enqueue_received_blob(
     .bind(state_code(VersionState::Expired))
     .fetch_one(&mut **tx)
     .await?;
-    Ok(spool == blob.spool)
+    let needs_entry = spool == blob.spool;
+    if is_split(&key.blob(), &blob.digest) {
+        split::mark_whole(tx, key).await?;
+        split::request_term(tx, key, needs_entry).await?;
+    }
+    Ok(needs_entry)
 }
 
 #[cfg(test)]

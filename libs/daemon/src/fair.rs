@@ -110,6 +110,11 @@ impl<T> FairQueue<T> {
         Some((owner, self.lane(owner).items.pop_front()?))
     }
 
+    /// Takes a slot without an item, unless work is queued. It is held until [`Self::finish`].
+    pub fn try_start_if_idle(&mut self, owner: OwnerKey) -> bool {
+        self.queued == 0 && self.try_start(owner)
+    }
+
     /// Releases one of the owner's slots.
     pub fn finish(&mut self, owner: OwnerKey) {
         self.used -= 1;

@@ -12,7 +12,7 @@ use crate::quilt_limits::QuiltLimits;
 /// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum PublishJob {
-    /// Store one blob, or the quilt that already holds it on Walrus.
+    /// Store one blob, the next parts of a split file, or the quilt that already holds the upload on Walrus.
     Single(PendingBlob),
     /// Build a quilt from small files, and store it.
     NewQuilt(Vec<PendingBlob>),
@@ -187,7 +187,7 @@ impl BatchingLimits {
 
     /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
     fn is_quilt_candidate(&self, blob: &PendingBlob) -> bool {
-        blob.is_placeholder
+        (blob.is_placeholder && !blob.is_split())
             || (blob.is_batchable && blob.end_epoch.is_none() && blob.length <= self.max_bytes)
     }
 }

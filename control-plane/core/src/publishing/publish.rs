@@ -194,19 +194,20 @@ impl PublishingLeader {
             reuse_resources: is_again,
             ..StoreOptions::default()
         };
-        match &upload.content {
-            PublishContent::Spooled(name) => {
-                let (sender, pieces) = StreamingBody::new(upload.length);
-                let storing = client.store_pieces(pieces, options);
-                let reading = stream_from_spool(&self.shared.spool, name, 0..upload.length, sender);
-                let (stored, read) = tokio::join!(storing, reading);
-                read?;
-                Ok(stored?)
-            }
+        let (name, start) = match &upload.content {
+            PublishContent::Spooled(name) => (name, 0),
+            PublishContent::Part { entry, offset } => (entry, *offset),
             PublishContent::Files(files) => {
-                Ok(client.store_quilt(files.clone(), options).await?.stored)
+                return Ok(client.store_quilt(files.clone(), options).await?.stored);
             }
-        }
+        };
+        let (sender, pieces) = StreamingBody::new(upload.length);
+        let storing = client.store_pieces(pieces, options);
+        let reading =
+            stream_from_spool(&self.shared.spool, name, start..start + upload.length, sender);
+        let (stored, read) = tokio::join!(storing, reading);
+        read?;
+        Ok(stored?)
     }
 
     /// Returns the publisher timeout for a blob of `length` bytes.
@@ -253,11 +254,11 @@ pub(super) async fn stream_from_spool(
 }
 
 impl PublishContent {
-    /// Returns the name of the spool entry, if the content is in one.
+    /// Returns the name of the spool entry, if the content has its own.
     pub(super) fn spool_name(&self) -> Option<String> {
         match self {
             Self::Spooled(name) => Some(name.clone()),
-            Self::Files(_) => None,
+            Self::Part { .. } | Self::Files(_) => None,
         }
     }
 
@@ -267,6 +268,7 @@ impl PublishContent {
             Self::Spooled(_) => {
                 "raise a publisher's --max-body-size, or add a publisher that accepts larger files"
             }
+            Self::Part { .. } => "raise a publisher's --max-body-size, or lower uploads.part_size",
             Self::Files(_) => {
                 "raise a publisher's --max-quilt-body-size, or lower storing.quilt_bytes"
             }

@@ -12,7 +12,7 @@ pub(super) struct PublishRequest {
     pub(super) length: u64,
     pub(super) epochs: u32,
     pub(super) content: PublishContent,
-    /// The pending uploads that are complete once this is stored.
+    /// The pending uploads that are complete once this is stored, or the split file that it is a part of.
     pub(super) uploads: Vec<BlobKey>,
     /// The ID of the vault that pays.
     pub(super) payer: String,
@@ -26,6 +26,8 @@ pub(super) struct PublishRequest {
 pub(super) enum PublishContent {
     /// The spool entry with this name.
     Spooled(String),
+    /// A part of a split file, which starts at `offset` in the file's spool entry.
+    Part { entry: String, offset: u64 },
     /// The files of a quilt.
     Files(Vec<QuiltPart>),
 }

@@ -91,6 +91,16 @@ impl JobQueue {
     }
 }
 
+impl JobSlot<'_> {
+    /// Takes another slot for the same owner, if one is free and no job waits for it.
+    pub(super) fn try_another(&self) -> Option<Self> {
+        if !self.0.work.lock().try_start_if_idle(self.1) {
+            return None;
+        }
+        Some(Self(self.0, self.1))
+    }
+}
+
 impl Drop for JobSlot<'_> {
     fn drop(&mut self) {
         self.0.work.lock().finish(self.1);

@@ -58,8 +58,11 @@ impl PublishingLeader {
     /// Runs jobs for one kind of backend while the lease is held.
     pub(super) async fn run_worker(&self, kind: BackendKind) {
         loop {
-            let (job, _slot, _claim) = self.next_job(kind).await;
+            let (job, slot, _claim) = self.next_job(kind).await;
             match job {
+                PublishJob::Single(blob) if blob.is_split() => {
+                    Box::pin(self.store_split_file(blob, slot)).await;
+                }
                 PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
                 PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
                 PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,

@@ -186,6 +186,10 @@ impl UploadPipeline {
         length: u64,
         hash_task: Option<HashTask>,
     ) -> Result<ContentHashes, Refusal> {
+        if spec.vault.settings.backend.is_empty() && self.0.config.splits(length) {
+            let _turn = self.0.hashing_slots.acquire(spec.vault.owner_key()).await;
+            return ContentHashes::of_split_entry(&self.0.spool, name, length, hash_task).await;
+        }
         if !self.needs_blob_id(spec, length) {
             drop(hash_task);
             return ContentHashes::of_batched_entry(&self.0.spool, name, length).await;

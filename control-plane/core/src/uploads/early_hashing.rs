@@ -34,6 +34,12 @@ impl EarlyHashState {
         progress: UploadProgress,
     ) {
         let shared = &intake.0;
+        // A split file always catches up, because hashing all of it in the last request could take minutes.
+        if matches!(self, Self::Impossible)
+            && shared.config.splits(progress.length.unwrap_or(progress.written))
+        {
+            *self = Self::Possible;
+        }
         match self {
             Self::Possible => {
                 let spawned =
@@ -67,7 +73,7 @@ impl PausedHashers {
     /// Returns the state with which an upload resumes at offset `received`.
     pub(super) fn resume_at(&self, name: &str, received: u64) -> EarlyHashState {
         match self.0.lock().remove(name) {
-            Some(hash_task) if hash_task.bytes_reported() == received => {
+            Some(hash_task) if hash_task.can_resume_at(received) => {
                 EarlyHashState::Running(hash_task)
             }
             _ if received == 0 => EarlyHashState::Possible,

@@ -75,7 +75,10 @@ pub(crate) async fn encrypt_pending_blob(
     let (key, wrapped) = master_key.new_key()?;
     let plain_cid = Box::pin(encrypt_entry(&spool.without_limit(), plain, &key, name)).await?;
     let length = ciphertext_len(plain.length);
-    let ContentHashes { id, digest, cid, chunk_hashes } = if plain.is_placeholder {
+    let is_split = plain.is_split() || (plain.backend.is_empty() && hasher.splits(length));
+    let ContentHashes { id, digest, cid, chunk_hashes } = if is_split {
+        Box::pin(ContentHashes::of_split_entry(spool, name, length, None)).await?
+    } else if plain.is_placeholder {
         Box::pin(ContentHashes::of_batched_entry(spool, name, length)).await?
     } else {
         Box::pin(hasher.hash_spooled_file(spool, name, length)).await?

@@ -7,6 +7,7 @@
 
 mod disk;
 mod hash_task;
+mod part;
 mod progress;
 mod scratch;
 mod sequential;
@@ -17,12 +18,15 @@ use futures_util::future::try_join_all;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use wcdn_config::Uploads;
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, chunks::CHUNK_BYTES};
-
+use wcdn_proto::BlobId;
+use wcdn_store::publishing::blob_key::split_id;
 use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
 
 pub(super) use self::hash_task::{HashTask, UploadProgress};
-use self::{disk::DiskBudget, progress::HashProgress, sequential::SequentialHasher};
+use self::{
+    disk::DiskBudget, hash_task::EarlyProgress, progress::HashProgress,
+    sequential::SequentialHasher,
+};
 use super::spool::{Spool, SpoolError, run_blocking};
 use crate::refusal::Refusal;
 
@@ -37,6 +41,8 @@ pub struct ContentHasher {
     /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
     disk: DiskBudget,
     early_disk: DiskBudget,
+    early_split_files: Arc<Semaphore>,
+    config: Arc<Uploads>,
 }
 
 /// The hashes that identify a file's content.
@@ -65,23 +71,33 @@ impl ContentHashes {
         name: &str,
         length: u64,
     ) -> Result<Self, Refusal> {
-        let mut sequential = Box::<SequentialHasher>::default();
-        while sequential.offset() < length {
-            let chunk = spool
-                .read_range(
-                    name,
-                    sequential.offset()..length.min(sequential.offset() + CHUNK_BYTES),
-                )
-                .await?;
-            sequential = run_blocking(move || {
-                sequential.update(&chunk);
-                Ok(sequential)
-            })
-            .await?;
-        }
-        Ok(sequential.finish_with_placeholder())
+        let sequential = Box::<SequentialHasher>::default();
+        Ok(sequential.hash_entry_until(spool, name, length).await?.finish_with_placeholder())
+    }
+
+    /// Hashes a file that will be split, continuing from the progress of `hash_task`. Its parts get their blob IDs later.
+    pub(super) async fn of_split_entry(
+        spool: &Spool,
+        name: &str,
+        length: u64,
+        hash_task: Option<HashTask>,
+    ) -> Result<Self, Refusal> {
+        let progress = match hash_task {
+            Some(hash_task) => hash_task.stop().await,
+            None => None,
+        };
+        let sequential = match progress {
+            Some(EarlyProgress::Sequential(sequential)) => sequential,
+            Some(EarlyProgress::Blob(_)) | None => Box::default(),
+        };
+        let hashes =
+            sequential.hash_entry_until(spool, name, length).await?.finish_with_placeholder();
+        Ok(Self { id: split_id(&hashes.digest), ..hashes })
     }
 }
+
+/// Maximum number of split files that are hashed while they arrive.
+const MAX_EARLY_SPLIT_FILES: usize = 64;
 
 /// Largest file that is hashed in memory.
 const MAX_IN_MEMORY_BYTES: u64 = 8 << 20;
@@ -94,7 +110,9 @@ impl ContentHasher {
         let cores = available_parallelism().map_or(1, |cores| cores.get());
         let cores = u32::try_from(cores).unwrap_or(u32::MAX);
         let threads = Arc::new(Semaphore::new(usize::try_from(cores).unwrap_or(1)));
-        let [disk, early_disk] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
+        let max_blob =
+            if config.is_splitting() { config.part_size.bytes() } else { config.file_limit() };
+        let [disk, early_disk] = [(); 2].map(|()| DiskBudget::new(max_blob));
         Self {
             encoding,
             cores,
@@ -102,7 +120,14 @@ impl ContentHasher {
             spare_thread: Arc::new(Semaphore::new(1)),
             disk,
             early_disk,
+            early_split_files: Arc::new(Semaphore::new(MAX_EARLY_SPLIT_FILES)),
+            config: Arc::new(config.clone()),
         }
+    }
+
+    /// Returns whether a file with this stored length is split.
+    pub(super) fn splits(&self, length: u64) -> bool {
+        self.config.splits(length)
     }
 
     /// Returns the number of files that are hashed at the same time.
@@ -139,8 +164,8 @@ impl ContentHasher {
             None => None,
         };
         let progress = match progress {
-            Some(progress) => progress,
-            None => {
+            Some(EarlyProgress::Blob(progress)) => *progress,
+            Some(EarlyProgress::Sequential(_)) | None => {
                 let disk = self.disk.reserve(length).await;
                 HashProgress::begin(spool, name, self.encoding, disk).await?
             }

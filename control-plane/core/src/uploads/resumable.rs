@@ -86,7 +86,7 @@ impl UploadPipeline {
             self.0.master_key.verify(&self.0.store).await?;
         }
         self.check_file_size(max_file, length.unwrap_or(0))?;
-        let size = length.unwrap_or(self.size_limit(max_file));
+        let size = length.unwrap_or(self.assumed_length(max_file));
         let _share = self.reserve_spool(&owner, size, None).await?;
         let upload = Upload {
             id,
@@ -105,7 +105,7 @@ impl UploadPipeline {
         let space = SpoolCapacity {
             free_bytes: self.0.spool.available_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
-            max_upload_bytes: self.size_limit(max_file),
+            max_upload_bytes: self.assumed_length(max_file),
             idle_cutoff_ms: self.idle_cutoff_ms(),
         };
         match self.0.store.add_upload(&upload, Some(space)).await? {
@@ -122,8 +122,11 @@ impl UploadPipeline {
     /// # Errors
     /// [`Refusal::UploadBusy`] if another live writer holds the lease.
     pub async fn resume_upload(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
-        let lapsed =
-            self.0.store.lapsed_reservation(id, self.idle_cutoff_ms(), self.size_limit(max_file));
+        let lapsed = self.0.store.lapsed_reservation(
+            id,
+            self.idle_cutoff_ms(),
+            self.assumed_length(max_file),
+        );
         let _share = match self.0.store.in_time(lapsed).await? {
             Some((owner, bytes)) => Some(self.reserve_spool(&owner, bytes, Some(id)).await?),
             None => None,
@@ -232,6 +235,9 @@ impl UploadWriter {
         if offset != self.upload.received {
             return Err(Refusal::UploadOffset { offset: self.upload.received });
         }
+        if let Some(length) = length {
+            self.reserve_growth(offset, length).await?;
+        }
         self.set_declared_length(length)?;
         let Upload { head, owner, .. } = &self.upload;
         let _keepalive =
@@ -255,7 +261,12 @@ impl UploadWriter {
             if let Some(checksum) = &mut checksum {
                 checksum.update(&chunk);
             }
-            if let Err(refusal) = self.check_length(writer.total_bytes() + chunk.len() as u64) {
+            let before = writer.total_bytes();
+            let after = before + chunk.len() as u64;
+            if let Err(refusal) = self.check_length(after) {
+                break Err(refusal);
+            }
+            if let Err(refusal) = self.reserve_growth(before, after).await {
                 break Err(refusal);
             }
             writer.append_to_buffer(&chunk);
@@ -406,6 +417,17 @@ impl UploadWriter {
                 "is {declared}, but {received} bytes were already received"
             ))),
         }
+    }
+
+    /// Checks the owner's share when an upload of unknown length outgrows the space that it reserved.
+    async fn reserve_growth(&self, before: u64, after: u64) -> Result<(), Refusal> {
+        let Upload { id, owner, length, .. } = &self.upload;
+        let reserved = self.intake.assumed_length(self.max_file).max(before);
+        if length.is_some() || after <= reserved {
+            return Ok(());
+        }
+        self.intake.check_file_size(self.max_file, after)?;
+        Box::pin(self.intake.reserve_spool(owner, after - reserved, Some(id))).await.map(drop)
     }
 
     /// Checks that the upload may grow to `length` bytes.

@@ -69,7 +69,7 @@ impl VirusScanner {
     /// Returns the configured scanner, if any.
     pub(super) fn new(config: &Uploads) -> Option<Self> {
         let address = config.scanner.clone()?;
-        if config.max_file.bytes() > MAX_SCANNABLE_BYTES {
+        if config.unsplit_file_limit() > MAX_SCANNABLE_BYTES {
             tracing::warn!(
                 max_file = %config.max_file,
                 limit_bytes = MAX_SCANNABLE_BYTES,

@@ -117,7 +117,7 @@ impl UploadPipeline {
                 // Read first: a request that ends during the query may count twice, but never not at all.
                 let (store, reserved) = (&self.0.store, usage.reserved.load(SeqCst));
                 let sum =
-                    store.spool_usage(owner, upload, self.idle_cutoff_ms(), self.max_file_bytes());
+                    store.spool_usage(owner, upload, self.idle_cutoff_ms(), self.assumed_length(0));
                 let (stored, own) = store.in_turn(OwnerKey::new(owner), store.in_time(sum)).await?;
                 let held = stored.saturating_add(reserved);
                 let ttl = MIN_SUM_TTL.max(started.elapsed() * SUM_TTL_FACTOR);
@@ -136,6 +136,12 @@ impl UploadPipeline {
         usage.reserved.fetch_add(added, SeqCst);
         *bytes = total;
         Ok(())
+    }
+
+    /// Returns the space that a resumable upload of unknown length reserves at first. The limit for split files is a whole share.
+    pub(super) fn assumed_length(&self, max_file: u64) -> u64 {
+        let limit = self.size_limit(max_file);
+        if max_file > 0 { limit } else { limit.min(self.0.config.unsplit_file_limit()) }
     }
 
     /// Returns the expiry time below which an unfinished upload is idle, and holds only the bytes that it has received.

@@ -71,6 +71,9 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0055_region_drains"
     "0056_keep_warm"
     "0057_skipped_preloads"
+    "0058_split_files"
+    "0059_delivery_settings"
+    "0060_upload_urls"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -115,7 +115,8 @@ impl Store {
             "SELECT COUNT(*) FROM files f WHERE f.vault = $1 \
              AND EXISTS (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id \
              AND r.key_id IS NULL AND b.id = r.blob AND b.length > 0 \
-             AND (b.state NOT IN ({blob.received}, {blob.failed}) OR b.remote <> ''))"
+             AND (b.state NOT IN ({blob.received}, {blob.failed}) OR b.remote <> '' OR (b.is_split = 1 \
+             AND (SELECT MAX(p.state) FROM blobs p WHERE p.split_of = b.id) > {blob.received})))"
         ));
         Ok(number(count.bind(vault.as_str()).fetch_one(&self.readers).await?))
     }
@@ -126,7 +127,8 @@ impl Store {
         vault: &VaultId,
     ) -> Result<(u64, u64), StoreError> {
         let count = sqlx::query_as(with_states!(
-            "SELECT COUNT(DISTINCT f.id), COUNT(DISTINCT CASE WHEN b.asked <> '' THEN f.id END) \
+            "SELECT COUNT(DISTINCT f.id), COUNT(DISTINCT CASE WHEN b.asked <> '' OR (b.is_split = 1 \
+             AND (SELECT MAX(p.asked) FROM blobs p WHERE p.split_of = b.id) <> '') THEN f.id END) \
              FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = $1 \
              AND r.file = f.id AND r.key_id IS NULL AND b.id = r.blob AND b.length > 0 \
              AND b.state IN ({blob.received}, {blob.failed}) AND b.remote = ''"

@@ -11,6 +11,7 @@ use wcdn_proto::{BlobId, ContentId, RemovalTarget, pb::admin::v1::VersionState};
 pub use self::name::{FileName, InvalidFileName};
 use crate::{
     audit::author::Author,
+    publishing::blob_key::is_split,
     vaults::model::{VaultId, id},
 };
 
@@ -97,6 +98,15 @@ impl std::fmt::Debug for WrappedKey {
 }
 
 impl Version {
+    /// Returns whether the version is stored as several blobs. It then has no content ID.
+    pub fn is_split(&self) -> bool {
+        match self.encryption.as_ref().map_or(self.digest, |it| it.ciphertext_digest) {
+            Some(digest) => is_split(&self.blob, &digest),
+            // Any other imported version has a content ID.
+            None => self.stored.content.is_none(),
+        }
+    }
+
     /// Returns whether the API reports server-side encryption. An empty version needs no key for that, because it stores no bytes.
     pub fn has_server_side_encryption(&self) -> bool {
         // A linked blob has no digest, and its size may be unknown.

@@ -21,9 +21,19 @@ pub fn placeholder_id(digest: &[u8; 32]) -> BlobId {
     BlobId::from_bytes(blake3::derive_key("wcdn 2026-12-27 placeholder blob ID", digest))
 }
 
-/// Returns whether `id` is the [placeholder](placeholder_id) for bytes with this digest. Linked content has an empty digest.
+/// Returns the placeholder that keys the row of a split file, from the BLAKE3 digest of all its stored bytes.
+pub fn split_id(digest: &[u8; 32]) -> BlobId {
+    BlobId::from_bytes(blake3::derive_key("wcdn split file ID, version 1", digest))
+}
+
+/// Returns whether `id` is the [`split_id`] for bytes with this digest.
+pub fn is_split(id: &BlobId, digest: &[u8]) -> bool {
+    digest.try_into().is_ok_and(|digest| split_id(digest) == *id)
+}
+
+/// Returns whether `id` is the [`placeholder_id`] or the [`split_id`] for bytes with this digest. Linked content has an empty digest.
 pub fn is_placeholder(id: &BlobId, digest: &[u8]) -> bool {
-    digest.try_into().is_ok_and(|digest| placeholder_id(digest) == *id)
+    digest.try_into().is_ok_and(|digest| placeholder_id(digest) == *id) || is_split(id, digest)
 }
 
 impl BlobKey {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{attempts, blob_key::BlobKey, budget, state_code};
+use super::{attempts, blob_key::BlobKey, budget, expiry::parts, split::progress, state_code};
 use crate::{
     ROWS, StoreError, Tx, analytics,
     db::{statement::Statement, states::with_states},
@@ -18,7 +18,7 @@ use crate::{
 
 /// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
 /// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
-/// newly certified rows.
+/// newly certified rows. For a split file, that is the whole row, with its last part.
 ///
 /// The key of a deleted row may since belong to another tenant. A row outside the paying vault is therefore certified only if it was
 /// part of this upload, and then moved or shared: it already has the patch ID, or was itself sent to a publisher or to Tusky.
@@ -42,10 +42,11 @@ pub(crate) async fn mark_certified(
     let keys = Vec::from_iter(certification.blobs.iter().map(|blob| blob.id.to_vec()));
     let unavailable = availability::find_unavailable_files(tx, &keys).await?;
     let mut newly_certified = Vec::new();
+    let mut wholes = BTreeSet::new();
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
         let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
-        let updated = sqlx::query(with_states!(
+        let updated: Option<Option<Vec<u8>>> = sqlx::query_scalar(with_states!(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
              cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
@@ -55,11 +56,12 @@ pub(crate) async fn mark_certified(
              ELSE '' END, certified_at_ms = $7, next_at_ms = $7, attempts = 0, remote = '', \
              walrus_length = $13, recoverable = 0, renewal_problem = '', renewal_failed_ms = 0, \
              renewal_retry_ms = 0, missing = 0, planned_quilt = '', \
+             split_epochs = CASE WHEN split_of IS NULL THEN 0 ELSE $9 END, \
              spool = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN spool \
              ELSE '' END WHERE id = $8 AND ($12 = '' OR vault IN ('', $12) \
              OR (content = $2 AND (state >= {blob.certified} OR LENGTH(content) > 32)) \
              OR (attempts > 0 AND LENGTH($2) = 32) \
-             OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ')"
+             OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ') RETURNING split_of"
         ))
         .bind(state_code(VersionState::Certified))
         .bind(blob.content.to_vec())
@@ -74,13 +76,28 @@ pub(crate) async fn mark_certified(
         .bind(share(certification.estimated_cost_frost))
         .bind(&certification.payer)
         .bind(sql(certification.announced.length))
-        .execute(&mut **tx)
+        .fetch_optional(&mut **tx)
         .await?;
+        let Some(whole) = updated else { continue };
+        if let Some(whole) = whole {
+            let estimated = share(certification.estimated_cost_frost);
+            progress::add_cost(tx, &whole, share(certification.cost_frost), estimated).await?;
+            wholes.insert(whole);
+            continue;
+        }
         // A blob whose term was only extended keeps its content ID.
         let id_and_content = (blob.id.to_vec(), blob.content.to_vec());
-        if updated.rows_affected() > 0 && !certified_before.contains(&id_and_content) {
+        if !certified_before.contains(&id_and_content) {
             newly_certified.push(id_and_content.0);
         }
+    }
+    for whole in &wholes {
+        if progress::certify_if_complete(tx, whole, &certification.publisher, now).await? {
+            newly_certified.push(whole.clone());
+        }
+    }
+    if !wholes.is_empty() {
+        parts::update_files(tx, &[*id]).await?;
     }
     availability::advance_dates(tx, &unavailable).await?;
     analytics::record_purchase(tx, certification).await?;

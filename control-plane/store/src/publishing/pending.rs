@@ -7,9 +7,10 @@ pub use super::attempts::PublishAttempt;
 use super::{
     CORRUPT_BLOB_ERROR, RequestedEpochs, attempts,
     attempts::encode_blob_keys,
-    blob_key::{BlobKey, is_placeholder},
+    blob_key::{BlobKey, is_placeholder, is_split},
     budget, content_id_upper_bound,
     plain_text::{any_needs_encryption, needs_encryption},
+    split::progress,
     state_code, trashed,
     trashed::is_trashed,
 };
@@ -40,7 +41,7 @@ pub struct PendingBlob {
     pub epochs: RequestedEpochs,
     /// Whether the upload may join a quilt.
     pub is_batchable: bool,
-    /// Whether `id` is a placeholder, so that the upload can only be stored in a quilt.
+    /// Whether `id` is a placeholder, so that the upload can only be stored in a quilt, or in parts.
     pub is_placeholder: bool,
     /// Whether the upload is to be suspended, because all of its files are in the trash.
     pub is_trashed: bool,
@@ -60,6 +61,13 @@ pub struct PendingBlob {
     pub backend: String,
     /// The remote file, once sending has begun: the endpoint's name, a space, and the file ID.
     pub remote: String,
+}
+
+impl PendingBlob {
+    /// Returns whether the upload is stored as several blobs.
+    pub fn is_split(&self) -> bool {
+        is_split(&self.id.blob(), &self.digest)
+    }
 }
 
 /// The kind of backend that stores an upload.
@@ -116,7 +124,8 @@ from_row! {
 /// Use it inside `with_states!`.
 macro_rules! backend {
     () => {
-        "CASE WHEN b.batches = {batches.required} OR (LENGTH(b.content) > 0 AND b.state <> {blob.certified}) \
+        "CASE WHEN b.batches = {batches.required} OR b.is_split = 1 \
+         OR (LENGTH(b.content) > 0 AND b.state <> {blob.certified}) \
          THEN '' ELSE COALESCE((SELECT MIN(v.backend) FROM versions r \
          JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
          WHERE r.blob = b.id), '') END"
@@ -261,9 +270,9 @@ impl Store {
                 let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
                 update
                     .bind(i64::from(attempt.attempt))
-                    .push(", asked = ")
+                    .push(", asked = CASE WHEN is_split = 1 THEN '' ELSE ")
                     .bind((*publisher).to_owned());
-                update.push(", next_at_ms = ").bind(sql(*deadline_ms));
+                update.push(" END, next_at_ms = ").bind(sql(*deadline_ms));
                 // A certified blob keeps its state.
                 update.push(with_states!(
                     ", state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE "
@@ -280,6 +289,7 @@ impl Store {
                 if found < uploads.len() as u64 || any_needs_encryption(&mut tx, uploads).await? {
                     return Ok(Rollback(BeginAttemptOutcome::Outdated));
                 }
+                progress::record_attempt(&mut tx, attempt).await?;
                 write_blob_audit_entry(
                     &mut tx,
                     AuditAction::FILE_STORE,

@@ -6,9 +6,10 @@ use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 use super::{
     attempts,
     attempts::encode_blob_keys,
-    blob_key::{BlobKey, is_placeholder},
+    blob_key::{BlobKey, is_placeholder, is_split},
     budget,
     pending::write_blob_audit_entry,
+    split::progress,
     state_code,
 };
 use crate::{
@@ -51,6 +52,11 @@ impl Store {
             update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
             update.list(encode_blob_keys(blobs)).push(" RETURNING id, state, digest");
             let rows: Vec<(Vec<u8>, i64, Vec<u8>)> = update.build_as().fetch_all(&mut *tx).await?;
+            for (id, _, digest) in &rows {
+                if BlobKey::parse(id).is_some_and(|key| is_split(&key.blob(), digest)) {
+                    progress::reset_attempts(&mut tx, id).await?;
+                }
+            }
             let mut insert = Statement::new(
                 &tx,
                 "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \

@@ -6,7 +6,7 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, split};
 use crate::{
     Commit, Rollback, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
@@ -23,14 +23,16 @@ pub(crate) fn content_id_upper_bound(blob: &BlobId) -> Vec<u8> {
 }
 
 /// Selects the blobs of versions that a region may lack. The time condition makes SQLite use the index of those
-/// versions.
+/// versions. For a split file, it selects a part that the fewest regions have.
 pub(super) fn select_unserved(conn: &AnyConnection, limit: u32) -> Statement {
     let mut select = Statement::new(
         conn,
         with_states!(
-            "SELECT SUBSTR(b.content, 1, 32) AS blob FROM versions r JOIN blobs b ON b.id = r.blob \
+            "SELECT CASE WHEN b.is_split = 0 THEN SUBSTR(b.content, 1, 32) ELSE (SELECT p.content \
+             FROM blobs p WHERE p.split_of = b.id ORDER BY LENGTH(p.served) LIMIT 1) END \
+             FROM versions r JOIN blobs b ON b.id = r.blob \
              WHERE r.served_at_ms = 0 AND r.created_at_ms >= 0 AND b.state = {blob.certified} \
-             GROUP BY SUBSTR(b.content, 1, 32) ORDER BY RANDOM() LIMIT "
+             GROUP BY 1 ORDER BY RANDOM() LIMIT "
         ),
     );
     select.bind(i64::from(limit));
@@ -46,7 +48,7 @@ impl Store {
     ) -> Result<Vec<BlobId>, StoreError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(with_states!(
             "SELECT SUBSTR(content, 1, 32) AS blob, MAX(certified_at_ms) AS latest FROM blobs \
-             WHERE state = {blob.certified} AND certified_at_ms >= $1 \
+             WHERE state = {blob.certified} AND certified_at_ms >= $1 AND LENGTH(content) > 0 \
              GROUP BY SUBSTR(content, 1, 32) ORDER BY latest DESC LIMIT $2"
         ))
         .bind(sql(at_ms))
@@ -128,6 +130,7 @@ impl Store {
                 .bind(if skipped.contains(blob) { format!("{region}\n") } else { String::new() })
                 .execute(&mut *tx)
                 .await?;
+                split::regions::mark_served(&mut tx, blob, region).await?;
             }
             Ok(Commit(tx, ()))
         })
@@ -139,9 +142,9 @@ impl Store {
     pub async fn unserved_blobs(&self, limit: u32) -> Result<Vec<BlobId>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let select = select_unserved(&readers, limit);
-        let rows: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
+        let rows: Vec<Option<Vec<u8>>> = select.build_scalar().fetch_all(&mut *readers).await?;
         let blob = |id: Vec<u8>| BlobId::try_from(&id[..]).map_err(|_| CORRUPT_BLOB_ERROR);
-        rows.into_iter().map(blob).collect()
+        rows.into_iter().flatten().map(blob).collect()
     }
 
     /// Records that every region, as listed in `regions`, has fetched these blobs. Each version is reported in the
@@ -155,7 +158,7 @@ impl Store {
         self.transaction(fence, |mut tx| async {
             let (mut files, mut sample) = (Vec::new(), Vec::new());
             for blob in blobs {
-                let versions: Vec<(String, i64)> = sqlx::query_as(with_states!(
+                let mut versions: Vec<(String, i64)> = sqlx::query_as(with_states!(
                     "UPDATE versions SET served_at_ms = $1 WHERE served_at_ms = 0 AND blob IN \
                      (SELECT id FROM blobs WHERE state = {blob.certified} AND content >= $2 \
                      AND content < $3) RETURNING file, number"
@@ -165,6 +168,9 @@ impl Store {
                 .bind(content_id_upper_bound(blob))
                 .fetch_all(&mut *tx)
                 .await?;
+                let split_files =
+                    split::regions::mark_versions_served(&mut tx, blob, regions, now_ms());
+                versions.extend(split_files.await?);
                 if !versions.is_empty() && sample.len() < NAMED {
                     sample.push(blob.to_string());
                 }

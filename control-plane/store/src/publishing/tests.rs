@@ -11,6 +11,7 @@ mod renewal;
 mod repack;
 mod scope;
 mod served;
+mod split_uploads;
 mod told;
 mod unsent;
 mod withheld;
@@ -103,6 +104,10 @@ impl Scene {
             epochs,
             chunk_hashes: Vec::new(),
         };
+        self.add_received(media_type, name, blob).await
+    }
+
+    async fn add_received(&self, media_type: &str, name: &str, blob: ReceivedBlob) -> bool {
         let new = NewVersion {
             vault: self.vault.id.clone(),
             name: FileName::parse(name).unwrap(),

@@ -5,7 +5,12 @@
 use sqlx::AnyConnection;
 use wcdn_proto::RemovalTarget;
 
-use super::{attempts, blob_key::BlobKey, pending::PendingBlob};
+use super::{
+    attempts,
+    blob_key::{BlobKey, is_split},
+    pending::PendingBlob,
+    split,
+};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx,
     db::states::with_states,
@@ -45,6 +50,9 @@ impl Store {
                 || !move_versions(&mut tx, &vault, plain.id, key, encryption).await?
             {
                 return Ok(Rollback(()));
+            }
+            if is_split(&ciphertext.id, &ciphertext.digest) {
+                split::mark_whole(&mut tx, key).await?;
             }
             let abandoned = plain.quilt.unwrap_or(plain.id.blob());
             attempts::charge_unconfirmed_purchases(&mut tx, &abandoned, &vault, &[key]).await?;

@@ -30,8 +30,8 @@ impl SpoolCapacity {
              END), 0) AS BIGINT), CAST(COALESCE(SUM(CASE WHEN key <> $2 THEN 0 WHEN \
              expires_at_ms > $1 THEN whole ELSE received END), 0) AS BIGINT) \
              FROM (SELECT key, received, expires_at_ms, \
-             CASE WHEN length < 0 THEN $3 ELSE length END AS whole FROM uploads \
-             WHERE spool <> '') AS begun",
+             CASE WHEN length >= 0 THEN length WHEN received > $3 THEN received ELSE $3 END \
+             AS whole FROM uploads WHERE spool <> '') AS begun",
         )
         .bind(sql(self.idle_cutoff_ms))
         .bind(&upload.key)
@@ -64,7 +64,8 @@ impl Store {
              0) AS BIGINT), CAST(COALESCE(SUM(held * is_own), 0) AS BIGINT) \
              FROM ( SELECT CASE WHEN expires_at_ms <= $3 THEN received WHEN length >= 0 THEN \
              length ELSE COALESCE((SELECT NULLIF(k.max_file, 0) FROM api_keys k \
-             WHERE k.id = uploads.key), $4) END AS held, CASE WHEN $2 <> '' AND $2 IN (id, \
+             WHERE k.id = uploads.key), CASE WHEN received > $4 THEN received ELSE $4 END) \
+             END AS held, CASE WHEN $2 <> '' AND $2 IN (id, \
              parts) THEN 1 ELSE 0 END AS is_own FROM is_limited CROSS JOIN uploads \
              WHERE spool <> '' AND owner = $1 UNION ALL SELECT b.length, 0 \
              FROM is_limited CROSS JOIN vaults v CROSS JOIN blobs b \
@@ -91,7 +92,8 @@ impl Store {
         unknown_length: u64,
     ) -> Result<Option<(String, u64)>, StoreError> {
         let row: Option<(String, i64)> = sqlx::query_as(
-            "SELECT owner, CASE WHEN length < 0 THEN $3 ELSE length END - received FROM uploads \
+            "SELECT owner, CASE WHEN length >= 0 THEN length WHEN received > $3 THEN received \
+             ELSE $3 END - received FROM uploads \
              WHERE id = $1 AND spool <> '' AND expires_at_ms <= $2",
         )
         .bind(id)

@@ -36,7 +36,7 @@ const MAX_MARKER_BYTES: u64 = 1 << 10;
 /// Returns the size in bytes of the largest object that the caller may write.
 pub fn max_size(s3: &S3Api, caller: &Caller) -> u64 {
     s3.intake.max_object_bytes(match caller.key.settings.max_file {
-        0 => s3.config.max_object.bytes(),
+        0 => s3.config.object_limit(s3.intake.config()),
         own_limit => own_limit,
     })
 }

@@ -3,21 +3,36 @@
 //! A background task reads the spool up to the reported offset. Nothing waits for it before the last byte, and it is
 //! optional: if it gives up or gets no disk space, everything is computed at the end.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tokio::{sync::watch, task::JoinHandle, time::timeout};
+use wcdn_proto::chunks::CHUNK_BYTES;
 
-use super::{ContentHasher, MAX_IN_MEMORY_BYTES, progress::HashProgress};
+use super::{
+    ContentHasher, MAX_IN_MEMORY_BYTES, progress::HashProgress, sequential::SequentialHasher,
+};
 use crate::{lifecycle::Lifecycle, uploads::spool::Spool};
 
 /// Idle time after which the task gives up and releases its disk space.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The same for a split file, which holds no disk space, and takes much longer to hash again.
+const SPLIT_IDLE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+
+/// The work that a task has done.
+#[derive(Debug)]
+pub(super) enum EarlyProgress {
+    Blob(Box<HashProgress>),
+    /// Only the digest and the CID, because a split file has no blob ID.
+    Sequential(Box<SequentialHasher>),
+}
+
 /// Handle to the task that hashes an arriving file. Drop it if any bytes already reported to it are replaced.
 #[derive(Debug)]
 pub(in crate::uploads) struct HashTask {
     arrived: watch::Sender<UploadProgress>,
-    task: JoinHandle<Option<HashProgress>>,
+    task: JoinHandle<Option<EarlyProgress>>,
+    is_sequential: bool,
 }
 
 /// Progress of an arriving file.
@@ -44,16 +59,29 @@ impl ContentHasher {
         if written == 0 || length.unwrap_or(written) <= MAX_IN_MEMORY_BYTES {
             return None;
         }
-        let disk = self.early_disk.try_reserve(length.unwrap_or(max_length))?;
+        // A file of unknown length may turn out to be split.
+        let is_sequential = self.splits(length.unwrap_or(max_length));
+        let permit = if is_sequential {
+            Arc::clone(&self.early_split_files).try_acquire_owned().ok()?
+        } else {
+            self.early_disk.try_reserve(length.unwrap_or(max_length))?
+        };
         let (arrived, updates) = watch::channel(arrived);
         let (hasher, spool, name) = (self.clone(), spool.clone(), name.to_owned());
         let hashing = async move {
-            let progress = HashProgress::begin(&spool, &name, hasher.encoding, disk).await.ok()?;
-            hasher.hash_incrementally(progress, updates).await
+            if is_sequential {
+                return hash_sequentially(&spool, &name, updates)
+                    .await
+                    .map(EarlyProgress::Sequential);
+            }
+            let progress =
+                HashProgress::begin(&spool, &name, hasher.encoding, permit).await.ok()?;
+            let progress = hasher.hash_incrementally(progress, updates).await?;
+            Some(EarlyProgress::Blob(Box::new(progress)))
         };
         let shutdown = lifecycle.shutdown.clone();
         let task = async move { shutdown.run_until_cancelled(hashing).await.flatten() };
-        Some(HashTask { arrived, task: lifecycle.tasks.spawn(Box::pin(task)) })
+        Some(HashTask { arrived, is_sequential, task: lifecycle.tasks.spawn(Box::pin(task)) })
     }
 
     /// Hashes new bytes until the sender is dropped. Errors are ignored here, because they recur and are reported at
@@ -82,7 +110,36 @@ impl ContentHasher {
     }
 }
 
+/// Computes the digest and the CID of new bytes until the sender is dropped.
+async fn hash_sequentially(
+    spool: &Spool,
+    name: &str,
+    mut updates: watch::Receiver<UploadProgress>,
+) -> Option<Box<SequentialHasher>> {
+    let mut hasher = Box::<SequentialHasher>::default();
+    while updates.has_changed().is_ok() {
+        let offset = hasher.offset();
+        let written = updates.borrow_and_update().written;
+        if written > offset {
+            let until = written.min(offset + CHUNK_BYTES);
+            hasher = hasher.hash_entry_until(spool, name, until).await.ok()?;
+        } else if timeout(SPLIT_IDLE_TIMEOUT, updates.changed()).await.is_err() {
+            return None;
+        }
+    }
+    Some(hasher)
+}
+
 impl HashTask {
+    /// Returns whether the task continues when an upload resumes at `received`. That of a split file catches up.
+    pub(in crate::uploads) fn can_resume_at(&self, received: u64) -> bool {
+        if self.is_sequential {
+            self.bytes_reported() <= received && !self.is_finished()
+        } else {
+            self.bytes_reported() == received
+        }
+    }
+
     /// Notifies the task that more bytes have arrived.
     pub(in crate::uploads) fn notify(&self, arrived: UploadProgress) {
         self.arrived.send_replace(arrived);
@@ -99,7 +156,7 @@ impl HashTask {
     }
 
     /// Stops the task after its current step and returns its progress.
-    pub(super) async fn stop(self) -> Option<HashProgress> {
+    pub(super) async fn stop(self) -> Option<EarlyProgress> {
         drop(self.arrived);
         self.task.await.ok().flatten()
     }

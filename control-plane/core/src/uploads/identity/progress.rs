@@ -126,6 +126,6 @@ impl HashProgress {
 }
 
 /// Returns the recorded read or write error, if any. The hashes are invalid after one.
-fn check_io_error(io_error: &OnceLock<io::Error>) -> Result<(), SpoolError> {
+pub(super) fn check_io_error(io_error: &OnceLock<io::Error>) -> Result<(), SpoolError> {
     io_error.get().map_or(Ok(()), |error| Err(io::Error::from(error.kind()).into()))
 }

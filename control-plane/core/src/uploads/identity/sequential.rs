@@ -3,10 +3,14 @@
 use std::{fs::File, io, os::unix::fs::FileExt as _};
 
 use wcdn_ipfs::import;
-use wcdn_proto::{BlobId, chunks::ChunkHasher};
+use wcdn_proto::{
+    BlobId,
+    chunks::{CHUNK_BYTES, ChunkHasher},
+};
 use wcdn_store::publishing::blob_key::placeholder_id;
 
 use super::ContentHashes;
+use crate::uploads::spool::{Spool, SpoolError, run_blocking};
 
 /// Read size, small enough for the bytes to stay in the CPU cache for the second hash.
 const CHUNK_SIZE: usize = 256 << 10;
@@ -40,6 +44,26 @@ impl SequentialHasher {
             self.update(&bytes[..count]);
         }
         Ok(())
+    }
+
+    /// Hashes a spool entry from the current offset up to `until`.
+    pub(super) async fn hash_entry_until(
+        self: Box<Self>,
+        spool: &Spool,
+        name: &str,
+        until: u64,
+    ) -> Result<Box<Self>, SpoolError> {
+        let mut hasher = self;
+        while hasher.offset < until {
+            let range = hasher.offset..until.min(hasher.offset + CHUNK_BYTES);
+            let chunk = spool.read_range(name, range).await?;
+            hasher = run_blocking(move || {
+                hasher.update(&chunk);
+                Ok(hasher)
+            })
+            .await?;
+        }
+        Ok(hasher)
     }
 
     /// Finalizes the hashes of a file that has no blob ID.

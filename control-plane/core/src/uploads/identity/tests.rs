@@ -12,6 +12,7 @@ use crate::{
 };
 
 on_both!(
+    a_split_file_is_hashed_in_parts_and_damage_is_detected,
     spooled_file_hashes_to_the_expected_id_at_any_size,
     incremental_hashing_gives_the_same_id_for_any_declared_length
 );
@@ -130,4 +131,30 @@ fn large_files_are_hashed_by_fewer_threads() {
     let identifier = ContentHasher { cores: 8, ..identifier(Encoding::PUBLIC) };
     let permits = |mebibytes: u64| identifier.permits_per_thread(mebibytes << 20);
     assert_eq!([permits(0), permits(100), permits(2_048), permits(13_000)], [1, 1, 5, 8]);
+}
+
+async fn a_split_file_is_hashed_in_parts_and_damage_is_detected(on: Backend) {
+    let (_fresh, spool) = spool(on).await;
+    let config = Uploads { part_size: wcdn_proto::ByteSize::mib(7), ..Uploads::default() };
+    let hasher = ContentHasher::new(Encoding::new(10).unwrap(), &config);
+    let name = Spool::new_entry_name();
+    let bytes = bytes(LARGE);
+    let length = LARGE as u64;
+    append(&spool, &name, 0, &bytes).await;
+    let lifecycle = Lifecycle::new(CancellationToken::new());
+    let arrived = UploadProgress { written: 3_000_000, length: Some(length), max_length: length };
+    let task = hasher.spawn_hash_task(&spool, &name, arrived, &lifecycle).unwrap();
+    assert!(task.can_resume_at(4_000_000) && !task.can_resume_at(2_000_000));
+    tokio::task::yield_now().await;
+    let whole = ContentHashes::of_split_entry(&spool, &name, length, Some(task)).await.unwrap();
+    assert_eq!(whole.id, split_id(blake3::hash(&bytes).as_bytes()));
+
+    let last = (7 << 20)..length;
+    let mut hashes = whole.chunk_hashes;
+    let part = hasher.hash_part(&spool, &name, last.clone(), hashes.clone().into()).await;
+    let part = part.unwrap().unwrap();
+    let expected = expected(hasher.encoding, &bytes.slice((7 << 20)..));
+    assert_eq!((part.id, part.digest), (expected.id, expected.digest));
+    hashes[8 * 32] ^= 1;
+    assert_eq!(hasher.hash_part(&spool, &name, last, hashes.into()).await.unwrap(), None);
 }

@@ -120,9 +120,19 @@ fn split_migration(sql: &str) -> (String, Vec<ConcurrentIndex>) {
             ["CREATE", "TABLE", table, ..] => tables.push(table),
             _ => {}
         }
-        transactional.push(statement);
+        transactional.push(skip_validation(statement));
     }
     (transactional.join(";"), indexes)
+}
+
+/// Keeps a new column's named constraint from scanning the locked table. Existing rows satisfy it through the column's default.
+fn skip_validation(statement: &str) -> String {
+    match statement.split_once(" CONSTRAINT ") {
+        Some((column, constraint)) if column.contains(" ADD COLUMN ") => {
+            format!("{column}, ADD CONSTRAINT {constraint} NOT VALID")
+        }
+        _ => statement.to_owned(),
+    }
 }
 
 impl Store {

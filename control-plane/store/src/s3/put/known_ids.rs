@@ -2,11 +2,13 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
+use wcdn_proto::pb::admin::v1::VersionState;
+
 use super::Put;
 use crate::{
     StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    publishing::blob_key::{BlobKey, is_placeholder},
+    publishing::blob_key::{BlobKey, is_placeholder, is_split},
     s3::versions::LiveFile,
     vaults::model::Vault,
 };
@@ -25,10 +27,12 @@ pub(super) async fn substitute<'a>(
         .filter(|put| has_no_id(put))
         .filter_map(|put| Some(put.new.blob.cid.as_ref()?.to_string()))
         .collect();
-    let mut rows: Vec<(Vec<u8>, Vec<u8>, String)> = Vec::new();
+    let mut rows: Vec<(Vec<u8>, Vec<u8>, i64, String)> = Vec::new();
     if !cids.is_empty() {
-        let mut select =
-            Statement::new(tx, "SELECT digest, id, vault FROM blobs WHERE cid <> '' AND cid IN ");
+        let mut select = Statement::new(
+            tx,
+            "SELECT digest, id, state, vault FROM blobs WHERE cid <> '' AND cid IN ",
+        );
         select
             .list(cids)
             .push(with_states!(" AND state < {blob.expired} AND (vault = "))
@@ -42,12 +46,17 @@ pub(super) async fn substitute<'a>(
     rows.sort_by_key(|(.., row_vault)| row_vault != vault.id.as_str());
     let substitute = |put: &&'a Put| {
         let (blob, mut result) = (&put.new.blob, Cow::Borrowed(*put));
+        // The same bytes may be waiting as one blob because no publisher accepts it.
+        let is_usable = |state: i64| {
+            state == VersionState::Certified as i64 || !is_split(&blob.id, &blob.digest)
+        };
         let current = files
             .get(put.new.name.as_str())
-            .filter(|file| file.digest == blob.digest)
+            .filter(|file| file.digest == blob.digest && is_usable(file.current.state as i64))
             .map(|file| file.current.blob);
-        let known =
-            current.or_else(|| BlobKey::parse(&rows.iter().find(|row| row.0 == blob.digest)?.1));
+        let known = current.or_else(|| {
+            BlobKey::parse(&rows.iter().find(|row| row.0 == blob.digest && is_usable(row.2))?.1)
+        });
         if let Some(key) = known.filter(|key| key.blob() != blob.id && has_no_id(put)) {
             result.to_mut().new.blob.id = key.blob();
         }

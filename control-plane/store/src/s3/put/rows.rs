@@ -20,7 +20,7 @@ use crate::{
     now_ms, publishing,
     publishing::{
         batch_hints::BatchHint,
-        blob_key::{BlobKey, is_placeholder},
+        blob_key::{BlobKey, is_placeholder, placeholder_id},
         certify, scope,
     },
     sql,
@@ -82,7 +82,7 @@ async fn insert_unknown_small_blobs(
     let mut small: BTreeMap<BlobId, &NewVersion> = BTreeMap::new();
     for AcceptedPut { put, reused, .. } in puts {
         let blob = &put.new.blob;
-        if reused.is_none() && put.is_upload() && is_placeholder(&blob.id, &blob.digest) {
+        if reused.is_none() && put.is_upload() && blob.id == placeholder_id(&blob.digest) {
             small.entry(blob.id).or_insert(&put.new);
         }
     }

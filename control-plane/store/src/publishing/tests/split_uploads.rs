@@ -1,0 +1,109 @@
+//! A split file follows the state of its parts.
+
+use std::collections::BTreeSet;
+
+use super::*;
+use crate::publishing::blob_key::split_id;
+
+on_both!(
+    a_split_file_is_certified_and_served_with_its_last_part,
+    a_retried_split_file_keeps_its_certified_parts,
+    an_older_control_plane_cannot_start_an_attempt_for_a_split_file,
+);
+
+/// Uploads a file of 200 bytes, and records its parts, the blobs 1 and 2.
+async fn upload_film(scene: &Scene) -> BlobKey {
+    let whole = BlobKey::from(split_id(&[9; 32]));
+    scene
+        .add_received(
+            "video/mp4",
+            "film",
+            ReceivedBlob {
+                id: whole.blob(),
+                length: 200,
+                digest: [9; 32],
+                cid: Some(copies::cid(9)),
+                spool: "entry".to_owned(),
+                epochs: 0,
+                chunk_hashes: Vec::new(),
+            },
+        )
+        .await;
+    for (n, offset) in [(2, 100), (1, 0), (1, 0)] {
+        let part = CertifiedBlob { id: blob(n), length: 100, digest: [n; 32] };
+        scene.store.add_split_part(scene.fence, whole, offset, &part).await.unwrap();
+    }
+    whole
+}
+
+/// Returns whether this certifies the whole file, which sends its webhook event.
+async fn certify_part(scene: &Scene, whole: BlobKey, n: u8, end_epoch: u32) -> bool {
+    let part = scene.store.parts_of_row(whole).await.unwrap().remove(usize::from(n) - 1);
+    let mut certification = scene.certification(5, n, &[], end_epoch, 7);
+    certification
+        .blobs
+        .push(CertificationEntry { id: part.key, content: ContentId::Blob(part.blob) });
+    let mut tx = scene.store.write().await.unwrap();
+    let (_, rows) = certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
+    tx.commit().await.unwrap();
+    rows.contains(&whole.to_vec())
+}
+
+async fn a_split_file_is_certified_and_served_with_its_last_part(on: Backend) {
+    let scene = scene(on, false, true).await;
+    let store = &scene.store;
+    let whole = upload_film(&scene).await;
+    assert_eq!(store.count_pending_blobs().await.unwrap(), 1);
+    assert!(!certify_part(&scene, whole, 2, 40).await);
+    assert_eq!(scene.version("film").await.stored.state, VersionState::Received);
+    assert!(certify_part(&scene, whole, 1, 41).await);
+    let version = scene.version("film").await;
+    assert!(version.is_split());
+    assert_eq!((version.stored.state, version.stored.content), (VersionState::Certified, None));
+    assert_eq!((version.stored.end_epoch, version.stored.cost_frost), (40, 14));
+    assert_eq!(store.blobs_certified_since(0, 9).await.unwrap().len(), 2);
+
+    let regions = BTreeSet::from(["eu".to_owned()]);
+    for (n, unserved) in [(1, vec![blob(2)]), (2, Vec::new())] {
+        assert!(scene.version("film").await.stored.served_regions.is_empty());
+        store.mark_served_in_region(scene.fence, "eu", &[blob(n)]).await.unwrap();
+        store.mark_served_everywhere(scene.fence, &regions, &[blob(n)]).await.unwrap();
+        assert_eq!(store.unserved_blobs(9).await.unwrap(), unserved);
+    }
+    assert_eq!(scene.version("film").await.stored.served_regions, ["eu"]);
+
+    assert!(!certify_part(&scene, whole, 2, 45).await, "a renewal is not announced");
+    assert_eq!(scene.version("film").await.stored.end_epoch, 41);
+}
+
+async fn a_retried_split_file_keeps_its_certified_parts(on: Backend) {
+    let scene = scene(on, false, false).await;
+    let store = &scene.store;
+    let whole = upload_film(&scene).await;
+    certify_part(&scene, whole, 1, 40).await;
+    assert_eq!(store.count_plain_text_files(&scene.vault.id).await.unwrap(), 1);
+    let uploads = [whole];
+    let attempt = PublishAttempt { blob: blob(2), ..attempts::attempt(&scene, &uploads, "one", 7) };
+    assert_eq!(
+        store.begin_attempt(scene.fence, &attempt).await.unwrap(),
+        BeginAttemptOutcome::Started
+    );
+    assert_eq!(store.parts_of_row(whole).await.unwrap()[1].progress.attempts, 1);
+    store.give_up_blobs(scene.fence, &blob(2), attempt.payer, &uploads, "no").await.unwrap();
+    assert_eq!(scene.version("film").await.stored.state, VersionState::Failed);
+
+    store.retry_uploads(&scene.vault.id, None, &Author::internal("test")).await.unwrap();
+    assert!(scene.open().await[0].is_split());
+    let parts = store.parts_of_row(whole).await.unwrap();
+    assert_eq!((parts[0].state, parts[0].progress.bought_epochs), (VersionState::Certified, 5));
+    assert_eq!((parts[1].state, parts[1].progress.attempts), (VersionState::Received, 0));
+}
+
+async fn an_older_control_plane_cannot_start_an_attempt_for_a_split_file(on: Backend) {
+    let scene = scene(on, false, false).await;
+    upload_film(&scene).await;
+    let mut tx = scene.store.write().await.unwrap();
+    let update = sqlx::query("UPDATE blobs SET attempts = 1, asked = 'one' WHERE spool <> ''");
+    let error = update.execute(&mut *tx).await.unwrap_err().to_string();
+    assert!(error.contains("split_files_need_a_newer_control_plane"), "{error}");
+}
