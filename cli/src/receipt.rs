@@ -188,6 +188,7 @@ fn sentence(change: &Change) -> String {
         "purge" if change.ids == 0 => "purge of everything".to_owned(),
         "origins" => "origin update".to_owned(),
         "file.delete" => "file deletion".to_owned(),
+        "file.delete_version" => "version deletion".to_owned(),
         "barrier" => "ping".to_owned(),
         "names" => "edge update".to_owned(),
         kind @ ("purge" | "block" | "unblock" | "pin" | "unpin") => {

@@ -84,6 +84,25 @@ pub(crate) enum FilesCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Permanently delete one version of a file, and purge it from every edge
+    ///
+    /// The version's content stays on Walrus until its storage expires. To delete the current version, first run
+    /// `wcdn files rollback`.
+    #[command(after_long_help = examples(&["wcdn files delete-version photos/cat.jpg 1 --wait"]))]
+    DeleteVersion {
+        /// File ID or VAULT/NAME
+        file: String,
+        /// Version number, from `wcdn files versions`
+        version: u32,
+        /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
+        #[arg(long, short)]
+        yes: bool,
+        /// Proceed even if a site's live deploy uses the version; this can break the site
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
     /// Print the key of a file that has server-side encryption; for owners of the vault
     ///
     /// The output is an identity file, with which `age --decrypt --identity` decrypts the file's blob from any Walrus

@@ -1,13 +1,14 @@
 //! `wcdn files`: lists, shows, updates, trashes and deletes files.
 
 mod batch;
+mod delete_version;
 pub(super) mod print;
 mod retry;
 pub(super) mod signed;
 
 use wcdn_proto::pb::admin::v1::{
-    Change, File, GetFileRequest, ListFilesRequest, ListVersionsRequest, Tags, UpdateFileRequest,
-    UpdateFileResponse, UseVersionRequest, Version,
+    Change, DeleteVersionRequest, File, GetFileRequest, ListFilesRequest, ListVersionsRequest,
+    Tags, UpdateFileRequest, UpdateFileResponse, UseVersionRequest, Version,
 };
 
 use super::{blocks, propagation, server_side_encryption, site_option, vaults};
@@ -55,6 +56,10 @@ pub(super) async fn run(
             let rpc = async |admin: &mut Admin, request| admin.files.use_version(request).await;
             let response = client.call(FILE_LABEL, req, rpc).await?;
             report_update(client, output, response.file, response.change, &wait).await
+        }
+        C::DeleteVersion { file, version, yes, force, wait } => {
+            let request = DeleteVersionRequest { file, number: version, force };
+            delete_version::run(client, output, request, yes, &wait).await
         }
         C::ExportKey { file, version } => {
             server_side_encryption::export_key(client, output, file, version).await

@@ -207,6 +207,8 @@ refusals! {
     FileChanged { revision: u64 } => Aborted, "FILE_CHANGED",
     /// The file has no such version.
     NoVersion { number: u32 } => NotFound, "VERSION_UNKNOWN",
+    /// The version to delete is the file's current one.
+    CurrentVersion { number: u32 } => FailedPrecondition, "VERSION_CURRENT",
     /// The version that a rollback or a restore would serve has expired.
     FileExpired { number: u32 } => FailedPrecondition, "FILE_EXPIRED",
     /// No file is as those should be whose content is to be removed.

@@ -1,5 +1,6 @@
 //! REST handlers for files and their versions.
 
+pub(crate) mod delete_version;
 pub(crate) mod keys;
 mod wait;
 

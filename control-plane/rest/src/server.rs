@@ -165,6 +165,7 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(files, delete))
         .routes(route!(files, versions))
         .routes(route!(files, use_version))
+        .routes(route!(files::delete_version, delete))
         .routes(route!(files::keys, export))
         .routes(route!(files, trash))
         .routes(route!(files, restore))

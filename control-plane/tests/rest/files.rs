@@ -139,6 +139,25 @@ async fn reupload_adds_a_version_and_any_version_can_be_made_current() {
 }
 
 #[tokio::test]
+async fn a_deleted_version_frees_its_quota_but_not_its_number() {
+    let (stage, ids) = with_files(&["a.txt"]).await;
+    let used = async || stage.ask("GET", "/vaults/photos").send().await.json()["bytes"].take();
+    let before = used().await;
+    upload(&stage, &stage.key, "photos", "a.txt", "second").await;
+    let path = format!("/files/{}", ids[0]);
+    let delete = async |version: &str| {
+        stage.ask("DELETE", &format!("{path}/versions/{version}")).send().await
+    };
+    assert_eq!(delete("2").await.code(), "VERSION_CURRENT");
+    assert_eq!(delete("latest").await.status, 400);
+    stage.ask("PUT", &format!("{path}/current")).json(&json!({"version": 1})).send().await;
+    assert_eq!(delete("2").await.status, 202);
+    assert_eq!(delete("2").await.code(), "VERSION_UNKNOWN");
+    assert_eq!(used().await, before);
+    assert_eq!(upload(&stage, &stage.key, "photos", "a.txt", "third").await["version"], 3);
+}
+
+#[tokio::test]
 async fn trashed_file_can_be_restored_unless_its_name_is_taken() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
     let path = format!("/files/{}", ids[0]);

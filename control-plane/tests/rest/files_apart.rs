@@ -198,6 +198,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "UpdateFile"
                 | "ListVersions"
                 | "UseVersion"
+                | "DeleteVersion"
                 | "ExportFileKey"
                 | "RetryUploads"
                 | "WatchFile"
@@ -271,7 +272,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
     let before = ann.standing().await;
     let described = stage.bare("GET", "/api/v1/openapi.json").send().await.json();
     for (path, methods) in described["paths"].as_object().unwrap() {
-        let path = path.replace("{site}", "{id}");
+        let path = path.replace("{site}", "{id}").replace("{version}", "1");
         let path = path.replace("{deploy}", &ann.deploy).replace("{host}", &ann.host);
         let Some((_, rest)) = path.split_once("{id}") else { continue };
         let thing = match path.split('/').nth(1).unwrap() {

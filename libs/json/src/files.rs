@@ -28,7 +28,7 @@ pub struct File {
     pub metadata: BTreeMap<String, String>,
     #[serde(flatten)]
     pub current: Version,
-    /// Number of versions of the file.
+    /// Number of versions that the file has had, including deleted ones.
     pub versions: u32,
     /// Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
     /// file is in the trash, if `needsPin` is true, or if no host is known.

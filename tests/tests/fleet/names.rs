@@ -4,6 +4,8 @@
 mod outage;
 #[path = "names/tenants.rs"]
 mod tenants;
+#[path = "names/version_deletion.rs"]
+mod version_deletion;
 
 use bytes::Bytes;
 use http::{Method, StatusCode};

@@ -121,7 +121,8 @@ pub(super) async fn remove_files(
         _ => CommandOutcome::Done,
     };
     if !is_printed && !output.is_quiet() {
-        print_remaining(&response.remaining, block);
+        print_remaining(&response.remaining);
+        print_block_advice(&response.remaining, block);
         let is_batched = |it: &RemainingContent| it.content_id.parse::<QuiltPatchId>().is_ok();
         if response.blocked && response.remaining.iter().any(is_batched) {
             complain(
@@ -142,7 +143,7 @@ pub(super) async fn remove_files(
 }
 
 /// Prints where and until when deleted content can still be read.
-fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
+pub(super) fn print_remaining(remaining: &[RemainingContent]) {
     for RemainingContent {
         file,
         content_id,
@@ -160,8 +161,11 @@ fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
         });
     }
     if remaining.len() > MAX_PRINTED {
-        complain(&format!("and {}", count((remaining.len() - MAX_PRINTED) as u64, "more version")));
+        complain(&format!("and {}", count((remaining.len() - MAX_PRINTED) as u64, "more blob")));
     }
+}
+
+fn print_block_advice(remaining: &[RemainingContent], is_blocked: bool) {
     match (remaining.iter().all(|content| content.server_side_encryption), is_blocked) {
         (true, _) => {}
         (false, true) => {

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use tonic::{Code, Request, Response, Status, Streaming};
 use wcdn_proto::pb::admin::v1::{
-    DeleteFilesRequest, DeleteFilesResponse, EstimateCostRequest, EstimateCostResponse,
-    ExportFileKeyRequest, ExportFileKeyResponse, File, FileResult, GetFileRequest, GetFileResponse,
-    GetUploadRequest, GetUploadResponse, ListFilesRequest, ListFilesResponse, ListVersionsRequest,
-    ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest, RestoreFilesResponse,
-    RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse,
-    UpdateFileRequest, UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead,
-    UseVersionRequest, UseVersionResponse, Version, VersionState, WatchFileRequest,
-    WatchFileResponse, file_service_server::FileService,
+    DeleteFilesRequest, DeleteFilesResponse, DeleteVersionRequest, DeleteVersionResponse,
+    EstimateCostRequest, EstimateCostResponse, ExportFileKeyRequest, ExportFileKeyResponse, File,
+    FileResult, GetFileRequest, GetFileResponse, GetUploadRequest, GetUploadResponse,
+    ListFilesRequest, ListFilesResponse, ListVersionsRequest, ListVersionsResponse, PurgeRequest,
+    PurgeResponse, RestoreFilesRequest, RestoreFilesResponse, RetryUploadsRequest,
+    RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse, UpdateFileRequest,
+    UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest,
+    UseVersionResponse, Version, VersionState, WatchFileRequest, WatchFileResponse,
+    file_service_server::FileService,
 };
 
 use super::{
@@ -279,6 +280,13 @@ impl FileService for Service {
         &self,
         _: Request<RetryUploadsRequest>,
     ) -> Result<Response<RetryUploadsResponse>, Status> {
+        Err(Status::unimplemented("tested against the real control plane"))
+    }
+
+    async fn delete_version(
+        &self,
+        _: Request<DeleteVersionRequest>,
+    ) -> Result<Response<DeleteVersionResponse>, Status> {
         Err(Status::unimplemented("tested against the real control plane"))
     }
 

@@ -27,7 +27,7 @@ use wcdn_store::{
 };
 
 pub use self::{
-    delete::delete,
+    delete::{delete, delete_version},
     export_key::export_key,
     list::{list, list_folder},
     view::{FileView, encode_path},

@@ -114,7 +114,7 @@ pub async fn append(
     append_as(records, action, caller.author(), token).await
 }
 
-async fn append_as(
+pub(crate) async fn append_as(
     records: &Records,
     action: Action,
     by: Author,

@@ -364,6 +364,10 @@ impl Refusal {
                  another region first, or use --force"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
+            Self::CurrentVersion { number } => format!(
+                "version {number} is the file's current version; roll back to another version \
+                 first, or delete the whole file"
+            ),
             Self::FileExpired { number } => {
                 format!(
                     "version {number} of the file has expired on Walrus, so nothing was changed; upload its content again"

@@ -102,6 +102,7 @@ impl From<FileRefused> for Refusal {
             FileRefused::NameTaken(name) => Self::FileNameTaken { name },
             FileRefused::RevisionMismatch { revision } => Self::FileChanged { revision },
             FileRefused::NoVersion { number } => Self::NoVersion { number },
+            FileRefused::CurrentVersion { number } => Self::CurrentVersion { number },
             FileRefused::Expired { number } => Self::FileExpired { number },
             FileRefused::VaultQuotaExceeded { max_bytes: most } => Self::VaultFull { most },
             FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },

@@ -92,6 +92,7 @@ handlers! {
     UpdateFile              => files::ops::update(records, intake, file_view).await;
     ListVersions            => files::ops::list_file_versions(records, file_view).await;
     UseVersion              => files::ops::set_current_version(records, file_view).await;
+    DeleteVersion           => files::ops::delete_version(records, file_view).await;
     ExportFileKey           => files::ops::export_key(records).await;
     TrashFiles              => files::ops::trash(records).await;
     RestoreFiles            => files::ops::restore(records).await;

@@ -33,8 +33,12 @@ const FORM: &str = "multipart/form-data";
 const BLOB: &str = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc";
 
 /// Example values of the path parameters other than `{id}`.
-const PATH_PARAMS: [(&str, &str); 3] =
-    [("{site}", "example"), ("{deploy}", "4f8k2m9q1r7t"), ("{host}", "www.example.com")];
+const PATH_PARAMS: [(&str, &str); 4] = [
+    ("{site}", "example"),
+    ("{deploy}", "4f8k2m9q1r7t"),
+    ("{host}", "www.example.com"),
+    ("{version}", "1"),
+];
 
 /// Samples of a call, as documentation tools read them.
 pub(super) fn of(path: &str, method: &str, call: &Value, schemas: &Value) -> Value {

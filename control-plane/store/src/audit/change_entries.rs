@@ -55,9 +55,13 @@ impl ChangeEntries {
         let Some(kind) = request.action.audit_action() else { return };
         let target = match &request.action {
             Action::Key(key) => key.id().to_string(),
+            Action::DeleteVersion { file, .. } => file.to_string(),
             _ => change.id.clone(),
         };
-        let can_be_many = !matches!(request.action, Action::Key(_) | Action::Origins { .. });
+        let can_be_many = !matches!(
+            request.action,
+            Action::Key(_) | Action::Origins { .. } | Action::DeleteVersion { .. }
+        );
         let many = can_be_many.then(|| {
             let Author { key_id, name, address, .. } = request.by.clone();
             Many { key_id, name, address, kind }

@@ -1,5 +1,7 @@
 //! Deletion of files, and the decision which of their blobs leave the caches.
 
+pub(crate) mod version;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, NameKey};

@@ -43,6 +43,11 @@ impl File {
 }
 
 impl SiteFile {
+    /// Returns whether the deploy serves the version whose plain text has this digest.
+    pub fn uses(&self, digest: &[u8]) -> bool {
+        self.digest == digest
+    }
+
     pub(crate) fn is_locked_for(&self, author: &Author) -> bool {
         author.deploy_access < self.required
     }

@@ -247,6 +247,8 @@ pub enum FileRefused {
     RevisionMismatch { revision: u64 },
     /// The file has no such version.
     NoVersion { number: u32 },
+    /// The current version cannot be deleted on its own.
+    CurrentVersion { number: u32 },
     /// The version that would be served has expired on Walrus.
     Expired { number: u32 },
     /// The vault would exceed its quota.

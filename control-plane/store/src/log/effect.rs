@@ -83,6 +83,7 @@ impl ChangeEffect {
                 | Action::ForcedPurge(Purge::Ids(_))
                 | Action::PurgeContent { .. }
                 | Action::DeleteFiles(_)
+                | Action::DeleteVersion { .. }
                 | Action::Batch(_)
                 | Action::MoveNames
         );
@@ -189,6 +190,7 @@ impl Batch {
             | Action::Key(_)
             | Action::Batch(_)
             | Action::DeleteFiles(_)
+            | Action::DeleteVersion { .. }
             | Action::Certify(_)
             | Action::MoveNames
             | Action::Barrier => None,
@@ -242,6 +244,16 @@ impl Batch {
                 effect.names.extend(invalidate::for_changed_files(tx, &paths, true).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
+                effect.unpinned = pins::delete_unused(tx, &effect.removed).await?;
+            }
+            Action::DeleteVersion { file, number } => {
+                let deleting = delete::version::delete(tx, file, *number, &request.by);
+                let deleted = match Box::pin(deleting).await? {
+                    Ok(deleted) => deleted,
+                    Err(refused) => return Ok(Err(LogRequestRefused::File(refused))),
+                };
+                effect.names = deleted.names;
+                effect.removed = deleted.blobs;
                 effect.unpinned = pins::delete_unused(tx, &effect.removed).await?;
             }
             Action::Batch(batch) => {
@@ -303,7 +315,7 @@ impl Batch {
         // A deletion has found the former quilts of its own files already.
         let is_deletion = match &request.action {
             Action::Batch(batch) => batch.is_deletion,
-            action => matches!(action, Action::DeleteFiles(_)),
+            action => matches!(action, Action::DeleteFiles(_) | Action::DeleteVersion { .. }),
         };
         if !is_deletion {
             self.former_patches.add_predecessors(tx, &mut effect.removed).await?;

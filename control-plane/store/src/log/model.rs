@@ -11,7 +11,10 @@ use wcdn_proto::{
 use crate::{
     audit::{author::Author, model::AuditAction},
     base32,
-    files::log_change::{Certification, FileDeletion, Selector},
+    files::{
+        log_change::{Certification, FileDeletion, Selector},
+        model::FileId,
+    },
     keys::model::KeyChange,
     purge::bulk::batch::BulkBatch,
     revision::RevisionPrecondition,
@@ -76,6 +79,13 @@ pub enum Action {
     Batch(Box<BulkBatch>),
     /// End files, and remove their content.
     DeleteFiles(FileDeletion),
+    /// Delete one version of a file, and purge its content.
+    DeleteVersion {
+        /// The file's ID.
+        file: FileId,
+        /// The version number.
+        number: u32,
+    },
     /// Walrus has what was uploaded.
     Certify(Box<Certification>),
     /// Tell where names lead that moved, as far as nobody has. Nothing, if somebody has: whoever hears that has heard of them.
@@ -153,6 +163,7 @@ impl Action {
             Self::Key(change) => change.audit_action(),
             Self::Batch(batch) => batch.summary.as_ref()?.audit_action(),
             Self::DeleteFiles(_) => AuditAction::FILE_DELETE,
+            Self::DeleteVersion { .. } => AuditAction::FILE_DELETE_VERSION,
             Self::Certify(_) => AuditAction::CERTIFY,
             Self::MoveNames => return None,
             Self::Barrier => AuditAction::BARRIER,
@@ -170,7 +181,7 @@ impl Action {
             Self::Unblock(ids) | Self::PurgeContent { content: ids, .. } => ids.len(),
             Self::Pin { ids, .. } | Self::Unpin(ids) => ids.len(),
             Self::DeleteFiles(FileDeletion::Files(files)) => files.len(),
-            Self::Certify(_) => 1,
+            Self::DeleteVersion { .. } | Self::Certify(_) => 1,
             Self::Batch(batch) => batch.blobs.len(),
             Self::DeleteFiles(FileDeletion::OfVault(_) | FileDeletion::LongTrashed(_))
             | Self::Origins { .. }
@@ -205,6 +216,7 @@ impl Action {
             Self::Certify(certified) => Change::Certified(vec![certified.announced]),
             // What is removed or moved is known once it is done; nothing may have to be.
             Self::DeleteFiles(_)
+            | Self::DeleteVersion { .. }
             | Self::Batch(_)
             | Self::Key(_)
             | Self::MoveNames
@@ -246,6 +258,7 @@ impl Action {
             | Self::Key(_)
             | Self::Batch(_)
             | Self::DeleteFiles(_)
+            | Self::DeleteVersion { .. }
             | Self::Certify(_)
             | Self::MoveNames
             | Self::Barrier => {}
@@ -284,6 +297,7 @@ impl Action {
             | Self::Key(_)
             | Self::Batch(_)
             | Self::DeleteFiles(_)
+            | Self::DeleteVersion { .. }
             | Self::Certify(_)
             | Self::MoveNames
             | Self::Barrier => {}

@@ -142,9 +142,9 @@ Calls = BaseClient
 """Deprecated alias of `BaseClient`."""
 
 
-def quote_segment(text: str) -> str:
+def quote_segment(text: str | int) -> str:
     """Percent-encodes one path segment."""
-    return quote(text, safe="")
+    return quote(str(text), safe="")
 
 
 def format_params(values: Params | None) -> dict[str, str]:

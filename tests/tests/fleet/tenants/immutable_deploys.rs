@@ -72,6 +72,7 @@ async fn retained_files_warn_and_force_needs_the_write_scope(database: Database)
     }
     ci.assert_fails(&overwrite, LIVE).await;
     assert!(user.run(&overwrite).await.contains(LIVE));
+    user.assert_fails(&format!("files delete-version {id} 1"), LIVE).await;
     user.run(&format!("files rollback {id} 1")).await;
     user.assert_fails(&format!("files rollback {id} 2"), LIVE).await;
     assert!(user.run(&format!("files trash {id} --force --wait")).await.contains(LIVE));

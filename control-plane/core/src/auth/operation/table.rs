@@ -150,6 +150,7 @@ operations! {
     UpdateFile          [FilesWrite]                 Contributor FILE_UPDATE          [updateFile(404, 409, 412, 428)];
     ListVersions        [FilesRead]                  Viewer      -                    [listVersions(404)];
     UseVersion          [FilesWrite]                 Contributor FILE_USE             [useVersion(404, 409)];
+    DeleteVersion       [FilesWrite]                 Owner       FILE_DELETE_VERSION  [deleteVersion(404, 409)];
     ExportFileKey       [FilesWrite]                 Owner       FILE_EXPORT_KEY      [exportFileKey(404)];
     TrashFiles          [FilesWrite]                 Contributor FILE_TRASH           [trashFiles, trashFile(404, 409)];
     RestoreFiles        [FilesWrite]                 Contributor FILE_RESTORE         [restoreFiles, restoreFile(404, 409)];

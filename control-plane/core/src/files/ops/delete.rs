@@ -8,17 +8,18 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     files::{
+        deployed,
         log_change::FileDeletion,
         model::{File, Version},
     },
     log::model::Action,
 };
 
-use super::{FileView, batch_file_result, check_file_count, find_removable};
+use super::{FileView, batch_file_result, check_file_count, find, find_removable};
 use crate::{
     auth::{Caller, Operation},
     ops::parse::MAX_BLOCKED,
-    purge::ops::{append, bulk},
+    purge::ops::{append, append_as, bulk},
     records::Records,
     refusal::Refusal,
 };
@@ -50,8 +51,12 @@ pub async fn delete(
         });
         results.push(batch_file_result(id_or_path, found)?);
     }
-    let (names, versions) =
+    let (version_files, versions) =
         list_versions(records, &files, if block { MAX_BLOCKED + 1 } else { MAX_LISTED }).await?;
+    let mut remaining = remaining_content(records, view, caller, &version_files, &versions).await?;
+    if block {
+        remaining.iter_mut().for_each(|content| content.url.clear());
+    }
     // The block comes first, because only the files connect the IDs of their bytes.
     if block && !versions.is_empty() {
         append(records, block_action(&versions)?, caller, None).await?;
@@ -63,41 +68,94 @@ pub async fn delete(
             Some(bulk::delete_files(records, caller, FileDeletion::Files(ids), None, force).await?)
         }
     };
-    // An ID gives access to the bytes.
-    let listed = if caller.needs(Scope::FilesRead).is_ok() { MAX_LISTED } else { 0 };
-    let on_walrus = names.into_iter().zip(view.versions(&versions)).filter(|(_, version)| {
-        matches!(version.state(), VersionState::Storing | VersionState::Certified)
-            && !version.content_id.is_empty()
-    });
-    let bases = view.base_urls();
-    // Unlike `blob_url`, this includes the URL of ciphertext.
-    let served_url = |version: &admin::Version| {
-        let is_rejected = block || version.names_only || version.needs_pin;
-        bases.preferred(&format!("/cdn/{}", version.content_id)).filter(|_| !is_rejected)
-    };
-    let remaining = on_walrus.take(listed).map(|(file, version)| admin::RemainingContent {
-        file,
-        url: served_url(&version).unwrap_or_default(),
-        content_id: version.content_id,
-        expires_at_ms: version.ends_at_ms,
-        server_side_encryption: version.server_side_encryption,
-    });
     Ok(admin::DeleteFilesResponse {
         results,
         change,
-        remaining: remaining.collect(),
+        remaining,
         blocked: block,
         destroys_keys: versions.iter().any(|version| version.encryption.is_some()),
     })
 }
 
-/// Returns up to `limit` versions of the files, and the path of each version's file.
-async fn list_versions(
+/// Deletes one version of a file.
+///
+/// # Errors
+/// The version does not exist, is the current one, or is protected by a deploy.
+pub async fn delete_version(
     records: &Records,
-    files: &[File],
+    view: &FileView,
+    caller: &Caller,
+    request: admin::DeleteVersionRequest,
+) -> Result<admin::DeleteVersionResponse, Refusal> {
+    let store = &records.store;
+    let number = request.number;
+    let file = find(records, caller, &request.file).await?;
+    let list = store.list_file_versions(&file.id, number.saturating_add(1), 1);
+    let version = store.in_time(list).await?.pop().filter(|it| it.number == number);
+    let version = version.ok_or(Refusal::NoVersion { number })?;
+    let site_file = store.in_time(store.site_file(&file)).await?;
+    let site_file = site_file.filter(|it| it.uses(&version.digest.unwrap_or_default()));
+    let author = caller.author().with_force(request.force);
+    let warning = deployed::check(site_file.as_ref(), &author)?;
+    let remaining = remaining_content(records, view, caller, &[&file], &[version]).await?;
+    let action = Action::DeleteVersion { file: file.id, number };
+    let change = append_as(records, action, author, None).await?;
+    Ok(admin::DeleteVersionResponse { change: Some(change), remaining, warning })
+}
+
+/// Lists the blobs that stay on Walrus once these versions are deleted. `files` has the file of each version.
+async fn remaining_content(
+    records: &Records,
+    view: &FileView,
+    caller: &Caller,
+    files: &[&File],
+    versions: &[Version],
+) -> Result<Vec<admin::RemainingContent>, Refusal> {
+    let mut remaining = Vec::new();
+    // An ID gives access to the bytes.
+    if caller.needs(Scope::FilesRead).is_err() {
+        return Ok(remaining);
+    }
+    let store = &records.store;
+    let bases = view.base_urls();
+    let is_on_walrus = |state| matches!(state, VersionState::Storing | VersionState::Certified);
+    for (file, version) in files.iter().zip(view.versions(versions)) {
+        let mut ids = Vec::new();
+        if version.split {
+            let mut parts = store.in_time(store.split_parts(&file.id, version.number)).await?;
+            parts.retain(|part| is_on_walrus(part.state));
+            ids.extend(parts.iter().map(|part| part.blob.to_string()));
+        } else if is_on_walrus(version.state()) && !version.content_id.is_empty() {
+            ids.push(version.content_id.clone());
+        }
+        let is_served = !version.names_only && !version.needs_pin;
+        for content_id in ids {
+            // Unlike `blob_url`, this includes the URL of ciphertext.
+            let url = bases.preferred(&format!("/cdn/{content_id}")).filter(|_| is_served);
+            remaining.push(admin::RemainingContent {
+                file: format!("{}/{}", file.vault_name, file.name),
+                url: url.unwrap_or_default(),
+                content_id,
+                expires_at_ms: version.ends_at_ms,
+                server_side_encryption: version.server_side_encryption,
+            });
+            if remaining.len() == MAX_LISTED {
+                return Ok(remaining);
+            }
+        }
+    }
+    Ok(remaining)
+}
+
+/// Returns up to `limit` versions of the files, and the file of each version.
+async fn list_versions<'a>(
+    records: &Records,
+    files: &'a [File],
     limit: usize,
-) -> Result<(Vec<String>, Vec<Version>), Refusal> {
-    let (store, mut names, mut versions) = (&records.store, Vec::new(), Vec::new());
+) -> Result<(Vec<&'a File>, Vec<Version>), Refusal> {
+    let store = &records.store;
+    let mut version_files = Vec::new();
+    let mut versions = Vec::new();
     for file in files {
         match u32::try_from(limit - versions.len()).unwrap_or(0) {
             0 => break,
@@ -105,9 +163,9 @@ async fn list_versions(
             rest => versions
                 .extend(store.in_time(store.list_file_versions(&file.id, u32::MAX, rest)).await?),
         }
-        names.resize(versions.len(), format!("{}/{}", file.vault_name, file.name));
+        version_files.resize(versions.len(), file);
     }
-    Ok((names, versions))
+    Ok((version_files, versions))
 }
 
 fn block_action(versions: &[Version]) -> Result<Action, Refusal> {

@@ -54,6 +54,7 @@ audit_actions! {
     EVENT_SEND = "event.send",
     FILE_DELAY = "file.delay",
     FILE_DELETE = "file.delete",
+    FILE_DELETE_VERSION = "file.delete_version",
     FILE_EXPIRE = "file.expire",
     FILE_EXPORT_KEY = "file.export_key",
     FILE_FAIL = "file.fail",

@@ -65,6 +65,7 @@ pub(crate) fn of_action(action: &Action, before: &Before) -> Value {
         Action::DeleteFiles(FileDeletion::LongTrashed(before_ms)) => {
             json!({"trashedBeforeMs": before_ms})
         }
+        Action::DeleteVersion { number, .. } => json!({"version": number}),
         Action::Certify(certified) => json!({
             "ids": 1,
             "some": [certified.announced.id.to_string()],

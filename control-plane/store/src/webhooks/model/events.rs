@@ -21,6 +21,7 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::DOMAIN_VERIFY, &["domain.verified"]),
     (AuditAction::FILE_DELAY, &["file.delayed"]),
     (AuditAction::FILE_DELETE, &["file.deleted"]),
+    (AuditAction::FILE_DELETE_VERSION, &["file.updated"]),
     (AuditAction::FILE_EXPIRE, &["file.expired"]),
     (AuditAction::FILE_FAIL, &["file.failed"]),
     // The same bytes may already be on Walrus.
