@@ -4,6 +4,7 @@
 //! interrupted one, and a key that is missing next to a configuration file was lost.
 
 mod backups;
+mod public_api;
 
 use std::{
     fs::{self, File, Permissions},
@@ -56,6 +57,10 @@ pub(crate) struct InitArgs {
     /// Accept the terms of Let's Encrypt (letsencrypt.org/repository), which issues the TLS certificates.
     #[arg(long, required = true)]
     agree_to_acme_terms: bool,
+    /// Serve the API, the dashboard and upload URLs at port 8443 of the host name, over TLS. By default, they are reachable only
+    /// from this server.
+    #[arg(long)]
+    public_api: bool,
     /// Maximum amount to spend on storage in any 24 hours.
     #[arg(long, value_name = "WAL", default_value = "20", value_parser = parse_budget)]
     daily_budget: u64,
@@ -82,7 +87,10 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     let issuer_key = SigningKey::from_seed(&signing.1).public().to_string();
     let mut configs =
         TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
-    let [(config_path, control_plane), ..] = &mut configs;
+    let [(config_path, control_plane), (_, edge), ..] = &mut configs;
+    if args.public_api {
+        public_api::configure(&args.host, control_plane, edge);
+    }
     // After a complete run, the recovery file may have been moved off the server.
     let recipient =
         saved.as_ref().map(RecoveryFile::recipient).or_else(|| configured_recipient(config_path));
@@ -122,7 +130,7 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     for (path, text) in configs.iter().filter(|(path, _)| path.exists()) {
         let existing = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         ensure!(
-            existing == text.as_bytes() || predates_keep_warm(&existing, text),
+            existing == text.as_bytes() || is_from_earlier_release(&existing, text),
             "{} already exists with other contents, so nothing was changed; edit it, or move it away and run init \
              again",
             path.display()
@@ -208,6 +216,9 @@ impl InitArgs {
             config.listen.http,
             config.store.path.with_file_name("first.key").display(),
         );
+        if self.public_api {
+            public_api::print_next_step(host);
+        }
         if dir.as_path() != Path::new(SYSTEM_DIR) {
             println!(
                 "\nThe systemd units in step 3 read only {SYSTEM_DIR}. To use them, run init without --dir."
@@ -216,15 +227,29 @@ impl InitArgs {
     }
 }
 
-/// Returns whether `existing` has the settings of `text` except for keep-warm, as an earlier release wrote them.
+/// Returns whether `existing` has the settings of `text` as a release before keep-warm or split files wrote them.
 /// Provisioning scripts run `init` again after an upgrade, which must succeed and change nothing.
-fn predates_keep_warm(existing: &[u8], text: &str) -> bool {
-    let Ok(mut expected) = text.parse::<toml::Table>() else { return false };
-    if let Some(toml::Value::Table(sites)) = expected.get_mut("sites") {
+fn is_from_earlier_release(existing: &[u8], text: &str) -> bool {
+    let Ok(current) = text.parse::<toml::Table>() else { return false };
+    let Ok(existing) = String::from_utf8_lossy(existing).parse::<toml::Table>() else {
+        return false;
+    };
+    let mut expected = current.clone();
+    if !existing.contains_key("keep_warm")
+        && let Some(toml::Value::Table(sites)) = expected.get_mut("sites")
+    {
         sites.remove("keep_warm");
+        expected.remove("keep_warm");
     }
-    let existing = String::from_utf8_lossy(existing).parse::<toml::Table>();
-    expected.remove("keep_warm").is_some() && existing.is_ok_and(|table| table == expected)
+    if existing.contains_key("s3")
+        && let Some(toml::Value::Table(uploads)) = expected.get_mut("uploads")
+    {
+        uploads.remove("part_size");
+        uploads.remove("max_spool");
+        let s3 = toml::Table::from_iter([("max_object".to_owned(), toml::Value::from("100 MiB"))]);
+        expected.insert("s3".to_owned(), toml::Value::Table(s3));
+    }
+    existing != current && existing == expected
 }
 
 /// Returns the key from its file, or else from the recovery file, or else a new one.

@@ -1,6 +1,7 @@
 //! What an edge is told at start: every key with its default, and what values make sense.
 
 mod access_log;
+mod api_proxy;
 mod cache;
 mod content;
 mod control;
@@ -28,6 +29,7 @@ use wcdn_types::{ByteSize, Liveness, Span};
 pub(crate) use self::tls::MAX_CERTIFICATE_NAMES;
 pub use self::{
     access_log::{AccessLog, LogFormat},
+    api_proxy::ApiProxy,
     cache::{Cache, DiskCache},
     content::{Content, Only},
     control::{Control, Gossip},
@@ -59,6 +61,8 @@ pub struct Config {
     pub listen: Listen,
     /// The certificate that viewers are shown.
     pub tls: Tls,
+    /// TLS termination for a control plane on the same host.
+    pub api_proxy: ApiProxy,
     /// The web pages that may read responses.
     pub cors: Cors,
     /// The proxies in front of it.
@@ -128,6 +132,7 @@ impl Config {
         let mut problems = Problems::default();
         self.listen.check(&mut problems);
         self.tls.check(&self.node, &self.listen, &self.control, &mut problems);
+        self.api_proxy.check(&self.tls, &mut problems);
         self.cors.check(&mut problems);
         self.proxy.check(&mut problems);
         self.walrus.check(&mut problems);

@@ -1,5 +1,6 @@
 //! An edge put together from its parts, and taken apart again.
 
+mod api_proxy;
 mod checkpoint;
 mod follow;
 mod gossip;
@@ -140,6 +141,8 @@ pub fn start(
     let edge = Arc::new_cyclic(|this| Edge { this: this.clone(), ..edge });
     let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
     let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
+    let api_proxy = api_proxy::Proxy::bind(&config, &secrets, &edge)
+        .map_err(system("the API port (api_proxy.listen)"))?;
     let region_server = region_fills::start(&config, &secrets, &edge, &mut registry, &work)
         .map_err(system("fills between regions"))?;
     let following = follow::start(
@@ -201,6 +204,10 @@ pub fn start(
     accept(listeners.edge, Transport::Plain);
     if let Some((listener, transport)) = listeners.tls.zip(tls_transport) {
         accept(listener, transport);
+    }
+    if let Some(proxy) = api_proxy {
+        let serving = proxy.serve(work.clone(), refuse.clone(), cut.clone());
+        accepting.spawn(health.needs("the API port", serving));
     }
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
     if let Some((server, listener)) = region_server {

@@ -15,6 +15,10 @@ mod alerts;
 mod analytics;
 #[path = "fleet/apart.rs"]
 mod apart;
+// Other systems have no 127.0.0.2.
+#[cfg(target_os = "linux")]
+#[path = "fleet/api_proxy.rs"]
+mod api_proxy;
 #[path = "fleet/attributes.rs"]
 mod attributes;
 #[path = "fleet/backups.rs"]

@@ -98,7 +98,7 @@ pub struct Edge {
 pub struct Viewers {
     pub(crate) limits: ArcSwap<config::Limits>,
     pub(crate) clients: Clients,
-    pub(super) proxies: Proxies,
+    pub(crate) proxies: Proxies,
     /// Requests over HTTP/2 under way.
     pub(crate) streams: TaskTracker,
     /// Whether the edge is draining for a shutdown.

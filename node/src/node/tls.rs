@@ -17,7 +17,7 @@ use crate::{
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The protocols that viewers are offered, in order of preference.
-const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
+pub(super) const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
 /// Returns the transport for the TLS listener, which selects certificates by SNI.
 pub(super) fn transport(edge: &Edge, secrets: &Secrets) -> io::Result<Transport> {

@@ -135,6 +135,37 @@ fn an_existing_configuration_is_never_overwritten() {
 }
 
 #[test]
+fn public_api_connects_the_edge_to_the_control_plane() {
+    let dir = tempfile::tempdir().unwrap();
+    assert_eq!(told(init(dir.path(), &format!("{FLAGS} --public-api"))), "");
+    let files = contents(dir.path());
+    let edge: wcdn_node::Config = toml::from_str(&files["edge.toml"]).unwrap();
+    edge.check().unwrap();
+    let proxy = edge.api_proxy;
+    for line in [
+        format!("public_url = \"https://cdn.example.com:{}\"", proxy.listen.unwrap().port()),
+        format!("http = \"{}\"", proxy.upstream),
+        format!("trusted = [\"{}/32\"]\nprotocol = true", proxy.source),
+    ] {
+        assert!(files["control-plane.toml"].contains(&line), "{line}");
+    }
+    assert!(!contents(initialized().path())["edge.toml"].contains("api_proxy"));
+}
+
+#[test]
+fn a_configuration_from_before_split_files_is_kept() {
+    let dir = initialized();
+    let path = dir.path().join("control-plane.toml");
+    let current = fs::read_to_string(&path).unwrap();
+    let is_older = |line: &&str| !line.starts_with("part_size") && !line.starts_with("max_spool");
+    let mut older: String = current.split_inclusive('\n').filter(is_older).collect();
+    older.push_str("[s3]\nmax_object = \"100 MiB\"\n");
+    fs::write(&path, &older).unwrap();
+    assert_eq!(told(init(dir.path(), FLAGS)), "");
+    assert_eq!(fs::read_to_string(&path).unwrap(), older);
+}
+
+#[test]
 fn a_configuration_from_before_keep_warm_is_kept() {
     let dir = initialized();
     let path = dir.path().join("control-plane.toml");
