@@ -113,7 +113,7 @@ fn content_security_policy(edges: &BTreeSet<String>) -> HeaderValue {
     let edges: String = edges.iter().map(|edge| format!(" {edge}")).collect();
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
-         img-src 'self' data: blob:{edges}; connect-src 'self'{edges}; \
+         img-src 'self' data: blob:{edges}; media-src 'self'{edges}; connect-src 'self'{edges}; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
     HeaderValue::try_from(policy).expect("it is visible ASCII")
@@ -157,6 +157,7 @@ mod tests {
             content_security_policy(&BTreeSet::from(["https://eu.example.com".to_owned()]));
         let text = policy.to_str().unwrap();
         assert!(text.contains("connect-src 'self' https://eu.example.com;"), "{text}");
+        assert!(text.contains("media-src 'self' https://eu.example.com;"), "{text}");
         assert!(!text.contains("unsafe"), "{text}");
     }
 }

@@ -169,6 +169,7 @@ export const handlers: MockHandlers = {
     updateFiles([id], (file) => ({ ...file, version }));
     return findFile(id);
   },
+  deleteVersion: () => ({ purge: samplePurge }),
   retryFile: ({ id }) => {
     updateFiles([id], (file) => ({ ...file, status: "received", problem: null }));
     return findFile(id);

@@ -24,6 +24,7 @@ import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { EditFileDialog } from "./file-dialog";
 import { SignedUrlDialog, toSigningTarget } from "./link-dialog";
+import { FilePreview } from "./media/preview";
 import { FileParts } from "./parts";
 import { RetryButton } from "./retry";
 import { useUpdateSearchParams } from "./search";
@@ -69,6 +70,7 @@ function FileDetails({ file }: { file: File }) {
   return (
     <>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
+        <FilePreview key={`${file.id}/${file.version}`} file={file} />
         {file.problem && (
           <Notice tone={file.status === "failed" ? "bad" : "warn"}>
             {escapeInvisible(describeStorageFailure(file))}

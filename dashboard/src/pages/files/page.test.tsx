@@ -72,6 +72,22 @@ describe("the page of files", () => {
     expect(useVersion).toHaveBeenCalledWith({ id: files[0]?.id, body: { version: 2 } });
   });
 
+  it("deletes an old version after a confirmation, but not the current one", async () => {
+    const deleteVersion = vi.fn().mockReturnValue({});
+    await visitPage(`/files?vault=releases&id=${files[0]?.id}`, {
+      listFiles,
+      getFile: () => files[0] as never,
+      listVersions: () => ({ items: [3, 2].map((version) => mockFile(1, "a", 1, { version })) }),
+      deleteVersion,
+    });
+    await userEvent.click(await screen.findByRole("button", { name: /^Delete version/ }));
+    const dialog = within(await screen.findByRole("dialog", { name: /delete version 2/ }));
+    expect(deleteVersion).not.toHaveBeenCalled();
+    await userEvent.click(dialog.getByRole("button", { name: "Delete version 2" }));
+    await screen.findByText("Version 2 deleted");
+    expect(deleteVersion).toHaveBeenCalledOnce();
+  });
+
   it("deletes a vault only once the words are typed", async () => {
     const { router } = await visitPage("/files?vault=talks");
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));

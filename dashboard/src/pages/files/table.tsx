@@ -16,6 +16,7 @@ import { EncryptedIcon } from "./encryption";
 import { FileExpiry } from "./expiry";
 import { FolderBulkActions } from "./folder-bulk";
 import { type FileOrFolder, type Folder, isFile, isFolderView } from "./folders";
+import { Thumbnail } from "./media/thumbnail";
 import { type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { splitPath } from "./split-path";
 import { words } from "./words";
@@ -46,7 +47,12 @@ export function FilesTable({ rows, vaults, view, pagination }: Props) {
         sortKey: ({ name }) => name,
         cell: (row) =>
           isFile(row) ? (
-            <FileName file={row} showsAllVaults={showsAllVaults} showsPath={!isGrouped} />
+            <FileName
+              file={row}
+              vault={findVault(vaults, row.vaultId)}
+              showsAllVaults={showsAllVaults}
+              showsPath={!isGrouped}
+            />
           ) : (
             <FolderName folder={row} />
           ),
@@ -125,15 +131,17 @@ function FolderName({ folder: { name } }: { folder: Folder }) {
 
 interface FileNameProps {
   file: File;
+  vault: Vault | undefined;
   showsAllVaults: boolean;
   showsPath: boolean;
 }
 
 /** In a flat list, the path before the name links to the file's folder. */
-function FileName({ file, showsAllVaults, showsPath }: FileNameProps) {
+function FileName({ file, vault, showsAllVaults, showsPath }: FileNameProps) {
   const [folder, last] = splitPath(file.name);
   return (
     <div className="flex w-0 min-w-full items-baseline">
+      <Thumbnail file={file} vault={vault} />
       {showsPath && (folder || showsAllVaults) && (
         <Link
           to="/files"

@@ -1,4 +1,4 @@
-/** A file's version history, with rollback. */
+/** A file's version history, with rollback and deletion. */
 
 import type { File } from "@wcdn/client";
 import { History } from "lucide-react";
@@ -12,6 +12,7 @@ import { CopyableId } from "@/ui/copy";
 import { PanelFoot } from "@/ui/panel";
 import { FormattedTimestamp } from "@/ui/value";
 import { INVALIDATED_BY_FILE_CHANGE } from "./change";
+import { DeleteVersionButton } from "./delete-version";
 import { words } from "./words";
 
 export function FileVersions({ file }: { file: File }) {
@@ -56,6 +57,7 @@ export function FileVersions({ file }: { file: File }) {
                 <History /> {words.rollBack}
               </Button>
             )}
+            <DeleteVersionButton file={file} version={version.version} />
           </li>
         ))}
       </ol>

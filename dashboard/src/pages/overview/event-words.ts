@@ -104,6 +104,7 @@ export const eventText = selectTranslation({
       "doctor.run": () => "Diagnostic checks run",
       "event.send": createEventTitleFormatter("Custom event", "sent"),
       "file.delete": () => "Files permanently deleted",
+      "file.delete_version": createEventTitleFormatter("A version of file", "deleted"),
       "file.export_key": createEventTitleFormatter("Encryption key of file", "exported"),
       "hook.call": () => "Purge hook called",
       "hook.create": createEventTitleFormatter("Purge hook", "created"),
