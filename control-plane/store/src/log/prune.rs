@@ -179,6 +179,10 @@ impl Store {
         sqlx::query("UPDATE checkpoint SET seq = 0, floor_seq = 0").execute(&mut *tx).await?;
         sqlx::query("DELETE FROM removed").execute(&mut *tx).await?;
         sqlx::query("DELETE FROM frames").execute(&mut *tx).await?;
+        // A lost transaction may have used any of these URLs.
+        sqlx::query("UPDATE upload_urls SET expires_at_ms = 0 WHERE file = ''")
+            .execute(&mut *tx)
+            .await?;
         if self.is_shared() {
             listen::tell(&mut tx, self.teller).await?;
         }

@@ -33,6 +33,13 @@ async fn a_url_completes_one_upload_and_expires_with_its_unfinished_one(on: Back
     let used = store.upload_url(&url.id).await.unwrap().unwrap();
     assert_eq!(used.completed.unwrap().size, 10);
 
+    // Every restore starts a log epoch, which expires only the unused URLs.
+    let unused = UploadUrl { id: "url-unused".to_owned(), ..url.clone() };
+    store.add_upload_url(&unused).await.unwrap();
+    store.raise_epoch(0).await.unwrap();
+    assert_eq!(store.expire_upload_urls(RESULT_GRACE_MS).await.unwrap(), 1);
+    assert!(store.upload_url(&unused.id).await.unwrap().is_none());
+
     store.remove_upload(&url.id, None).await.unwrap();
     let second = begin(&store, &attempt).await;
     let repeated = store.add_version_from_upload(&version, &second).await.unwrap();
