@@ -174,6 +174,18 @@ async fn access_is_restricted_but_never_widened(on: Backend) {
     let kept = "SELECT allowed_referrers FROM vaults WHERE hide_old_versions = 1";
     assert_eq!(texts(&copy, kept).await, ["a.test"]);
 
+    copy.run("UPDATE vaults SET allowed_referrers = '*.a.test'").await;
+    source.run("UPDATE vaults SET hide_old_versions = 1").await;
+    for (update, expected) in [
+        ("UPDATE vaults SET revision = 5, allowed_referrers = '*.test'", "*.a.test"),
+        ("UPDATE vaults SET revision = 6, allowed_referrers = 'x.a.test\nba.test'", "x.a.test"),
+    ] {
+        source.run(update).await;
+        let applied = apply(&copy, segment(&source, fence).await).await;
+        assert_eq!(applied.restricted_vaults, ["photos"]);
+        assert_eq!(texts(&copy, kept).await, [expected]);
+    }
+
     source.remove_vault(&vault, &author("test")).await.unwrap().unwrap();
     let successor = add_vault(&source, "photos").await;
     assert_eq!(apply(&copy, segment(&source, fence).await).await.vaults, 1);

@@ -23,7 +23,7 @@ pub(super) struct RestoredVault {
     /// The widest access that the vault may get. Higher numbers are stricter.
     min_access: i64,
     recorded_access: i64,
-    /// Whether it keeps a referrer list or hides old versions, although the record does not.
+    /// Whether it rejects a referrer or hides old versions, although the record does not.
     keeps_rules: bool,
     /// The name of its site, if that is better protected than recorded.
     pub(super) restricted_site: Option<String>,
@@ -68,18 +68,32 @@ pub(super) async fn save(
     Ok(RestoredVault { name, min_access, recorded_access, keeps_rules, restricted_site })
 }
 
-/// Keeps the rules that a record would turn off, and returns whether there were any. Older control planes record none.
+/// Keeps the rules that a record would relax, and returns whether there were any. Older control planes record none.
 fn keep_delivery_rules(recorded: &mut VaultRow, existing: &VaultRow) -> bool {
     let shows_versions = recorded.hide_old_versions < existing.hide_old_versions;
     if shows_versions {
         recorded.hide_old_versions = existing.hide_old_versions;
     }
-    let drops_list =
-        recorded.allowed_referrers.is_empty() && !existing.allowed_referrers.is_empty();
-    if drops_list {
-        recorded.allowed_referrers.clone_from(&existing.allowed_referrers);
+    let referrers = restrict_referrers(&recorded.allowed_referrers, &existing.allowed_referrers);
+    let adds_referrers = referrers != recorded.allowed_referrers;
+    recorded.allowed_referrers = referrers;
+    shows_versions || adds_referrers
+}
+
+/// Returns the recorded referrers that the existing list also allows. Both lists have one host per line.
+fn restrict_referrers(recorded: &str, existing: &str) -> String {
+    if existing.is_empty() {
+        return recorded.to_owned();
     }
-    shows_versions || drops_list
+    let is_allowed = |host: &&str| {
+        existing.lines().any(|pattern| match pattern.strip_prefix('*') {
+            Some(suffix) => host.ends_with(suffix),
+            None => *host == pattern,
+        })
+    };
+    let kept: Vec<&str> = recorded.lines().filter(is_allowed).collect();
+    // An empty list would allow every host.
+    if kept.is_empty() { existing.to_owned() } else { kept.join("\n") }
 }
 
 /// Frees the vault's name, and keeps other tenants from taking its former name, or the name of a site that is not restored.
