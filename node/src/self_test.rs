@@ -23,7 +23,10 @@ use wcdn_types::{
 use wcdn_walrus::{Encoding, InvalidShards, StorageNode};
 
 use crate::{
-    cache::redis::metrics::RedisMetrics, config::Config, origin::Pool, secrets::Secrets,
+    cache::redis::metrics::RedisMetrics,
+    config::{Config, Only},
+    origin::Pool,
+    secrets::Secrets,
     storage_nodes::Membership,
 };
 
@@ -41,7 +44,7 @@ pub(crate) struct SelfTest {
     encoding: Encoding,
     /// Present if the edge uses Redis.
     redis: Option<Arc<RedisMetrics>>,
-    serves_all: bool,
+    content_only: Option<Only>,
     has_public_url: bool,
     /// The certificate for viewers, and the setting that provides it.
     certificates: Option<(&'static str, Certificates)>,
@@ -64,7 +67,7 @@ impl SelfTest {
             membership,
             encoding: Encoding::new(config.walrus.n_shards)?,
             redis: (!config.redis.urls.is_empty()).then_some(redis),
-            serves_all: config.content.only.is_none(),
+            content_only: config.content.only,
             has_public_url: config.node.url.is_some(),
             certificates: secrets.certificates.clone().map(|certificates| (setting, certificates)),
             client_certificate: client_pem.and_then(|pem| Validity::of_pem(pem)),
@@ -74,7 +77,8 @@ impl SelfTest {
     pub(crate) async fn run(&self, request: SelfTestRequest) -> SelfTestResult {
         let mut result = SelfTestResult {
             now_ms: unix_ms(SystemTime::now()),
-            serves_all: self.serves_all,
+            serves_all: self.content_only.is_none(),
+            serves_pinned: matches!(self.content_only, Some(Only::Pinned)),
             has_public_url: self.has_public_url,
             certificates: self.certificate_expiries(),
             redis_available: self.redis.as_ref().map(|redis| redis.available.get() >= 1.0),

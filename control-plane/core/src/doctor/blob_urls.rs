@@ -8,9 +8,9 @@ use super::{
     self_tests::TestedEdge,
 };
 
-/// Warns if an edge serves every blob URL although vaults rely on rules for named URLs.
+/// Warns if an edge serves blob URLs although vaults rely on rules for named URLs.
 pub(super) async fn check(store: &Store, edges: &[TestedEdge]) -> Option<Check> {
-    if !edges.iter().any(|edge| edge.result.serves_all) {
+    if !edges.iter().any(|edge| edge.result.serves_all || edge.result.serves_pinned) {
         return None;
     }
     let subject = CheckBuilder::new("blob-urls", "");
