@@ -65,9 +65,8 @@ fn transport<C: Codec>(services: &Services, service: &str, codec: C) -> Grpc<C> 
         matches!(name, "AdminService" | "FileService").then_some(max_message),
     );
     match name {
-        "DoctorService" | "DomainService" | "HookService" | "KeyService" | "LinkService" => {
-            transport
-        }
+        "DoctorService" | "DomainService" | "HookService" | "KeyService" | "LinkService"
+        | "UploadUrlService" => transport,
         _ => transport.send_compressed(Gzip),
     }
 }
