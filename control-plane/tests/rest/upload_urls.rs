@@ -145,6 +145,29 @@ async fn a_url_has_the_quota_of_its_key_and_ends_with_it_during_an_upload() {
 }
 
 #[tokio::test]
+async fn a_url_is_invalid_once_its_key_loses_its_role_or_membership() {
+    let (stage, _spool) = with_vault(|_| {}).await;
+    let key = json!({"name": "app", "scopes": ["files:write"], "memberOnly": true});
+    let key = stage.ask("POST", "/keys").json(&key).send().await.json();
+    let set_role = async |role: &str| {
+        let member = json!({"key": "app", "role": role});
+        assert_eq!(stage.ask("POST", "/vaults/a/members").json(&member).send().await.status, 200);
+    };
+    set_role("contributor").await;
+    let url = create(&stage, key["key"].as_str().unwrap(), "a").await;
+    let attempt = start(&stage, &url).await;
+
+    set_role("viewer").await;
+    assert_eq!(patch(&stage, &attempt, 0, &png(MAX_BYTES)).await.code(), "UPLOAD_URL_INVALID");
+
+    set_role("contributor").await;
+    assert_eq!(stage.bare("GET", &url).send().await.status, 200);
+    assert!(stage.ask("DELETE", "/vaults/a/members?key=app").send().await.status.is_success());
+    assert_eq!(put(&stage, &url, &png(100)).await.code(), "UPLOAD_URL_INVALID");
+    assert!(list(&stage, "/files").await.is_empty());
+}
+
+#[tokio::test]
 async fn any_page_can_read_that_a_url_is_incorrect_or_expired() {
     let (stage, _spool) = with_vault(|_| {}).await;
     let url = create(&stage, &stage.key, "a").await;
