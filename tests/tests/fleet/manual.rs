@@ -180,6 +180,7 @@ pages! {
     private_files: "docs/guides/private-files.md",
     encryption: "docs/guides/encryption.md",
     images: "docs/guides/images.md",
+    hotlinks: "docs/guides/hotlinks.md",
     caching: "docs/guides/caching.md",
     keep_warm: "docs/guides/keep-warm.md",
     takedowns: "docs/guides/takedowns.md",
