@@ -170,6 +170,7 @@ pages! {
     quickstart: "docs/quickstart.md",
     security: "docs/security.md",
     uploads: "docs/guides/uploads.md",
+    user_uploads: "docs/guides/user-uploads.md",
     files: "docs/guides/files.md",
     large_files: "docs/guides/large-files.md",
     renewal: "docs/guides/renewal.md",
