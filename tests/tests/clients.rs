@@ -32,6 +32,8 @@ mod sites;
 mod tusky;
 #[path = "clients/typescript.rs"]
 mod typescript;
+#[path = "clients/user_uploads.rs"]
+mod user_uploads;
 #[path = "clients/walrus_sites.rs"]
 mod walrus_sites;
 

@@ -13,7 +13,7 @@ use crate::{
 const DASHBOARD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../dashboard");
 
 /// Puts the client where programs in this folder find it.
-async fn install_client(home: &Path) {
+pub(crate) async fn install_client(home: &Path) {
     let compiler = Path::new(DASHBOARD).join("node_modules/typescript/bin/tsc");
     assert!(
         compiler.exists(),
