@@ -2,91 +2,40 @@
 //!
 //! A new way to fetch content needs a [`Row`]. A cell that does not apply needs a reason in [`exemption`].
 
+#[path = "matrix/table.rs"]
+mod table;
+
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use bytes::Bytes;
 use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
-use wcdn_proto::{BlobId, ObjectId};
+use wcdn_proto::{BlobId, ByteSize, ObjectId};
 use wcdn_tests::{client::Reply, eventually, sites, walrus_sites};
 
-use self::{Column::*, Row::*};
+use self::table::{Column, Column::*, ROWS, Row, Row::*, exemption};
 use super::{
     account::{Account, success, text, xml_text},
     network::{Database, Network},
 };
 use crate::{
+    images::{PHOTO, png_size},
     keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in},
     links::link,
 };
 
 const SITE_PASSWORD: &str = "correct-horse-battery";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Row {
-    Blob,
-    Patch,
-    Name,
-    WarmFile,
-    RegionFill,
-    Pending,
-    SignedUrl,
-    EncryptedFile,
-    WebsiteVault,
-    Site,
-    Preview,
-    ProtectedSite,
-    CustomDomain,
-    WalrusSite,
-    S3,
-    Ipfs,
-}
-
-const ROWS: [Row; 16] = [
-    Blob,
-    Patch,
-    Name,
-    WarmFile,
-    RegionFill,
-    Pending,
-    SignedUrl,
-    EncryptedFile,
-    WebsiteVault,
-    Site,
-    Preview,
-    ProtectedSite,
-    CustomDomain,
-    WalrusSite,
-    S3,
-    Ipfs,
-];
-
-#[derive(Debug, Clone, Copy)]
-enum Column {
-    Block,
-    Purge,
-    Explain,
-    Suspension,
-    Cap,
-    Billing,
-    Restart,
-}
-
-/// Returns why a rule does not apply to a row.
-fn exemption(row: Row, column: Column) -> Option<&'static str> {
-    match (row, column) {
-        (Blob | Patch, Suspension | Cap) => Some("an ID names no vault; content.only disables it"),
-        (WalrusSite | Ipfs, Suspension | Cap | Billing) => Some("it belongs to no tenant"),
-        _ => None,
-    }
-}
+const PART_BYTES: usize = 1 << 20;
 
 /// A row's content. Each row has its own owner.
 struct Case {
     row: Row,
     owner: String,
     url: String,
-    content: String,
+    /// The response body.
+    content: Bytes,
     id: String,
 }
 
@@ -95,15 +44,22 @@ impl Case {
         let owner = format!("row-{row:?}").to_lowercase();
         let (tenant, content) = (network.tenant(&owner).await, format!("the content of {owner}"));
         let (site, files) = (format!("{owner}-site"), [("index.html", content.as_str())]);
+        let bytes = match row {
+            SplitFile => Bytes::from(content.repeat(PART_BYTES / content.len() + 1)),
+            ImageVariant => Bytes::from_static(PHOTO),
+            _ => Bytes::from(content.clone()),
+        };
         let settings = match row {
             Pending => json!({"batch": true, "batchDelay": 3_600}),
             EncryptedFile => json!({"serverSideEncryption": true}),
+            ImageVariant => json!({"resizeImages": true}),
+            AllowedReferrer => json!({"allowedReferrers": ["app.test"]}),
             _ => json!({"batch": row == Patch, "site": row == WebsiteVault}),
         };
         success(tenant.send(Method::PATCH, &format!("/vaults/{owner}"), settings).await);
         // A blob URL is billed to the first uploader. No other URL may be.
         if ![Blob, Patch, Ipfs].contains(&row) {
-            network.operator.store("bystander", &owner, &content).await;
+            store_bytes(&network.operator, "bystander", &owner, &bytes).await;
         }
         let store = async || text(&tenant.store(&owner, "index.html", &content).await["blobId"]);
         let deploy = async || {
@@ -121,7 +77,7 @@ impl Case {
                 let id = store().await;
                 (id.clone(), format!("{cdn}/cdn/{id}"))
             }
-            Name => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
+            Name | AllowedReferrer => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
             WarmFile | RegionFill => {
                 let id = store().await;
                 // Viewers use the edge in us-west.
@@ -173,8 +129,32 @@ impl Case {
                 let cid = network.fleet.ipfs().add_file(content.as_bytes());
                 (cid.to_string(), format!("{cdn}/ipfs/{cid}"))
             }
+            SplitFile => {
+                let file = store_bytes(&tenant, &owner, "a.txt", &bytes).await;
+                // Explain reports the cache status of the first part.
+                (text(&file["parts"][0]["blobId"]), format!("{cdn}/cdn/n/{owner}/a.txt"))
+            }
+            UploadUrl => {
+                let url = create_upload_url(&tenant, &owner, "a.txt").await;
+                let status = success(put(network, &url, &bytes).await).json();
+                let file = tenant.rest.sees(&text(&status["file"]["id"]), "certified", 1).await;
+                (text(&file["blobId"]), format!("{cdn}/cdn/n/{owner}/a.txt"))
+            }
+            ImageVariant => {
+                let file = store_bytes(&tenant, &owner, "a.jpg", &bytes).await;
+                (text(&file["blobId"]), format!("{cdn}/cdn/n/{owner}/a.jpg?width=64&format=png"))
+            }
         };
-        let case = Self { row, owner, url, content, id };
+        if matches!(row, SplitFile | ImageVariant | AllowedReferrer) {
+            network.fleet.operator().barrier().await;
+        }
+        let case = Self { row, owner, url, content: bytes, id };
+        // Billing expects one response for each row.
+        if row == ImageVariant {
+            let reply = case.visit(network).await;
+            assert_eq!(png_size(&reply), [64, 48]);
+            return Self { content: reply.body, ..case };
+        }
         eventually(&format!("{row:?} is served"), async || {
             let reply = case.visit(network).await;
             if row == RegionFill {
@@ -188,12 +168,21 @@ impl Case {
 
     /// Requests the URL as an authorized viewer.
     async fn visit(&self, network: &Network) -> Reply {
+        if self.row == AllowedReferrer {
+            return self.embed(network, "https://app.test/").await;
+        }
         if self.row != ProtectedSite {
             return network.visit(&self.url).await;
         }
         let host = format!("{}-site.localhost", self.owner);
         let login = format!("Basic {}", BASE64_STANDARD.encode(format!("viewer:{SITE_PASSWORD}")));
         sites::request(&network.fleet, 0, &host, "/").header("authorization", &login).send().await
+    }
+
+    /// Requests a named URL as a resource of another page.
+    async fn embed(&self, network: &Network, page: &str) -> Reply {
+        let path = self.url.strip_prefix("http://cdn.test").unwrap();
+        sites::request(&network.fleet, 0, "cdn.test", path).header("referer", page).send().await
     }
 
     fn has(&self, column: Column) -> bool {
@@ -226,6 +215,10 @@ impl Case {
         if !matches!(row, WarmFile | RegionFill) {
             network.operator.run(&purge).await;
             assert!(!self.is_cached(network).await, "{row:?}");
+            // Explain shows only the original.
+            if *row == ImageVariant {
+                assert_eq!(self.visit(network).await.header("x-cache"), "MISS");
+            }
             return;
         }
         // A warm region refills at once. It needs an aggregator only if neither region kept its copy.
@@ -237,11 +230,26 @@ impl Case {
     }
 }
 
+async fn store_bytes(account: &Account, vault: &str, name: &str, content: &Bytes) -> Value {
+    let id = account.rest.upload_to(vault, name, content).await;
+    account.rest.sees(&id, "certified", 1).await
+}
+
+async fn create_upload_url(account: &Account, vault: &str, name: &str) -> String {
+    let settings = json!({"vault": vault, "name": name, "maxBytes": 1_000});
+    text(&account.post("/upload-urls", settings).await["url"])
+}
+
+async fn put(network: &Network, url: &str, content: &Bytes) -> Reply {
+    network.fleet.client.request(Method::PUT, url).body(content.clone()).send().await
+}
+
 async fn start(database: Database) -> (Network, Vec<Case>) {
     let network = Network::start(database, |topology| {
         walrus_sites::configure(topology);
         topology.ipfs = true;
         topology.regions = 2;
+        topology.control.uploads.part_size = ByteSize::new(PART_BYTES as u64);
         enable_region_fills(topology);
         let disks = topology.data.as_ref().unwrap().join("disks");
         enable_disk(&mut topology.edge, &disks);
@@ -269,7 +277,7 @@ async fn assert_survives_restart(
         // Edges keep the routes of sites, but only those names that they have looked up recently, and no content keys.
         let needs_lookup = match case.row {
             Name | RegionFill | Pending | SignedUrl | EncryptedFile | WebsiteVault | Preview
-            | ProtectedSite => true,
+            | ProtectedSite | SplitFile | UploadUrl | ImageVariant | AllowedReferrer => true,
             // A suspended vault is no longer warm.
             WarmFile => matches!(column, Suspension),
             _ => false,
@@ -312,6 +320,9 @@ async fn explain_purge_and_block_act_on_what_a_url_serves() {
     network.operator.run("unblock --from-file urls.txt --wait").await;
     for case in &cases {
         assert_eq!(case.visit(&network).await.body, case.content);
+        if case.row == AllowedReferrer {
+            assert_eq!(case.embed(&network, "https://other.test/").await.status, 403);
+        }
     }
 }
 
