@@ -2,7 +2,7 @@
 //!
 //! The files in `images` are synthetic. Their quadrants are red and green above, and blue and white below.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, io::Cursor, path::Path, time::Duration};
 
 use bytes::Bytes;
 use wcdn_resize::{Format, Job, Limits, Outcome, Pool, ResizeError, Target};
@@ -46,14 +46,18 @@ async fn resize(pool: &Pool, job: Job, source: Bytes) -> (Format, Bytes) {
 }
 
 #[track_caller]
-fn assert_looks_like(png: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
-    let bitmap = lodepng::decode32(png).expect("the output is a PNG");
-    assert_eq!([bitmap.width, bitmap.height], size);
+fn assert_looks_like(file: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
+    let mut decoder = png::Decoder::new(Cursor::new(file));
+    decoder.set_transformations(png::Transformations::ALPHA);
+    let mut reader = decoder.read_info().expect("the output is a PNG");
+    assert_eq!([reader.info().width as usize, reader.info().height as usize], size);
+    let [width, height] = size;
+    let mut pixels = vec![CLEAR; width * height];
+    reader.next_frame(pixels.as_flattened_mut()).expect("the PNG is complete");
     for ([x, y], expected) in [[1, 1], [3, 1], [1, 3], [3, 3]].into_iter().zip(quadrants) {
-        let pixel = bitmap.buffer[bitmap.height * y / 4 * bitmap.width + bitmap.width * x / 4];
-        let found: Color = [pixel.r, pixel.g, pixel.b, pixel.a];
+        let found = pixels[height * y / 4 * width + width * x / 4];
         let is_close = found.into_iter().zip(expected).all(|(a, b)| a.abs_diff(b) <= 32);
-        let is_invisible = expected == CLEAR && pixel.a == 0;
+        let is_invisible = expected == CLEAR && found[3] == 0;
         assert!(is_close || is_invisible, "{found:?} instead of {expected:?}");
     }
 }
@@ -172,7 +176,7 @@ async fn pixel_and_memory_limits_fail_only_their_job() {
     assert!(error.to_string().contains("20000x20000"), "{error}");
 
     let pool = pool(Limits { max_pixels: u64::MAX, ..Limits::default() });
-    // The PNG decoder reports the failed allocation. The GIF's enlarged canvas aborts the process.
+    // Allocating either canvas aborts the process.
     let mut gif = image("still.gif").to_vec();
     gif[6..10].fill(0x40);
     for source in [image("huge.png"), gif.into()] {

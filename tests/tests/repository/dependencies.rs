@@ -29,8 +29,13 @@ fn packages(rules: &Table, format: &str) -> BTreeMap<String, String> {
 #[test]
 fn every_licence_is_one_that_is_allowed() {
     let rules = rules();
-    let allowed = words(&rules["licenses"]["allow"]);
+    let exceptions = rules["licenses"]["exceptions"].as_array().unwrap();
     for (package, licence) in packages(&rules, "{l}") {
+        let mut allowed = words(&rules["licenses"]["allow"]);
+        let name = package.split(' ').next();
+        if let Some(exception) = exceptions.iter().find(|it| it["crate"].as_str() == name) {
+            allowed.extend(words(&exception["allow"]));
+        }
         let expression = Expression::parse_mode(&licence, ParseMode::LAX);
         let expression = expression.unwrap_or_else(|error| panic!("{package}: {error}"));
         let is_allowed = |one: &spdx::LicenseReq| allowed.contains(one.to_string().as_str());
