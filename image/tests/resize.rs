@@ -193,6 +193,12 @@ async fn a_stalled_worker_fails_at_the_deadline() {
 }
 
 #[tokio::test]
+async fn a_job_that_starves_at_idle_priority_runs_at_normal_priority() {
+    let pool = Pool::new(Some(Path::new(TESTS).join("starved-worker")), Limits::default());
+    assert_eq!(pool.resize(THUMBNAIL, &[image("photo.jpg")]).await, Ok(Outcome::PassThrough));
+}
+
+#[tokio::test]
 async fn a_missing_program_is_reported() {
     let pool = Pool::new(Some(Path::new(TESTS).join("missing")), Limits::default());
     let error = pool.resize(THUMBNAIL, &[]).await.unwrap_err();

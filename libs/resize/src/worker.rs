@@ -29,6 +29,7 @@ pub(crate) struct Worker {
     requests: ChildStdin,
     responses: ChildStdout,
     jobs: u32,
+    has_idle_priority: bool,
 }
 
 impl Worker {
@@ -44,11 +45,19 @@ impl Worker {
             .spawn()?;
         let requests = child.stdin.take().expect("standard input is piped");
         let responses = child.stdout.take().expect("standard output is piped");
-        Ok(Self { child, requests, responses, jobs: 0 })
+        Ok(Self {
+            child,
+            requests,
+            responses,
+            jobs: 0,
+            has_idle_priority: settings.has_idle_priority,
+        })
     }
 
-    pub(crate) fn is_reusable(&mut self) -> bool {
-        self.jobs < MAX_JOBS && matches!(self.child.try_wait(), Ok(None))
+    pub(crate) fn is_reusable(&mut self, settings: Settings) -> bool {
+        self.has_idle_priority == settings.has_idle_priority
+            && self.jobs < MAX_JOBS
+            && matches!(self.child.try_wait(), Ok(None))
     }
 
     /// Runs one job. After an error or a cancellation, the caller must drop the worker.

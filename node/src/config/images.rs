@@ -31,7 +31,7 @@ pub struct Images {
     pub cpu_time: Span,
     /// Maximum elapsed time in a worker for one variant.
     pub timeout: Span,
-    /// Whether workers run only when a CPU is otherwise idle.
+    /// Whether a job first tries to use only idle CPU time.
     pub low_priority: bool,
     /// The path of `wcdn-image`. If it is empty, the edge searches its own directory and `PATH`.
     pub program: PathBuf,
