@@ -7,6 +7,7 @@
 use std::{
     collections::{HashMap, VecDeque},
     sync::Arc,
+    time::Duration,
 };
 
 use parking_lot::Mutex;
@@ -57,12 +58,14 @@ impl Capacity {
 
 /// Work that waits for slots. The owner with the fewest slots goes first, and equal owners take turns.
 ///
-/// The caller bounds the length.
+/// If work is [charged](FairPermit::release_after), equal owners share time instead of turns. The caller bounds the length.
 #[derive(Debug)]
 pub struct FairQueue<T> {
     capacity: Capacity,
     /// The owners that hold a slot or have queued work.
     owners: HashMap<OwnerKey, Lane<T>>,
+    /// The time by which each owner is ahead of the others. It outlasts the lane, so pausing between jobs does not reset it.
+    debts: HashMap<OwnerKey, Duration>,
     used: usize,
     queued: usize,
     turns: u64,
@@ -79,7 +82,14 @@ struct Lane<T> {
 impl<T> FairQueue<T> {
     /// Creates an empty queue.
     pub fn new(capacity: Capacity) -> Self {
-        Self { capacity, owners: HashMap::new(), used: 0, queued: 0, turns: 0 }
+        Self {
+            capacity,
+            owners: HashMap::new(),
+            debts: HashMap::new(),
+            used: 0,
+            queued: 0,
+            turns: 0,
+        }
     }
 
     /// Queues an item behind the owner's other items.
@@ -102,9 +112,18 @@ impl<T> FairQueue<T> {
     /// Removes the next item that may run. It holds a slot until [`Self::finish`].
     pub fn start_next(&mut self) -> Option<(OwnerKey, T)> {
         let waiting = self.owners.iter().filter(|(_, lane)| !lane.items.is_empty());
-        let (&owner, _) = waiting.min_by_key(|(_, lane)| (lane.held, lane.last_turn))?;
+        let (&owner, _) = waiting.min_by_key(|(owner, lane)| {
+            (lane.held, self.debts.get(*owner).copied(), lane.last_turn)
+        })?;
         if !self.try_start(owner) {
             return None;
+        }
+        // Debts are relative to the owner that runs, so a newcomer has no credit for the time that it was absent.
+        if let Some(settled) = self.debts.remove(&owner) {
+            self.debts.retain(|_, debt| {
+                *debt = debt.saturating_sub(settled);
+                !debt.is_zero()
+            });
         }
         self.queued -= 1;
         Some((owner, self.lane(owner).items.pop_front()?))
@@ -122,6 +141,9 @@ impl<T> FairQueue<T> {
         lane.held -= 1;
         if lane.held == 0 && lane.items.is_empty() {
             self.owners.remove(&owner);
+        }
+        if self.owners.is_empty() {
+            self.debts.clear();
         }
     }
 
@@ -185,6 +207,15 @@ impl FairSemaphore {
     }
 }
 
+impl FairPermit {
+    /// Releases the slot, and charges its owner for `used`. Other waiting owners go first until they have used as much.
+    pub fn release_after(self, used: Duration) {
+        if let Some((semaphore, owner)) = &self.0 {
+            *semaphore.0.lock().debts.entry(*owner).or_default() += used;
+        }
+    }
+}
+
 impl Drop for FairPermit {
     fn drop(&mut self) {
         if let Some((semaphore, owner)) = self.0.take() {
@@ -239,6 +270,26 @@ mod tests {
         }
         (0..2).for_each(|_| queue.finish(OwnerKey(1)));
         assert_eq!(Vec::from_iter(from_fn(|| queue.start_next())), [(OwnerKey(2), ())]);
+    }
+
+    #[test]
+    fn an_owner_of_long_jobs_waits_until_another_has_used_as_much_time() {
+        let slots = FairSemaphore::new(ONE_SLOT);
+        let enqueue = |owner: u64| {
+            let mut waiter = Box::pin(slots.acquire(OwnerKey(owner)));
+            assert!((&mut waiter).now_or_never().is_none());
+            waiter
+        };
+        let long = slots.try_acquire(OwnerKey(1)).unwrap();
+        let mut short = Vec::from_iter((0..20).map(|_| enqueue(2)));
+        long.release_after(Duration::from_millis(950));
+        let next_long = enqueue(1);
+        for waiter in short.drain(..10) {
+            waiter.now_or_never().unwrap().release_after(Duration::from_millis(100));
+        }
+        assert!(next_long.now_or_never().is_some());
+        drop(short);
+        assert!(slots.0.lock().debts.is_empty());
     }
 
     #[test]

@@ -74,7 +74,7 @@ impl Images {
             local_jobs: Jobs::new(images.max_queue, tasks.clone(), shutdown.clone()),
             peer_slots: slots(config.peer.max_requests.div_ceil(PEER_STREAMS_DIVISOR)),
             source_slots: slots(images.workers.saturating_mul(SOURCES_PER_WORKER)),
-            // Jobs are short, so taking turns is enough, and a single tenant can use every worker.
+            // Tenants are charged for their time in a worker, so one may use every worker while no other waits.
             worker_slots: FairSemaphore::new(Capacity { shared: images.workers, reserved: 0 }),
             pool: if images.low_priority { pool } else { pool.at_normal_priority() },
             peers,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::task::spawn_blocking;
+use tokio::{task::spawn_blocking, time::Instant};
 use wcdn_resize::{Outcome, ResizeError};
 use wcdn_types::Position;
 
@@ -91,8 +91,10 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
         Original::Gone => return Ok(None),
     };
     let worker = images.wait_for(&images.worker_slots, image.owner, &mut queue_time).await?;
+    let started = Instant::now();
     let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;
-    drop(worker);
+    // A worker has one thread and no I/O to wait for. Unlike a CPU time that it reports, this also covers crashes.
+    worker.release_after(started.elapsed());
     drop(original);
     let rejection = match outcome {
         Ok(Outcome::Resized { bytes, .. }) => return store(&edge, &image, bytes, token).await,
