@@ -142,6 +142,8 @@ codes! {
     ImageDamaged = UNPROCESSABLE_ENTITY, "IMAGE_DAMAGED", "FAILED_PRECONDITION";
     /// The image exceeds a limit of resizing.
     ImageTooLarge = UNPROCESSABLE_ENTITY, "IMAGE_TOO_LARGE", "FAILED_PRECONDITION";
+    /// Only verified images are resized, and verification is disabled.
+    ImageUnverified = UNPROCESSABLE_ENTITY, "IMAGE_UNVERIFIED", "FAILED_PRECONDITION";
     /// The image worker cannot run, or the image is not verified.
     ResizeUnavailable = SERVICE_UNAVAILABLE, "RESIZE_UNAVAILABLE", "UNAVAILABLE";
 }

@@ -1,9 +1,13 @@
 //! Image resizing on edges.
 
+#[path = "images/overload.rs"]
+mod overload;
 #[path = "images/region.rs"]
 mod region;
 #[path = "images/serving.rs"]
 mod serving;
+#[path = "images/sources.rs"]
+mod sources;
 
 use bytes::Bytes;
 use http::StatusCode;

@@ -54,6 +54,12 @@ pub(super) async fn load(edge: &Edge, image: &FileVariant) -> Result<Original, S
 }
 
 async fn load_verified(edge: &Edge, image: &FileVariant) -> Result<Original, ServeError> {
+    // Pending and encrypted files have their own integrity checks. For others, neither a download nor a retry would help.
+    if !edge.fills.checks() && image.key.is_none() && image.file.pending.is_none() {
+        let message = "the edge resizes only verified images, and its verify.mode is off; ask the \
+            operator to enable verification, or omit width and format to get the original";
+        return Err(ServeError::new(Code::ImageUnverified, message));
+    }
     // The first viewer paid for the job. Its limits must not fail the viewers that joined.
     let account = edge.viewers.clients.own_account();
     let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
