@@ -110,8 +110,8 @@ edge:
   # certificate. Without an Ingress host or a certificate name, file URLs use a pod's address.
   url: ""
   # -- Resource requests and limits. The cache uses half of the memory limit unless `edge.config.cache.memory` is set. There is no
-  # CPU limit by default, because throttling delays all requests. The default memory limit also fits one image worker, which uses
-  # up to `edge.config.images.worker_memory` while it resizes.
+  # CPU limit by default, because throttling delays all requests. The chart lowers `edge.config.images.worker_memory` if the cache
+  # and the image workers would exceed four fifths of the memory limit.
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}

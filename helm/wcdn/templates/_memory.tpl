@@ -15,3 +15,13 @@ errs by 7 % at most.
 {{- $limit := dig "limits" "memory" "2Gi" .Values.edge.resources -}}
 {{- printf "%d MiB" (div (include "wcdn.mebibytes" $limit | int64) 2) -}}
 {{- end }}
+
+{{/* MiB for all image workers together: what the cache leaves, less a fifth of the limit for the rest of the edge. */}}
+{{- define "wcdn.edge.imageMemory" -}}
+{{- $limit := include "wcdn.mebibytes" (dig "limits" "memory" "2Gi" .resources) | int64 -}}
+{{- $free := sub $limit (div $limit 5) -}}
+{{- range list .cache.memory (dig "pinned_memory" "64 MiB" .cache) (dig "disk" "index_memory" "0" .cache) -}}
+{{- $free = sub $free (include "wcdn.mebibytes" .) -}}
+{{- end -}}
+{{- $free -}}
+{{- end }}

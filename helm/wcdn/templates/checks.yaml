@@ -196,6 +196,13 @@
 {{- $most := div (mul 3 (include "wcdn.mebibytes" $limit | int64)) 4 }}
 {{- if gt $held $most }}
 {{- $wrong = append $wrong (printf "edge.config.cache needs %d MiB (%s), and edge.resources.limits.memory is %v; keep the cache within three quarters of the limit, or the pod may run out of memory" $held $keys $limit) }}
+{{- else if $edge.config.images }}
+{{- $merged := include "wcdn.edge.config" . | fromJson }}
+{{- $needed := mul (dig "workers" 1 $merged.images) (include "wcdn.mebibytes" (dig "worker_memory" "512 MiB" $merged.images)) }}
+{{- $free := include "wcdn.edge.imageMemory" (dict "resources" $edge.resources "cache" $merged.cache) | int64 }}
+{{- if gt $needed $free }}
+{{- $wrong = append $wrong (printf "edge.config.images needs %d MiB (workers times worker_memory), but only %d MiB are free; raise edge.resources.limits.memory or lower edge.config.cache.memory" $needed $free) }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -159,6 +159,13 @@ fn a_pod_has_time_to_drain_and_memory_beside_its_cache() {
     assert!(edge.config().contains("memory = \"3072 MiB\""), "{}", edge.config());
 }
 
+#[test]
+fn image_workers_share_the_memory_that_the_cache_leaves() {
+    let release = Release::with(&["--set=region=us-west,edge.config.images.workers=2"]);
+    let edge = programs(&release).into_iter().find(|one| one.image == "wcdn-node").unwrap();
+    assert!(edge.config().contains("worker_memory = \"275 MiB\""), "{}", edge.config());
+}
+
 /// Kubelets go on probing a pod that drains, and once it has failed nobody is led to it.
 #[test]
 fn pod_stays_ready_for_the_whole_drain_delay() {

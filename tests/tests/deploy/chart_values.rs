@@ -13,6 +13,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ("regoin=us-west", &["regoin"]),
     ("edge.config.cache.memroy=1GiB", &["memroy", "pinned_memory"]),
     ("edge.config.listen.edge=0.0.0.0:80", &["listen"]),
+    ("edge.config.images.worker_memory=1GiB", &["images needs 1024 MiB", "551 MiB are free"]),
     ("edge.config.cache.memory=2GiB", &["edge.resources.limits.memory is 2Gi", "three quarters"]),
     (
         "edge.diskCache.enabled=true,edge.diskCache.size=100Mi,edge.diskCache.hostPath=/mnt/nvme,edge.config.cache.disk.index_memory=1GiB",

@@ -53,7 +53,14 @@
 {{- $address := include "wcdn.everywhere" (dict "root" $ "port" 4515 "values" $values) -}}
 {{- $_ := set $own "region_fills" (dict "listen" $address "regions" $regions) -}}
 {{- end -}}
-{{- toJson (merge (deepCopy $values.config) $own) -}}
+{{- $config := merge (deepCopy $values.config) $own -}}
+{{- /* Kubernetes may kill the whole container at its limit, so a worker must reach its own limit first. */ -}}
+{{- $forImages := include "wcdn.edge.imageMemory" (dict "resources" $values.resources "cache" $config.cache) -}}
+{{- $perWorker := div $forImages (max 1 (dig "images" "workers" 1 $config)) -}}
+{{- if lt $perWorker 512 -}}
+{{- $config = merge $config (dict "images" (dict "worker_memory" (printf "%d MiB" (max 64 $perWorker)))) -}}
+{{- end -}}
+{{- toJson $config -}}
 {{- end }}
 
 {{/* Where viewers reach the region, as far as values tell. A name with a star is that of no one place. */}}
