@@ -9,6 +9,7 @@ pub(crate) mod events;
 pub(crate) mod fairness;
 pub(crate) mod files;
 pub(crate) mod first_byte;
+pub(crate) mod first_run;
 pub(crate) mod flood;
 pub(crate) mod half;
 pub(crate) mod hedge;

@@ -42,6 +42,14 @@ pub(crate) fn of_tree(root: u32) -> f64 {
     tree(root).iter().map(|(_, ticks)| ticks).sum::<u64>() as f64 / TICKS
 }
 
+/// Returns the CPU seconds of a process and its descendants, including those that have exited.
+pub(crate) fn of_tree_and_ended(root: u32) -> f64 {
+    let ticks = tree(root).into_iter().filter_map(|(pid, _)| {
+        own_and_ended_ticks(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
+    });
+    ticks.map(|(own, ended)| own + ended).sum::<u64>() as f64 / TICKS
+}
+
 /// Returns the ID and the CPU ticks of a process and of each descendant.
 pub(crate) fn tree(root: u32) -> Vec<(u32, u64)> {
     let mut children: HashMap<u32, Vec<u32>> = HashMap::new();

@@ -67,6 +67,9 @@ struct Args {
     /// Blob sizes of the `cold-reads` scenario [default: 10KiB,1MiB,15MiB,20MiB,60MiB,200MiB; the first four with --quick].
     #[arg(long, value_name = "SIZES", value_delimiter = ',')]
     sizes: Option<Vec<ByteSize>>,
+    /// The commit that first-run compares HEAD with.
+    #[arg(long, value_name = "COMMIT", default_value = claims::first_run::BASELINE)]
+    baseline: String,
     /// Run one short round of each scenario, as a smoke test.
     #[arg(long)]
     quick: bool,
@@ -157,6 +160,8 @@ enum Scenario {
     Variants,
     /// CPU time and output size of image resizing, compared with libvips.
     Resize,
+    /// CPU time of `make run` in a clean clone until its first response. Skipped with --quick.
+    FirstRun,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
     /// Query latency of a large audit log, on SQLite and PostgreSQL.
@@ -190,6 +195,8 @@ impl Scenario {
         let measure: Claim = match self {
             // These have options of their own.
             Self::Hits => return hits(args),
+            Self::FirstRun if args.quick => return Ok(Vec::new()),
+            Self::FirstRun => return claims::first_run::measure(&args.baseline),
             Self::Scale => return scale::measure(files),
             Self::Forecast => return scale::forecast::measure(files),
             Self::Backups => {

@@ -20,10 +20,13 @@ use crate::{
 };
 
 /// Debian's `mate-backgrounds`. The README of the benchmarks credits the photographers.
-const PHOTO_FOLDER: &str = "/usr/share/backgrounds/mate/nature";
+const PHOTO_FOLDER: &str = "/usr/share/backgrounds/mate";
 
 /// The photos with at least four megapixels.
 const PHOTOS: [&str; 6] = ["Wood", "Aqua", "Garden", "LadyBird", "TwoWings", "YellowFlower"];
+
+/// The package's only larger picture. It is cropped and saved like a phone's photo: 4000x3000, baseline, 4:2:0.
+const LARGE_PICTURE: &str = "abstract/Elephants_5640x3172.jpg";
 
 const WIDTH: u32 = 512;
 
@@ -60,14 +63,21 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let folder = tempfile::tempdir()?;
     let folder = folder.path();
     prepare(folder)?;
-    let title = format!("resize: photos of 4 to 5 megapixels to width {WIDTH}, one thread");
+    let title = format!("resize: images to width {WIDTH}, one thread");
     let mut figures = Figures::new(title);
-    for (source, extension, cpu_target) in [("JPEG", "jpg", 1.5), ("PNG", "png", 1.0)] {
-        let sources = PHOTOS.map(|photo| folder.join(photo).with_extension(extension));
+    for (source, photos, extension, cpu_target) in [
+        ("4-5 MP JPEG", &PHOTOS[..], "jpg", 1.5),
+        ("12 MP JPEG", &["large"][..], "jpg", 1.5),
+        ("4-5 MP PNG", &PHOTOS[..], "png", 1.0),
+    ] {
+        let sources: Vec<PathBuf> =
+            photos.iter().map(|photo| folder.join(photo).with_extension(extension)).collect();
+        // Every case runs as many jobs, because the CPU time of libvips is counted in ticks.
+        let rounds = rounds * PHOTOS.len() / sources.len();
         for output in &OUTPUTS {
             let case = format!("{source} to {}", output.name);
             let ours = cpu::pinned_to(0, || worker_millis(folder, &sources, output, rounds))?;
-            let our_score = score(folder, output)?;
+            let our_score = score(folder, &sources, output)?;
             let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, output, rounds))?;
             let what = format!("{case}: CPU time, relative to libvips");
             figures.at_most(what, ours / theirs, cpu_target, Unit::Times);
@@ -87,8 +97,14 @@ fn prepare(folder: &Path) -> anyhow::Result<()> {
     let scale = format!("scale={WIDTH}:-1:flags=lanczos+accurate_rnd+full_chroma_int");
     for photo in PHOTOS {
         let jpeg = format!("{photo}.jpg");
-        fs::copy(Path::new(PHOTO_FOLDER).join(&jpeg), folder.join(&jpeg))
+        fs::copy(Path::new(PHOTO_FOLDER).join("nature").join(&jpeg), folder.join(&jpeg))
             .context("cannot copy the photos of mate-backgrounds; `make bench` installs them")?;
+    }
+    let mut crop = tool("vips", folder)?;
+    crop.arg("crop").arg(Path::new(PHOTO_FOLDER).join(LARGE_PICTURE));
+    run(crop.args(["large.jpg[Q=92,subsample_mode=on,strip]", "0", "0", "4000", "3000"]))?;
+    for photo in PHOTOS.into_iter().chain(["large"]) {
+        let jpeg = format!("{photo}.jpg");
         let png = format!("{photo}.png");
         run(tool("vips", folder)?.arg("copy").arg(jpeg).arg(format!("{png}[strip,filter=all]")))?;
         let mut ffmpeg = tool("ffmpeg", folder)?;
@@ -109,12 +125,12 @@ fn worker_millis(
     let pool = Pool::new(Some(process::sibling("wcdn-image")?), Limits::default());
     let job = Job { width: WIDTH, target: output.target };
     let mut inputs = Vec::new();
-    for (photo, source) in PHOTOS.into_iter().zip(sources) {
+    for source in sources {
         let input = [Bytes::from(fs::read(source)?)];
         let Outcome::Resized { bytes, .. } = runtime.block_on(pool.resize(job, &input))? else {
             bail!("{} was not resized", source.display());
         };
-        fs::write(thumbnail(folder, photo, output), bytes)?;
+        fs::write(thumbnail(source, output), bytes)?;
         inputs.push(input);
     }
     let jobs = rounds * inputs.len();
@@ -153,7 +169,7 @@ fn libvips_bytes_at(
 ) -> anyhow::Result<f64> {
     let score_at = |quality: u8| {
         run_libvips(folder, sources, output, quality)?;
-        score(folder, output)
+        score(folder, sources, output)
     };
     let mut quality = QUALITY;
     let mut previous = score_at(quality)?;
@@ -176,7 +192,7 @@ fn run_libvips(
     output: &Output,
     quality: u8,
 ) -> anyhow::Result<()> {
-    let pattern = thumbnail(folder, "%s", output);
+    let pattern = thumbnail(&folder.join("%s"), output);
     let mut command = tool("vipsthumbnail", folder)?;
     command.arg("--vips-concurrency=1").arg(format!("--size={WIDTH}x>"));
     command.arg("-o").arg(format!("{}[Q={quality},{}]", pattern.display(), output.options));
@@ -184,22 +200,22 @@ fn run_libvips(
 }
 
 /// Scores the thumbnails that either contender wrote last.
-fn score(folder: &Path, output: &Output) -> anyhow::Result<Score> {
+fn score(folder: &Path, sources: &[PathBuf], output: &Output) -> anyhow::Result<Score> {
     let mut total = Score::default();
-    for photo in PHOTOS {
-        let file = thumbnail(folder, photo, output);
+    for source in sources {
+        let file = thumbnail(source, output);
         run(tool("vips", folder)?.arg("rawsave").arg(&file).arg("decoded.rgb"))?;
         let decoded = fs::read(folder.join("decoded.rgb"))?;
-        let reference = fs::read(folder.join(photo).with_extension("rgb"))?;
+        let reference = fs::read(source.with_extension("rgb"))?;
         ensure!(decoded.len() == reference.len(), "{} has the wrong size", file.display());
         total.bytes += fs::metadata(&file)?.len() as f64;
-        total.ssim += ssim::ssim(&reference, &decoded, WIDTH as usize) / PHOTOS.len() as f64;
+        total.ssim += ssim::ssim(&reference, &decoded, WIDTH as usize) / sources.len() as f64;
     }
     Ok(total)
 }
 
-fn thumbnail(folder: &Path, photo: &str, output: &Output) -> PathBuf {
-    folder.join(format!("{photo}-small.{}", output.extension))
+fn thumbnail(source: &Path, output: &Output) -> PathBuf {
+    source.with_extension(format!("small.{}", output.extension))
 }
 
 fn tool(name: &str, folder: &Path) -> anyhow::Result<Command> {
