@@ -267,6 +267,13 @@ impl Store {
         row.map(Row::into_upload).transpose()
     }
 
+    /// Returns the owner of an upload that has received all of its bytes.
+    pub async fn owner_of_complete_upload(&self, id: &str) -> Result<Option<String>, StoreError> {
+        let select =
+            sqlx::query_scalar("SELECT owner FROM uploads WHERE id = $1 AND length = received");
+        Ok(select.bind(id).fetch_optional(&self.readers).await?)
+    }
+
     /// Acquires an upload's write lease, extends its expiry and returns its current state. Returns `None` if another
     /// writer holds the lease or the upload no longer exists.
     pub async fn acquire_upload_lease(

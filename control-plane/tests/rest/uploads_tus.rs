@@ -194,7 +194,11 @@ async fn parts_that_were_sent_at_once_become_one_file() {
     };
     let open = begin(&stage, "open", 5).await;
     assert_eq!(join(&[parts[0].clone(), open]).await.status, 400);
-    let joined = join(&parts).await;
+    let (joined, concurrent) = tokio::join!(Box::pin(join(&parts)), Box::pin(join(&parts)));
+    for retry in [concurrent, join(&parts).await] {
+        assert_eq!(retry.status, 201, "{retry:?}");
+        assert_eq!(retry.header("location"), joined.header("location"));
+    }
     assert_eq!((joined.status.as_u16(), joined.header("upload-offset")), (201, "8"));
     let joined = joined.header("location").to_owned();
     became(&stage, &joined, &spool, b"one, two").await;

@@ -1,5 +1,7 @@
 //! Resumable uploads, which a client can continue from the last acknowledged offset on any control plane.
 
+mod retry;
+
 use std::{pin::pin, time::Duration};
 
 use tokio::time::{Instant, sleep};
@@ -131,8 +133,7 @@ impl UploadPipeline {
             Some((owner, bytes)) => Some(self.reserve_spool(&owner, bytes, Some(id)).await?),
             None => None,
         };
-        let acquire = self.0.store.acquire_upload_lease(id, self.next_expiry_ms());
-        let (lease, upload) = acquire.await?.ok_or(Refusal::UploadBusy)?;
+        let (lease, upload) = Box::pin(self.acquire_lease(id)).await?;
         let mut writer = self.open_writer(lease, upload, max_file).await?;
         if writer.upload.version.is_none() {
             writer.discard_unacknowledged().await?;
@@ -380,7 +381,7 @@ impl UploadWriter {
 
     /// Runs `work` while renewing the lease. `work` is polled during a renewal, because both may need the single write
     /// connection.
-    async fn with_lease<T>(&self, work: impl Future<Output = T>) -> T {
+    pub(super) async fn with_lease<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
             tokio::select! {

@@ -8,7 +8,9 @@ use wcdn_store::{
     uploads::{Upload, UploadConcatRole, UploadedVersion},
 };
 
-use super::{audit_refusal, head, note_refused};
+use super::{
+    audit_refusal, check_file_is_current, derive_upload_id_from_token, head, note_refused,
+};
 use crate::{
     auth::{Caller, Operation},
     records::Records,
@@ -117,7 +119,7 @@ pub async fn get_upload(
     intake.run_detached(work).await
 }
 
-/// Concatenates partial uploads into a file, then deletes them.
+/// Concatenates partial uploads into a file, then deletes them. A repeated request returns the same upload.
 ///
 /// # Errors
 /// A part is missing or incomplete, or the file is rejected.
@@ -128,17 +130,72 @@ pub async fn concatenate(
     params: ResumableUploadParams,
     ids: Vec<String>,
 ) -> Result<Upload, Refusal> {
-    let (mut parts, mut length) = (Vec::new(), 0_u64);
+    let request = format!("final\n{}\n{}", params.metadata, ids.join(" "));
+    let id = derive_upload_id_from_token(&caller.key.id, &request);
+    let result = Box::pin(concatenate_once(records, intake, caller, params, ids, &id)).await;
+    // An earlier request has deleted the parts, possibly while this one waited for them.
+    if matches!(result, Err(Refusal::NoUpload | Refusal::UploadBusy))
+        && let Ok(earlier) = intake.find_upload(&id, caller.key.id.as_str()).await
+    {
+        Box::pin(check_file_is_current(records, caller, &earlier)).await?;
+        return Ok(earlier);
+    }
+    result
+}
+
+/// Creates the upload `joined_id` while it holds the lease of the first part.
+async fn concatenate_once(
+    records: &Records,
+    intake: &UploadPipeline,
+    caller: &Caller,
+    params: ResumableUploadParams,
+    ids: Vec<String>,
+    joined_id: &str,
+) -> Result<Upload, Refusal> {
+    let mut parts = Vec::new();
     for (n, id) in ids.iter().enumerate() {
         let part = intake.find_upload(id, caller.key.id.as_str()).await?;
         if part.kind != UploadConcatRole::Part || part.length != Some(part.received) {
             let problem = format!("refers to part {} of {}, which is incomplete", n + 1, ids.len());
             return Err(Refusal::invalid("Upload-Concat", problem));
         }
-        length = length.saturating_add(part.received);
         // A request can name a thousand parts, each with 32 KiB of metadata that is not used.
         parts.push(Upload { head: admin::UploadHead::default(), metadata: String::new(), ..part });
     }
+    let first = ids.first().ok_or(Refusal::NoUpload)?;
+    let lock = Box::pin(intake.lock_part(first)).await?;
+    let join = Box::pin(join_parts(records, intake, caller, params, &parts, joined_id));
+    let result = lock.with_lease(join).await;
+    if result.is_err() {
+        // If this fails, the lease expires.
+        drop(lock.release().await);
+        return result;
+    }
+    // The lease stays until the part is deleted.
+    drop(lock);
+    for id in &ids {
+        // The file exists even if this fails, and leftover parts expire.
+        drop(intake.delete_upload(id).await);
+    }
+    result
+}
+
+/// Adds the file that consists of `parts`, and records it as the upload `joined_id`.
+async fn join_parts(
+    records: &Records,
+    intake: &UploadPipeline,
+    caller: &Caller,
+    params: ResumableUploadParams,
+    parts: &[Upload],
+    joined_id: &str,
+) -> Result<Upload, Refusal> {
+    // A control plane may have stopped before it deleted the parts.
+    if let Ok(earlier) = intake.find_upload(joined_id, caller.key.id.as_str()).await {
+        Box::pin(check_file_is_current(records, caller, &earlier)).await?;
+        return Ok(earlier);
+    }
+    let ids = Vec::from_iter(parts.iter().map(|part| part.id.clone()));
+    let length = parts.iter().map(|part| part.received).fold(0, u64::saturating_add);
     let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
     let spec = head::parse_upload_spec(records, caller, description).await?;
     let bytes = pin!(
@@ -156,7 +213,7 @@ pub async fn concatenate(
     let file =
         audit_refusal(records, &spec, intake.ingest_reserved(&spec, share.as_mut(), bytes).await)?;
     let joined = Upload {
-        id: Spool::new_entry_name(),
+        id: joined_id.to_owned(),
         key: caller.key.id.to_string(),
         owner: spec.vault.settings.owner.clone(),
         head: params.head,
@@ -169,12 +226,7 @@ pub async fn concatenate(
         expires_at_ms: 0,
         version: Some(UploadedVersion::from_file(&file)),
     };
-    let joined = intake.record_concatenated(joined).await?;
-    for part in &parts {
-        // The file exists even if this fails, and leftover parts expire.
-        drop(intake.delete_upload(&part.id).await);
-    }
-    Ok(joined)
+    intake.record_concatenated(joined).await
 }
 
 /// Deletes an upload. A file created from it is kept.

@@ -17,6 +17,7 @@ use crate::{
 };
 
 on_both!(
+    a_retry_waits_for_the_request_that_finishes_the_upload,
     upload_restarts_from_zero_if_its_spooled_bytes_are_lost,
     incremental_hash_is_discarded_when_bytes_are_replaced
 );
@@ -84,6 +85,18 @@ async fn upload_restarts_from_zero_if_its_spooled_bytes_are_lost(on: Backend) {
         intake.spool().read(&writing.upload_state().spool, 0, 1 << 20).await.unwrap(),
         "some words"
     );
+}
+
+async fn a_retry_waits_for_the_request_that_finishes_the_upload(on: Backend) {
+    let (_fresh, intake) = intake(on).await;
+    let mut first = begin(&intake, 5).await;
+    send(&mut first, 0, "words").await.unwrap();
+    first.save_progress(true).await.unwrap();
+    let mut retry = Box::pin(intake.resume_upload("one", 0));
+    assert!(timeout(Duration::from_millis(200), &mut retry).await.is_err());
+    let (released, retry) = tokio::join!(Box::pin(first.release()), retry);
+    released.unwrap();
+    assert!(retry.unwrap().is_complete());
 }
 
 /// What becomes of the second of three parts of an upload.
