@@ -6,3 +6,4 @@ pub(crate) mod blocks;
 pub mod bulk;
 pub mod hooks;
 pub(crate) mod receipts;
+pub(crate) mod split_blocks;

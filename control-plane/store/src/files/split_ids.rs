@@ -96,19 +96,6 @@ pub(crate) async fn parts_among(tx: &mut Tx, keys: &[BlobKey]) -> Result<PartsBy
     Ok(found)
 }
 
-/// Checks whether an ID is that of an uploaded part, or of a split file itself.
-pub(crate) async fn is_split_file_or_uploaded_part(
-    tx: &mut Tx,
-    id: &BlobId,
-) -> Result<bool, StoreError> {
-    let (start, end) = BlobKey::key_range(id);
-    let select = sqlx::query(
-        "SELECT id FROM blobs WHERE id >= $1 AND id < $2 \
-         AND (is_split = 1 OR (split_of IS NOT NULL AND LENGTH(digest) > 0)) ORDER BY id LIMIT 1",
-    );
-    Ok(select.bind(start).bind(end).fetch_optional(&mut **tx).await?.is_some())
-}
-
 async fn fetch_parts(
     tx: &mut Tx,
     mut select: Statement,

@@ -27,8 +27,9 @@ use crate::{
     keys,
     publishing::former_patches::FormerPatches,
     purge::{
-        block_matching::{MATCHER_NAME, is_blocked},
+        block_matching::{MATCHER_NAME, is_blocked, skip_split_files},
         blocks, bulk,
+        split_blocks::BlockState,
     },
     sites::invalidate,
     sql,
@@ -125,7 +126,7 @@ impl Batch {
                     return Ok(Cow::Owned(Request { action: Action::Barrier, ..request.clone() }));
                 }
                 let names: Vec<&RemovalTarget> = ids.iter().map(|(id, _)| id).collect();
-                let alias_groups = self.block_groups(&names).await?;
+                let alias_groups = self.block_groups(&names, BlockState::Blocked).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -134,7 +135,7 @@ impl Batch {
             }
             Action::Unblock(ids) => {
                 let names: Vec<&RemovalTarget> = ids.iter().collect();
-                let alias_groups = self.block_groups(&names).await?;
+                let alias_groups = self.block_groups(&names, BlockState::Unblocked).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -218,7 +219,11 @@ impl Batch {
         let mut effect = ChangeEffect::default();
         let (tx, by, now) = (&mut self.tx, &request.by.name, sql(self.now_ms));
         match &request.action {
-            Action::Block { ids, .. } => blocks::insert(tx, ids, by, now).await?,
+            Action::Block { ids, .. } => {
+                blocks::insert(tx, ids, by, now).await?;
+                let targets = Vec::from_iter(ids.iter().map(|(id, _)| id));
+                Box::pin(skip_split_files(tx, &targets, now)).await?;
+            }
             Action::Unblock(ids) => self.blocks.gone(blocks::delete(tx, ids).await?),
             Action::Pin { ids, note } => pins::insert(tx, ids, note, by, now).await?,
             Action::Unpin(ids) => self.pins.gone(pins::delete(tx, ids).await?),

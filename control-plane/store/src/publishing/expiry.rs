@@ -3,7 +3,7 @@
 mod blob;
 mod losses;
 mod page;
-pub(super) mod parts;
+pub(crate) mod parts;
 mod totals;
 
 use serde_json::json;

@@ -18,7 +18,10 @@ use crate::{
         HAS_FILE_OPEN_SQL, disable_jit,
     },
     now_ms,
-    publishing::{content_id_upper_bound, epoch::saved_clock, live_version::is_live_version},
+    publishing::{
+        content_id_upper_bound, epoch::saved_clock, expiry::parts::IS_USEFUL_SQL,
+        live_version::is_live_version,
+    },
 };
 
 /// SQL that is true if the version `r` is the live one of the file `f`, and its vault `v` renews.
@@ -131,6 +134,6 @@ fn select_renewing_vault(tx: &Tx) -> Statement {
         "SELECT v.name FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
          WHERE r.blob = COALESCE(b.split_of, b.id) AND f.id = r.file AND v.id = f.vault",
     );
-    select.push(IS_RENEWING_FILE_SQL);
+    select.push(IS_RENEWING_FILE_SQL).push(" AND ").push(IS_USEFUL_SQL);
     select
 }

@@ -4,8 +4,8 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 
 use crate::{
-    Store, StoreError, Tx, files::split_ids::is_split_file_or_uploaded_part, jobs::FencingToken,
-    log::read::content, number, publishing::aliases, sql,
+    ROWS, Store, StoreError, Tx, db::statement::Statement, files::split_ids::parts_of_files,
+    jobs::FencingToken, log::read::content, number, publishing::aliases, sql,
 };
 
 /// The author of a change that extends a block to identical bytes. Such a change never restores a removed block.
@@ -51,11 +51,9 @@ impl Store {
         self.execute(fence, || sqlx::query(update)).await.map(drop)
     }
 
-    /// Returns whether the CID of a blob is known, from an upload or from an earlier match. For a part, that of its file counts.
+    /// Returns whether the CID of a blob is known, from an upload or from an earlier match.
     pub async fn has_known_cid(&self, blob: BlobId) -> Result<bool, StoreError> {
-        let mut tx = self.read_at_once().await?;
-        Ok(!known_cids(&mut tx, blob).await?.is_empty()
-            || is_split_file_or_uploaded_part(&mut tx, &blob).await?)
+        Ok(!known_cids(&mut self.read_at_once().await?, blob).await?.is_empty())
     }
 
     /// Returns whether an upload has the blob's CID, and that CID is not blocked.
@@ -113,6 +111,25 @@ impl Store {
         };
         self.execute(fence, update).await.map(drop)
     }
+}
+
+/// Skips the matching of the split files among `ids`, and of the parts that were blocked with them at `now`. A short part can have
+/// the bytes of another tenant's file.
+pub(crate) async fn skip_split_files(
+    tx: &mut Tx,
+    ids: &[&RemovalTarget],
+    now: i64,
+) -> Result<(), StoreError> {
+    for (file, mut blobs) in parts_of_files(tx, ids, None).await? {
+        blobs.push(file.id().blob());
+        for blobs in blobs.chunks(ROWS) {
+            let mut update = Statement::new(tx, "UPDATE blocks SET match_at_ms = ");
+            update.bind(MATCHED).push(" WHERE blocked_at_ms = ").bind(now);
+            update.push(" AND content IN ").list(blobs.iter().map(|blob| blob.as_bytes().to_vec()));
+            update.build().execute(&mut **tx).await?;
+        }
+    }
+    Ok(())
 }
 
 pub(crate) async fn is_blocked(tx: &mut Tx, id: ContentId) -> Result<bool, StoreError> {

@@ -36,7 +36,7 @@ use crate::{
 
 on_both!(
     parts_follow_their_file_through_moves_exports_and_deletion,
-    a_block_spreads_from_a_file_to_its_parts_but_not_back,
+    a_block_covers_the_parts_that_no_other_file_uses,
     parts_renew_expire_and_recover_as_one_file,
     all_parts_of_a_file_are_kept_warm_or_none,
 );
@@ -164,30 +164,38 @@ async fn parts_follow_their_file_through_moves_exports_and_deletion(on: Backend)
     assert!(!store.has_more_blobs_than(0).await.unwrap());
 }
 
-async fn a_block_spreads_from_a_file_to_its_parts_but_not_back(on: Backend) {
+async fn a_block_covers_the_parts_that_no_other_file_uses(on: Backend) {
     let (_fresh, store) = on.store().await;
     let ann = add_vault(&store, "ann").await;
     let ben = add_vault(&store, "ben").await;
     let fence = turn(&store).await;
     add_split_file(&store, &ann, "a", &[1, 2]).await;
     add_split_file(&store, &ben, "b", &[2, 3]).await;
-    let ids = [linked_split_id([1, 2].map(blob)), blob(1), blob(2)].map(target);
+    let first = [linked_split_id([1, 2].map(blob)), blob(1)].map(target);
+    let second = [linked_split_id([2, 3].map(blob)), blob(2), blob(3)].map(target);
     let blocked = async || {
         BTreeSet::from_iter(
             store.list_blocks(&[], 9).await.unwrap().into_iter().map(|it| it.content),
         )
     };
 
-    append(&store, Action::block(vec![(ids[0].clone(), "law".into())])).await;
-    assert_eq!(blocked().await, BTreeSet::from(ids.clone()));
-    assert!(store.owners_of_content(&ids[..1]).await.unwrap().contains("ben"));
+    append(&store, Action::block(vec![(first[0].clone(), "law".into())])).await;
+    assert_eq!(blocked().await, BTreeSet::from(first.clone()));
+    assert!(store.owners_of_content(&first[..1]).await.unwrap().contains("ben"));
 
-    append(&store, Action::Unblock(vec![ids[2].clone()])).await;
-    assert_eq!(blocked().await.len(), 2);
+    append(&store, Action::Unblock(vec![first[1].clone()])).await;
+    assert_eq!(blocked().await.len(), 1);
+    renew(&store, fence, &ann, 1).await;
     renew(&store, fence, &ann, 2).await;
-    assert_eq!(blocked().await, BTreeSet::from(ids.clone()));
+    assert_eq!(blocked().await, BTreeSet::from(first.clone()));
 
-    append(&store, Action::Unblock(vec![ids[0].clone()])).await;
+    append(&store, Action::block(vec![(second[0].clone(), "law".into())])).await;
+    assert_eq!(blocked().await.len(), 5);
+    assert!(store.unmatched_blocks(1, 9).await.unwrap().is_empty());
+
+    append(&store, Action::Unblock(vec![first[0].clone()])).await;
+    assert_eq!(blocked().await, BTreeSet::from([second[0].clone(), second[2].clone()]));
+    append(&store, Action::Unblock(vec![second[0].clone()])).await;
     assert!(blocked().await.is_empty());
 }
 
@@ -219,6 +227,14 @@ async fn parts_renew_expire_and_recover_as_one_file(on: Backend) {
     assert_eq!(append(&store, purge).await, [blob(1)]);
     let expired = store.expiry_page(Cohort::Recoverable(40), None, 9).await.unwrap();
     assert_eq!(Vec::from_iter(expired.renewals(2).iter().map(|part| part.id)), [blob(2)]);
+
+    let renewing =
+        async |cohort| store.expiry_page(cohort, None, 9).await.unwrap().renewals(2).len();
+    for (is_lost, others) in [(true, 0), (false, 2)] {
+        store.set_blob_missing(fence, &blob(2), is_lost).await.unwrap();
+        assert_eq!(renewing(Cohort::Certified(50)).await, others);
+        assert_eq!(renewing(Cohort::Recoverable(40)).await, 1);
+    }
 
     renew(&store, fence, &vault, 2).await;
     assert_eq!(store.list_cohorts().await.unwrap(), [Cohort::Certified(50)]);

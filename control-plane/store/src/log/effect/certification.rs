@@ -14,7 +14,11 @@ use crate::{
     },
     fleet::pins,
     publishing::{aliases, certify, former_patches, repack::switch, reupload},
-    purge::{block_matching::is_blocked, blocks},
+    purge::{
+        block_matching::{is_blocked, skip_split_files},
+        blocks,
+        split_blocks::{BlockState, affected_parts},
+    },
     webhooks::model::AffectedFile,
 };
 
@@ -104,7 +108,7 @@ async fn block_new_ids(
     blocks::complete(tx, &alias_groups, now).await
 }
 
-/// Blocks the certified parts of blocked files. Returns the IDs that were not blocked yet.
+/// Blocks the new parts of blocked files. Returns the IDs that were not blocked yet.
 async fn block_new_parts(
     tx: &mut Tx,
     certification: &Certification,
@@ -114,14 +118,17 @@ async fn block_new_parts(
         certification.blobs.iter().filter(|it| matches!(it.content, ContentId::Blob(_)));
     let keys = Vec::from_iter(standalone.map(|blob| blob.id));
     let mut blocked = Vec::new();
-    for (file, parts) in split_ids::parts_among(tx, &keys).await? {
+    for file in split_ids::parts_among(tx, &keys).await?.into_keys() {
         // The block may name only the file's plain text, or one blob with all of its bytes.
         let alias_groups = aliases::all_content_aliases(tx, &[&file]).await?;
         blocked.extend(blocks::complete(tx, &alias_groups, now).await?);
         if is_blocked(tx, file.id()).await? {
-            let mut group = BTreeSet::from([file]);
+            let mut affected = affected_parts(tx, &[&file], BlockState::Blocked).await?;
+            let parts = affected.remove(&file).unwrap_or_default();
+            let mut group = BTreeSet::from([file.clone()]);
             group.extend(parts.into_iter().map(ContentId::Blob).map(RemovalTarget::from));
             blocked.extend(blocks::complete(tx, &[group], now).await?);
+            skip_split_files(tx, &[&file], now).await?;
         }
     }
     Ok(blocked)

@@ -7,9 +7,10 @@ use wcdn_proto::{BlobId, ContentId, Purge, RemovalTarget};
 use crate::{
     StoreError, Tx,
     db::states::with_states,
-    files::{served::is_served_by_id, split_ids},
+    files::served::is_served_by_id,
     log::{Batch, model::Action},
     publishing::{aliases, content_id_upper_bound},
+    purge::split_blocks::{BlockState, affected_parts},
 };
 
 impl Batch {
@@ -17,9 +18,10 @@ impl Batch {
     pub(super) async fn block_groups(
         &mut self,
         targets: &[&RemovalTarget],
+        state: BlockState,
     ) -> Result<Vec<BTreeSet<RemovalTarget>>, StoreError> {
         let mut groups = aliases::all_content_aliases(&mut self.tx, targets).await?;
-        add_parts(&mut self.tx, targets, &mut groups).await?;
+        Box::pin(add_parts(&mut self.tx, targets, state, &mut groups)).await?;
         groups.extend(self.former_patches.block_groups(&mut self.tx, targets).await?);
         Ok(groups)
     }
@@ -71,12 +73,13 @@ impl Batch {
 async fn add_parts(
     tx: &mut Tx,
     targets: &[&RemovalTarget],
+    state: BlockState,
     groups: &mut Vec<BTreeSet<RemovalTarget>>,
 ) -> Result<(), StoreError> {
     let mut ids = BTreeSet::from_iter(targets.iter().copied());
     ids.extend(groups.iter().flatten());
     let ids = Vec::from_iter(ids);
-    for (file, parts) in split_ids::parts_of_files(tx, &ids, None).await? {
+    for (file, parts) in affected_parts(tx, &ids, state).await? {
         let parts = parts.into_iter().map(ContentId::Blob).map(RemovalTarget::from);
         match groups.iter_mut().find(|group| group.contains(&file)) {
             Some(group) => group.extend(parts),

@@ -17,7 +17,7 @@ use crate::{
     number,
     publishing::{
         CORRUPT_BLOB_ERROR, RequestedEpochs, blob_key::BlobKey, content_id_upper_bound,
-        live_version::is_live_version,
+        expiry::parts::IS_USEFUL_SQL, live_version::is_live_version,
     },
 };
 
@@ -355,7 +355,7 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
          FROM versions s CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
          THEN v.epochs ELSE b.epochs END AS epochs, b.split_of, \
          CAST(CASE WHEN b.split_of IS NULL THEN 0 ELSE COALESCE((SELECT 1 FROM blobs p \
-         WHERE p.split_of = b.split_of AND p.split_offset < b.split_offset \
+         WHERE p.split_of = b.split_of AND p.split_offset < b.split_offset AND p.missing >= b.missing \
          AND p.end_epoch = b.end_epoch AND (p.renewal_problem = '') = (b.renewal_problem = '') \
          ORDER BY p.split_offset DESC LIMIT 1), 0) END AS BIGINT) AS is_later_part, \
          b.certified_at_ms, b.renewal_problem, \
@@ -383,10 +383,6 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
     );
     select.push(with_states!(is_live_version!())).push(" AND ");
     select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));
-    // The parts of a failed or lost upload are not worth renewing.
-    select.push(with_states!(
-        " AND (b.split_of IS NULL OR (SELECT o.state <= {blob.certified} \
-         OR (o.state = {blob.expired} AND o.recoverable = 1) FROM blobs o WHERE o.id = b.split_of))"
-    ));
+    select.push(" AND ").push(IS_USEFUL_SQL);
     select
 }

@@ -8,6 +8,14 @@ use crate::{
     files::served::is_served_by_id,
 };
 
+/// SQL that is false if the row `b` is a part that is not worth renewing, because its file has failed, has ended, or has lost another
+/// part. The search for a lost part continues, and the others resume if it succeeds.
+pub(crate) const IS_USEFUL_SQL: &str = with_states!(
+    "(b.split_of IS NULL OR (SELECT o.state <= {blob.certified} \
+     OR (o.state = {blob.expired} AND o.recoverable = 1 AND o.missing <= b.missing) \
+     FROM blobs o WHERE o.id = b.split_of))"
+);
+
 /// Makes expired parts recoverable as long as their file is served. `keys` are the rows that have just expired.
 ///
 /// A file expires with its earliest part, but another batch may mark it. Both kinds of row therefore cause an update.

@@ -2,10 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::*;
-use crate::publishing::blob_key::split_id;
+use wcdn_proto::RemovalTarget;
+
+use super::{
+    withheld::{block, for_law, told, withheld},
+    *,
+};
+use crate::{
+    files::split_ids::tests::add_split_file, log::model::Action, publishing::blob_key::split_id,
+};
 
 on_both!(
+    a_block_by_cid_covers_imported_copies_but_spares_other_files,
     a_split_file_is_certified_and_served_with_its_last_part,
     a_retried_split_file_keeps_its_certified_parts,
     an_older_control_plane_cannot_start_an_attempt_for_a_split_file,
@@ -106,4 +114,23 @@ async fn an_older_control_plane_cannot_start_an_attempt_for_a_split_file(on: Bac
     let update = sqlx::query("UPDATE blobs SET attempts = 1, asked = 'one' WHERE spool <> ''");
     let error = update.execute(&mut *tx).await.unwrap_err().to_string();
     assert!(error.contains("split_files_need_a_newer_control_plane"), "{error}");
+}
+
+async fn a_block_by_cid_covers_imported_copies_but_spares_other_files(on: Backend) {
+    let scene = scene(on, false, true).await;
+    upload_film(&scene).await;
+    add_split_file(&scene.store, &scene.vault.id, "copy", &[1, 2]).await;
+    let part = |n| RemovalTarget::from(ContentId::Blob(blob(n)));
+    let ids = [RemovalTarget::Ipfs(copies::cid(9)), part(1), part(2)];
+    told(&scene, block(&ids[0])).await;
+    assert_eq!(withheld(&scene).await, for_law(&ids));
+    told(&scene, Action::Unblock(vec![ids[0].clone()])).await;
+    assert!(withheld(&scene).await.is_empty());
+
+    scene.upload("same bytes as the first part", 1, 0).await;
+    scene.upload("in a quilt that is the second part", 3, 0).await;
+    let patch = ContentId::Patch(QuiltPatchId::new(blob(2), 1, 2).unwrap());
+    scene.certify(2, &[(3, patch)], 40, 0).await;
+    told(&scene, block(&ids[0])).await;
+    assert_eq!(withheld(&scene).await, for_law(&ids[..1]));
 }

@@ -17,7 +17,7 @@ on_both!(
 );
 
 /// What edges are told.
-async fn told(scene: &Scene, action: Action) -> Vec<Change> {
+pub(super) async fn told(scene: &Scene, action: Action) -> Vec<Change> {
     let (key, most) = (SigningKey::from_seed(&[7; 32]), Most { blocks: 9, pins: 1, keys: 1 });
     let request = Request { action, by: Author::internal("test"), token: None };
     let committed = scene.store.append(&Arc::new(key), most, &[request]).await.unwrap();
@@ -26,16 +26,16 @@ async fn told(scene: &Scene, action: Action) -> Vec<Change> {
 }
 
 /// All that is withheld, and why.
-async fn withheld(scene: &Scene) -> BTreeMap<RemovalTarget, String> {
+pub(super) async fn withheld(scene: &Scene) -> BTreeMap<RemovalTarget, String> {
     let blocks = scene.store.list_blocks(&[], 99).await.unwrap();
     blocks.into_iter().map(|blocked| (blocked.content, blocked.reason)).collect()
 }
 
-fn block(name: &RemovalTarget) -> Action {
+pub(super) fn block(name: &RemovalTarget) -> Action {
     Action::block(vec![(name.clone(), "law".into())])
 }
 
-fn for_law(names: &[RemovalTarget]) -> BTreeMap<RemovalTarget, String> {
+pub(super) fn for_law(names: &[RemovalTarget]) -> BTreeMap<RemovalTarget, String> {
     names.iter().map(|name| (name.clone(), "law".to_owned())).collect()
 }
 
