@@ -202,7 +202,8 @@ pub(crate) enum Command {
     /// A file in an encrypted vault is decrypted.
     /// The file is fetched from the nearest edge, with failover to the next edge. The content is verified against the
     /// file's digest or blob ID before anything is written. Even with --range, an unencrypted file is downloaded in
-    /// full so that it can be verified. An existing local file is overwritten only if --output names that file.
+    /// full so that it can be verified; for a split file, only the parts in the range are.
+    /// An existing local file is overwritten only if --output names that file.
     #[command(after_long_help = examples(&[
         "wcdn download photos/cat.jpg",
         "wcdn download films/long.mp4 --range 0-999999 -o - | ffprobe -",

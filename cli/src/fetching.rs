@@ -1,5 +1,6 @@
 //! Downloads files from edges, and decrypts those in encrypted vaults.
 
+mod parts;
 mod remote;
 mod signed;
 mod verify;
@@ -20,6 +21,7 @@ use wcdn_proto::pb::admin::v1::{File, GetFileRequest, VersionPart, VersionState}
 
 pub(crate) use self::signed::SigningScope;
 use self::{
+    parts::{PartsReader, is_verified_by_parts},
     remote::{EdgeHttpClient, EdgeReader, is_content_restricted_error},
     signed::SignedUrlProvider,
     verify::VerifyingDownloader,
@@ -90,8 +92,9 @@ impl FileDownloader {
     ) -> Result<W, Failure> {
         let name = format!("{}/{}", file.vault, file.name);
         let mut current = file.current.clone().unwrap_or_default();
-        // An imported split file is verified by its parts, which a file list omits.
-        if current.split && current.digest.is_empty() && current.parts.is_empty() {
+        let by_parts = is_verified_by_parts(&current, range);
+        // A file list omits the parts.
+        if by_parts && current.parts.is_empty() {
             current.parts = Box::pin(fetch_parts(client, file)).await?;
         }
         if !self.keys.contains_key(&file.vault_id) {
@@ -146,7 +149,15 @@ impl FileDownloader {
                         range,
                         &mut writer,
                     ),
-                    keys => verifier.download(urls, &current).and_then(|bytes| match keys {
+                    keys if by_parts => {
+                        let mut parts = PartsReader::new(verifier, urls, current);
+                        let result = match keys {
+                            Some(keys) => decrypt_range(&mut parts, &keys, range, &mut writer),
+                            None => copy_range(&mut parts, range, &mut writer),
+                        };
+                        result.map_err(|error| parts.failure.unwrap_or(error))
+                    }
+                    keys => verifier.download(&urls, &current).and_then(|bytes| match keys {
                         Some(keys) => decrypt_range(bytes, &keys, range, &mut writer),
                         None => copy_range(bytes, range, &mut writer),
                     }),
@@ -207,10 +218,13 @@ impl FileDownloader {
     }
 }
 
+/// Returns the parts of `file.current`. There are none if another version has replaced it, which fails verification.
 async fn fetch_parts(client: &mut Client, file: &File) -> Result<Vec<VersionPart>, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
     let response = client.call("the file", GetFileRequest { file: file.id.clone() }, rpc).await?;
-    Ok(response.file.and_then(|file| file.current).unwrap_or_default().parts)
+    let listed = file.current.as_ref().map(|version| version.number);
+    let latest = response.file.and_then(|file| file.current);
+    Ok(latest.filter(|version| Some(version.number) == listed).unwrap_or_default().parts)
 }
 
 /// The failure of one download attempt.

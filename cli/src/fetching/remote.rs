@@ -52,6 +52,8 @@ pub(super) struct EdgeReader {
     urls: Vec<Uri>,
     /// Index in `urls` of the current edge.
     edge: usize,
+    /// The offset in the file of position 0, if only a range is read.
+    range_start: Option<u64>,
     length: u64,
     position: u64,
     body: Option<Incoming>,
@@ -102,7 +104,12 @@ impl EdgeReader {
     pub(super) fn new(http: EdgeHttpClient, urls: Vec<Uri>, length: u64) -> Self {
         let (runtime, edge, position, body, buffered) =
             (Handle::current(), 0, 0, None, Bytes::new());
-        Self { http, runtime, urls, edge, length, position, body, buffered }
+        Self { http, runtime, urls, edge, range_start: None, length, position, body, buffered }
+    }
+
+    /// Creates a reader for `length` bytes from `start` on. It requests no others.
+    pub(super) fn for_range(http: EdgeHttpClient, urls: Vec<Uri>, start: u64, length: u64) -> Self {
+        Self { range_start: Some(start), ..Self::new(http, urls, length) }
     }
 
     /// Opens a blob of unknown length, and takes the length from the first edge that serves it. Blocks.
@@ -169,7 +176,11 @@ impl EdgeReader {
     async fn send_request(&self) -> io::Result<(Incoming, u64)> {
         let url = &self.urls[self.edge];
         let (mut request, mut expected) = (Request::get(url), StatusCode::OK);
-        if self.position > 0 {
+        if let Some(start) = self.range_start {
+            let last = start + self.length - 1;
+            request = request.header(RANGE, format!("bytes={}-{last}", start + self.position));
+            expected = StatusCode::PARTIAL_CONTENT;
+        } else if self.position > 0 {
             request = request.header(RANGE, format!("bytes={}-", self.position));
             expected = StatusCode::PARTIAL_CONTENT;
         }

@@ -1,7 +1,6 @@
 //! Downloads that are verified here before any of their bytes is used.
 //!
 //! An uploaded file is compared with the control plane's BLAKE3 digest. An imported file has no digest, so its blob ID is computed.
-//! For an imported split file, the blob ID of each part is computed.
 //! A patch ID says nothing about the patch's bytes: the whole quilt is verified, and the file is cut out of it.
 
 use std::{
@@ -13,7 +12,10 @@ use std::{
 
 use http::Uri;
 use tempfile::SpooledTempFile;
-use wcdn_proto::{BlobId, ContentId, QuiltPatchId, pb::admin::v1::Version};
+use wcdn_proto::{
+    BlobId, ContentId, QuiltPatchId,
+    pb::admin::v1::{Version, VersionPart},
+};
 use wcdn_walrus::{
     Encoding, Hashing, Place, Turn,
     quilt::{self, Shape},
@@ -55,25 +57,28 @@ impl VerifyingDownloader {
         Self { http, scratch, quilts: Arc::default() }
     }
 
-    /// Returns the verified bytes of a version. If one edge delivers wrong bytes, the next one is tried.
+    /// Returns the verified bytes of a version.
     pub(super) fn download(
         &self,
-        mut urls: Vec<Uri>,
+        urls: &[Uri],
         version: &Version,
     ) -> Result<SpooledTempFile, DownloadAttemptError> {
-        let mut result = self.try_download(&urls, version);
-        while matches!(result, Err(DownloadAttemptError::Mismatch)) && urls.len() > 1 {
-            urls.remove(0);
-            result = match self.try_download(&urls, version) {
-                Err(DownloadAttemptError::Transfer(_)) => {
-                    return Err(DownloadAttemptError::Mismatch);
-                }
-                result => result,
-            };
-        }
-        let mut bytes = result?;
-        bytes.rewind().map_err(DownloadAttemptError::Unwritable)?;
-        Ok(bytes)
+        with_failover(urls, |urls| self.try_download(urls, version))
+    }
+
+    /// Returns one part of a split version, verified against the part's blob ID. `urls` are those of the whole file.
+    pub(super) fn download_part(
+        &self,
+        urls: &[Uri],
+        version: &Version,
+        part: &VersionPart,
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let id = part.blob_id.parse::<BlobId>().map_err(|_| DownloadAttemptError::Mismatch)?;
+        with_failover(urls, |urls| {
+            let remote =
+                EdgeReader::for_range(self.http.clone(), urls.to_vec(), part.offset, part.size);
+            self.download_blob(remote, encoding_of(version), id)
+        })
     }
 
     fn try_download(
@@ -89,12 +94,7 @@ impl VerifyingDownloader {
             let is_valid = hasher.finalize().as_bytes()[..] == version.digest[..];
             return if is_valid { Ok(bytes) } else { Err(DownloadAttemptError::Mismatch) };
         }
-        // An older control plane does not report the number of shards.
-        let shards = u16::try_from(version.n_shards).unwrap_or(0);
-        let encoding = Encoding::new(shards).unwrap_or(Encoding::PUBLIC);
-        if version.split {
-            return self.download_parts(remote, encoding, version);
-        }
+        let encoding = encoding_of(version);
         match version
             .content_id
             .parse()
@@ -124,36 +124,7 @@ impl VerifyingDownloader {
         encoding: Encoding,
         id: BlobId,
     ) -> Result<SpooledTempFile, DownloadAttemptError> {
-        self.verify_blob(self.download_to_temp_file(remote)?, encoding, id)
-    }
-
-    /// Downloads a split file, and verifies each range against the blob ID of its part.
-    fn download_parts(
-        &self,
-        mut remote: EdgeReader,
-        encoding: Encoding,
-        version: &Version,
-    ) -> Result<SpooledTempFile, DownloadAttemptError> {
-        let mut joined = self.new_temp_file();
-        let mut offset = 0_u64;
-        for part in &version.parts {
-            let id = part.blob_id.parse::<BlobId>().map_err(|_| DownloadAttemptError::Mismatch)?;
-            let range =
-                DownloadRange::Part { from: offset, to: Some(offset.saturating_add(part.size)) };
-            let blob = copy_range(&mut remote, range, self.new_temp_file())?;
-            let mut blob = self.verify_blob(blob, encoding, id)?;
-            blob.rewind().map_err(DownloadAttemptError::Unwritable)?;
-            offset += io::copy(&mut blob, &mut joined).map_err(DownloadAttemptError::Unwritable)?;
-        }
-        if offset == version.size { Ok(joined) } else { Err(DownloadAttemptError::Mismatch) }
-    }
-
-    fn verify_blob(
-        &self,
-        mut blob: SpooledTempFile,
-        encoding: Encoding,
-        id: BlobId,
-    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let mut blob = self.download_to_temp_file(remote)?;
         let length = blob.seek(SeekFrom::End(0)).map_err(DownloadAttemptError::Unwritable)?;
         let workspace = BlobIdWorkspace { blob, scratch: self.new_temp_file(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));
@@ -214,6 +185,30 @@ impl VerifyingDownloader {
             DownloadAttemptError::Transfer(io::Error::other(problem))
         })
     }
+}
+
+fn encoding_of(version: &Version) -> Encoding {
+    // An older control plane does not report the number of shards.
+    let shards = u16::try_from(version.n_shards).unwrap_or(0);
+    Encoding::new(shards).unwrap_or(Encoding::PUBLIC)
+}
+
+/// Runs a download and rewinds its result. If one edge delivers wrong bytes, the next one is tried.
+fn with_failover(
+    mut urls: &[Uri],
+    download: impl Fn(&[Uri]) -> Result<SpooledTempFile, DownloadAttemptError>,
+) -> Result<SpooledTempFile, DownloadAttemptError> {
+    let mut result = download(urls);
+    while matches!(result, Err(DownloadAttemptError::Mismatch)) && urls.len() > 1 {
+        urls = &urls[1..];
+        result = match download(urls) {
+            Err(DownloadAttemptError::Transfer(_)) => return Err(DownloadAttemptError::Mismatch),
+            result => result,
+        };
+    }
+    let mut bytes = result?;
+    bytes.rewind().map_err(DownloadAttemptError::Unwritable)?;
+    Ok(bytes)
 }
 
 /// Reads one file out of a quilt, which stores it column by column.
