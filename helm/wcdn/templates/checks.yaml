@@ -220,7 +220,7 @@
 {{- if include "wcdn.controlPlane.partSize" . }}
 {{- $blob := include "wcdn.controlPlane.largestBlob" . | int64 }}
 {{- if and .Values.publisher.enabled (gt (mul 24 $blob) $memory) }}
-{{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but blobs of %d MiB need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit, or keep controlPlane.config.uploads.part_size within 100 MiB" .Values.publisher.resources.limits.memory (sub $blob 1) (mul 24 $blob)) }}
+{{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but blobs of %d MiB need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit, or use parts of at most 100 MiB and set controlPlane.config.storing.max_blob to the size of the largest stored blob" .Values.publisher.resources.limits.memory (sub $blob 1) (mul 24 $blob)) }}
 {{- end }}
 {{- else if and .Values.publisher.enabled (gt (mul 24 $largest) $memory) }}
 {{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but files of %d MiB (controlPlane.config.%s) need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit or lower %s" .Values.publisher.resources.limits.memory (sub $largest 1) $setting.key (mul 24 $largest) $settingName) }}

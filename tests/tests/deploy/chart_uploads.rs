@@ -110,11 +110,24 @@ async fn a_token_is_made_when_a_publisher_is_added_and_stays() {
 }
 
 #[test]
-fn split_files_need_no_larger_publisher() {
-    let values = "controlPlane.config.uploads.part_size=100MiB,\
-                  controlPlane.config.uploads.max_file=2GiB";
-    let manifests = helm::template(4, &["--set", PUBLISHER, "--set", values]).unwrap();
-    assert!(manifests.contains("max_blob = \"101 MiB\""), "{manifests}");
+fn splitting_keeps_the_publishers_limit_unless_max_blob_is_set() {
+    let render = |settings: &[&str]| {
+        let mut values = format!("{PUBLISHER},controlPlane.config.uploads.part_size=100MiB");
+        for setting in settings {
+            values.push_str(",controlPlane.config.");
+            values.push_str(setting);
+        }
+        helm::template(4, &["--set", values.as_str()]).unwrap()
+    };
+    for (manifests, mib) in [
+        (render(&[]), 101),
+        (render(&["uploads.max_file=150MiB"]), 151),
+        (render(&["storing.max_blob=151MiB"]), 151),
+        (render(&["uploads.max_file=2GiB", "storing.max_blob=101MiB"]), 101),
+    ] {
+        let (_, rest) = manifests.split_once("name: PUBLISHER_MAX_BODY\n").unwrap();
+        assert_eq!(rest.lines().next().unwrap().trim(), format!("value: \"{mib}\""));
+    }
 }
 
 /// A volume may have been made before there were uploads.

@@ -34,10 +34,11 @@
 {{- with include "wcdn.mebibytes" (dig "uploads" "part_size" 0 .Values.controlPlane.config) | int64 }}{{ . }}{{ end -}}
 {{- end }}
 
-{{/* The publisher's body limit in MiB. Small parts do not lower it, because renewals send older files whole. */}}
+{{/* The publisher's body limit in MiB. Renewals send older files whole, so enabling splitting never lowers it; storing.max_blob can. */}}
 {{- define "wcdn.controlPlane.largestBlob" -}}
 {{- with include "wcdn.controlPlane.partSize" . -}}
-{{- add1 (max 100 (int64 .)) -}}
+{{- $stated := include "wcdn.mebibytes" (dig "storing" "max_blob" 0 $.Values.controlPlane.config) | int64 -}}
+{{- max 101 (add1 (int64 .)) ($stated | default (include "wcdn.controlPlane.largestFile" $ | int64)) -}}
 {{- else -}}
 {{- include "wcdn.controlPlane.largestFile" . -}}
 {{- end -}}
