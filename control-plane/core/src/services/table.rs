@@ -159,7 +159,7 @@ handlers! {
     ListSites               => sites::ops::list(records, sites, planner).await;
     UpdateSite              => sites::ops::update(records, sites).await;
     DeleteSite              => sites::ops::delete(records, sites).await;
-    CreateDeploy            => deploys::create(records, sites).await;
+    CreateDeploy            => deploys::create(records, sites, intake).await;
     GetDeploy               => deploys::get(records, sites).await;
     ListDeploys             => deploys::list(records, sites, planner).await;
     ListDeployFiles         => deploys::list_files(records).await;

@@ -13,7 +13,7 @@ use wcdn_proto::{
 
 use super::{
     content::from_deploy_content,
-    model::{MAX_DEPLOY_FILES, Site},
+    model::{MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, Site},
     routes::{FALLBACK_SUFFIX, route, settings},
 };
 use crate::{
@@ -26,9 +26,6 @@ use crate::{
 
 /// Maximum number of other deploys whose assets a site serves.
 pub(super) const MAX_FALLBACK_DEPLOYS: i64 = 10;
-
-/// Maximum number of parts in a manifest. Many paths can share one split file, and each repeats its list.
-const MAX_MANIFEST_PARTS: usize = 65_536;
 
 /// The files and rules of a deploy, or the assets that other deploys add to it.
 #[derive(Debug, Default)]
@@ -59,10 +56,13 @@ macro_rules! select {
 }
 
 impl Manifest {
-    fn from_rows(rows: &[ServedRow], parts: &ServedParts, is_instant: bool) -> Self {
+    fn from_rows(id: &str, rows: &[ServedRow], parts: &ServedParts, is_instant: bool) -> Self {
         let mut listed_parts = 0;
+        let mut omitted_files = 0_u32;
         let to_file = |row: &ServedRow| {
-            if listed_parts >= MAX_MANIFEST_PARTS && row.has_parts() {
+            // A deploy is checked when it is created, but by its declared sizes and the part size at that time.
+            if listed_parts >= MAX_DEPLOY_PARTS && row.has_parts() {
+                omitted_files += 1;
                 return None;
             }
             // Several paths can share a file, so only `_headers` sets their headers.
@@ -83,16 +83,21 @@ impl Manifest {
                 size: row.size(),
             })
         };
+        let files = rows.iter().filter_map(to_file).collect();
+        if omitted_files > 0 {
+            tracing::warn!(
+                manifest = id,
+                omitted_files,
+                limit = MAX_DEPLOY_PARTS,
+                "a site has too many parts, so some split files are not served; deploy fewer"
+            );
+        }
         let pending = rows
             .iter()
             .filter(|row| row.is_pending() || row.has_parts())
             .filter_map(ServedRow::content)
             .map(|it| (it.id(), it));
-        Self {
-            files: rows.iter().filter_map(to_file).collect(),
-            pending: pending.collect(),
-            ..Self::default()
-        }
+        Self { files, pending: pending.collect(), ..Self::default() }
     }
 }
 
@@ -164,12 +169,12 @@ impl Store {
             let tag = id.split('-').nth(1).unwrap_or_default();
             let rows = fallback_files(&mut tx, &vault, deploy, tag).await?;
             let parts = ServedParts::load(&mut tx, &rows).await?;
-            Manifest::from_rows(&rows, &parts, false)
+            Manifest::from_rows(id, &rows, &parts, false)
         } else {
             let select = sqlx::query_as(select!(" ORDER BY d.path")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
             let parts = ServedParts::load(&mut tx, &rows).await?;
-            Manifest { redirects, headers, ..Manifest::from_rows(&rows, &parts, instant != 0) }
+            Manifest { redirects, headers, ..Manifest::from_rows(id, &rows, &parts, instant != 0) }
         };
         tx.rollback().await?;
         Ok(Some(manifest))

@@ -13,6 +13,9 @@ use crate::{
 /// Maximum number of files in a deploy.
 pub const MAX_DEPLOY_FILES: usize = 50_000;
 
+/// Maximum number of parts of split files in a deploy. Many paths can share one file, and a manifest repeats its list for each.
+pub const MAX_DEPLOY_PARTS: usize = 65_536;
+
 /// Bytes that a manifest entry counts in addition to its path.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 

@@ -19,12 +19,14 @@ use crate::{
     refusal::Refusal,
     renewal::RenewalPlanner,
     sites::SiteHosting,
+    uploads::UploadPipeline,
     vaults::ops::try_notify_edges,
 };
 
 pub async fn create(
     records: &Records,
     sites: &SiteHosting,
+    intake: &UploadPipeline,
     caller: &Caller,
     request: admin::CreateDeployRequest,
 ) -> Result<admin::CreateDeployResponse, Refusal> {
@@ -35,6 +37,8 @@ pub async fn create(
     let mut hosts = super::verified_domains(records, &site).await?;
     hosts.push(format!("{}.{}", site.name, sites.config.domain));
     let (mut new, mut warnings) = manifest::parse(request, &hosts)?;
+    let is_encrypted = new.has_passwords || site.vault.settings.server_side_encryption;
+    manifest::check_parts(&new.files, intake.config(), is_encrypted)?;
     if new.has_passwords {
         if !site.vault.settings.server_side_encryption {
             // The first rule permanently enables encryption for production too.

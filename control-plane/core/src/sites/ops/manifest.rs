@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use wcdn_config::Uploads;
+use wcdn_crypto::content::ciphertext_len;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_site::{HEADERS, Ignored, REDIRECTS, Rules, Severity, checks, passwords};
 use wcdn_store::{
     files::model::FileName,
-    sites::model::{MAX_DEPLOY_FILES, NewDeploy, NewDeployFile},
+    sites::model::{MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, NewDeploy, NewDeployFile},
 };
 
 use crate::{
@@ -110,6 +112,29 @@ pub(super) fn parse(
     Ok((deploy, warnings))
 }
 
+/// Rejects a deploy whose split files have more parts than a manifest can list.
+pub(super) fn check_parts(
+    files: &[NewDeployFile],
+    uploads: &Uploads,
+    is_encrypted: bool,
+) -> Result<(), Refusal> {
+    let count_parts = |file: &NewDeployFile| {
+        // The size comes from the request, and must not overflow.
+        let size = file.size.min(u64::MAX / 2);
+        let stored = if is_encrypted { ciphertext_len(size) } else { size };
+        if uploads.splits(stored) { stored.div_ceil(uploads.part_bytes(stored)) } else { 0 }
+    };
+    let parts: u64 = files.iter().map(count_parts).sum();
+    if parts > MAX_DEPLOY_PARTS as u64 {
+        let problem = format!(
+            "has large files that are split into {parts} parts; the maximum is \
+             {MAX_DEPLOY_PARTS}, so move some of them to a vault"
+        );
+        return Err(Refusal::invalid("files", problem));
+    }
+    Ok(())
+}
+
 /// Parses one entry, and adds its path to `paths`. An error names the field and its problem.
 fn parse_file(
     file: &admin::DeployFile,
@@ -130,4 +155,26 @@ fn parse_file(
         ("digest", format!("has {} bytes; a BLAKE3 hash has 32", file.digest.len()))
     })?;
     Ok(NewDeployFile { path, digest, size: file.size })
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::ByteSize;
+
+    use super::*;
+
+    #[test]
+    fn a_deploy_may_reach_the_limit_of_parts_but_not_exceed_it() {
+        let uploads = Uploads { part_size: ByteSize::mib(1), ..Uploads::default() };
+        let file = |n: usize| NewDeployFile {
+            path: FileName::parse(&format!("{n}.mp4")).unwrap(),
+            digest: [0; 32],
+            size: 512 << 20,
+        };
+        let files: Vec<_> = (0..=MAX_DEPLOY_PARTS / 512).map(file).collect();
+        assert!(check_parts(&files[1..], &uploads, false).is_ok());
+        assert!(check_parts(&files[1..], &uploads, true).is_err());
+        assert!(check_parts(&files, &uploads, false).is_err());
+        assert!(check_parts(&files, &Uploads::default(), false).is_ok());
+    }
 }
