@@ -11,6 +11,7 @@ mod preflight;
 mod print;
 mod prune;
 pub(super) mod review;
+pub(super) mod samples;
 mod scan;
 mod sending;
 mod sensitive;

@@ -366,6 +366,19 @@ impl UploadPipeline {
         }
     }
 
+    /// Returns the media type for which an upload that starts with `prefix` would be rejected.
+    pub(crate) fn rejected_type(
+        &self,
+        prefix: &[u8],
+        declared: &str,
+        name: &str,
+    ) -> Option<String> {
+        match self.0.media.choose_type(prefix, declared, name) {
+            Err(Refusal::MediaRefused { media }) => Some(media),
+            _ => None,
+        }
+    }
+
     /// Detects the media type from the first bytes, and checks that it is allowed for this vault and name.
     fn check_media_type(&self, spec: &UploadSpec, prefix: &[u8]) -> Result<DetectedType, Refusal> {
         if spec.vault.settings.is_encrypted && !is_sealed(prefix) {

@@ -68,6 +68,7 @@ impl PlannedUpload {
                 name: file.name.unwrap_or_default(),
                 size: file.size,
                 digest: digest.unwrap_or_default().into(),
+                sample: None,
             })
         };
         Ok(admin::EstimateCostRequest {

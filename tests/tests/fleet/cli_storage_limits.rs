@@ -132,4 +132,33 @@ async fn a_file_above_the_publishers_limit_is_stored_listed_and_downloaded_in_pa
     user.succeed("upload video.bin --vault safe --encrypt --wait").await;
     user.succeed("download safe/video.bin --output decrypted.bin").await;
     assert!(read("decrypted.bin") == content(2));
+    for vault in ["media", "safe"] {
+        let line = format!("download {vault}/video.bin --range 1048570-1048580 -o -");
+        assert_eq!(user.run(&line).await.stdout, content(2)[1_048_570..=1_048_580], "{vault}");
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_rejects_the_same_media_types_as_the_upload() {
+    let (fleet, _) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.uploads.deny = vec!["image/svg+xml".parse().unwrap()];
+        wcdn_tests::sites::configure(topology);
+    })
+    .await;
+    let user = User::of(&fleet);
+    user.write("dist/index.html", "<h1>home</h1>");
+    user.write("dist/logo.png", "<svg></svg>");
+    user.succeed("vaults create media").await;
+    user.succeed("upload dist/index.html --vault media --dry-run").await;
+    for line in [
+        "upload dist/ --vault media --dry-run",
+        "deploy dist --site www --dry-run",
+        "upload dist/logo.png --vault media",
+    ] {
+        let output = user.run(line).await;
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        let is_rejected = stderr.contains("the file type image/svg+xml");
+        assert!(!output.status.success() && is_rejected, "{line}: {stderr}");
+    }
 }

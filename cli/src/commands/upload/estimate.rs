@@ -5,7 +5,7 @@ use wcdn_proto::{
     pb::admin::v1::{EstimateCostRequest, EstimateCostResponse, PlannedFile},
 };
 
-use super::PreparedUpload;
+use super::{PreparedUpload, samples::SampleSource};
 use crate::{
     client::{Admin, Client},
     encryption::FileEncryptor,
@@ -17,6 +17,7 @@ use crate::{
 
 /// Files per request. With the longest names, they still fit into one message.
 const FILES_PER_REQUEST: usize = 6_000;
+const SAMPLES_PER_REQUEST: usize = 500;
 
 /// Requests the estimate for files in the order of their upload.
 pub(crate) async fn request(
@@ -40,12 +41,35 @@ pub(crate) async fn request(
         total.bytes += part.bytes;
         total.warnings.extend(part.warnings);
         total.max_file_bytes = part.max_file_bytes;
+        total.restricts_types = part.restricts_types;
         let positions = part.oversized_files.iter().map(|it| it.saturating_add(first_position));
         total.oversized_files.extend(positions);
         first_position =
             first_position.saturating_add(u32::try_from(files.len()).unwrap_or(u32::MAX));
     }
     Ok(total)
+}
+
+/// Returns the excluded media type of each file, or an empty string. `sources` are in the order of `files`.
+pub(crate) async fn rejected_types(
+    client: &mut Client,
+    vault: &str,
+    files: &[PlannedFile],
+    sources: &[SampleSource<'_>],
+) -> Result<Vec<String>, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.files.estimate_cost(request).await;
+    let groups = files.chunks(SAMPLES_PER_REQUEST).zip(sources.chunks(SAMPLES_PER_REQUEST));
+    let mut rejected = Vec::new();
+    for (files, sources) in groups {
+        let mut files = files.to_vec();
+        for (file, source) in files.iter_mut().zip(sources) {
+            file.sample = Some(source.read().await?);
+        }
+        let request = EstimateCostRequest { vault: vault.to_owned(), files, epochs: 0 };
+        let response = client.call("the cost estimate", request, rpc).await?;
+        rejected.extend(response.rejected_types);
+    }
+    Ok(rejected)
 }
 
 /// Reports the files that exceed a limit, and fails if the real command would. `names` are in the order of the request.
@@ -59,7 +83,12 @@ pub(crate) fn check_limits(estimate: &EstimateCostResponse, names: &[&str]) -> R
             "{name}: the file is too large; the maximum is {limit} (FILE_TOO_LARGE); {FILE_LIMIT_HINT}"
         ));
     }
-    match estimate.oversized_files.len() {
+    let mut rejected = estimate.oversized_files.len();
+    for (name, media) in names.iter().zip(&estimate.rejected_types).filter(|it| !it.1.is_empty()) {
+        rejected += 1;
+        complain(&format!("{name}: the file type {media} is not allowed (MEDIA_TYPE_REFUSED)"));
+    }
+    match rejected {
         0 => Ok(()),
         failed => Err(Failure::NotAll { failed, of: names.len(), what: "files would be rejected" }),
     }
@@ -99,7 +128,10 @@ impl PreparedUpload {
         is_encrypted: bool,
     ) -> Result<EstimateCostResponse, Failure> {
         let work = Box::pin(async {
+            let declared = self.args.headers.iter().rfind(|(name, _)| name == "content-type");
+            let declared_type = declared.map_or("", |(_, value)| value.as_str());
             let mut files = Vec::new();
+            let mut sources = Vec::new();
             for file in self.inspection.assets.iter().chain(&self.inspection.pages) {
                 let (size, digest) = match file.stamp {
                     None => return Ok(EstimateCostResponse::default()),
@@ -108,9 +140,24 @@ impl PreparedUpload {
                     }
                     Some(_) => (file.size(), file.hash().await?.as_bytes().to_vec()),
                 };
-                files.push(PlannedFile { name: file.name.clone(), size, digest: digest.into() });
+                files.push(PlannedFile {
+                    name: file.name.clone(),
+                    size,
+                    digest: digest.into(),
+                    sample: None,
+                });
+                sources.push(match is_encrypted {
+                    true => SampleSource::Ciphertext,
+                    false => SampleSource::Plain { file, declared_type },
+                });
             }
-            request(client, &self.args.vault, self.args.epochs, &files).await
+            let vault = &self.args.vault;
+            let mut estimate = request(client, vault, self.args.epochs, &files).await?;
+            if self.args.dry_run && estimate.restricts_types {
+                estimate.rejected_types =
+                    Box::pin(rejected_types(client, vault, &files, &sources)).await?;
+            }
+            Ok::<_, Failure>(estimate)
         });
         Progress::new(output.is_quiet()).during("estimating the cost", work).await
     }

@@ -97,6 +97,7 @@ pub async fn estimate_cost(
     let mut groups: HashMap<_, Vec<u64>> = HashMap::new();
     let max_file_bytes = intake.size_limit(caller.key.settings.max_file);
     let mut oversized_files = Vec::new();
+    let mut rejected_types = Vec::new();
     let mut new_files = Vec::new();
     for (position, file) in (0_u32..).zip(&files) {
         let known = stored.insert(file.digest.to_vec(), None).filter(|_| !file.digest.is_empty());
@@ -106,6 +107,11 @@ pub async fn estimate_cost(
             oversized_files.push(position);
         } else if known.is_none() {
             new_files.push(file);
+        }
+        if let Some(admin::FileSample { name, declared, prefix }) = &file.sample {
+            let is_checked = is_sent && file.size <= max_file_bytes;
+            let media = intake.rejected_type(prefix, declared, name).filter(|_| is_checked);
+            rejected_types.push(media.unwrap_or_default());
         }
         let blob = match known {
             None => None,
@@ -157,6 +163,8 @@ pub async fn estimate_cost(
         warnings,
         max_file_bytes,
         oversized_files,
+        restricts_types: !intake.config().allow.is_empty() || !intake.config().deny.is_empty(),
+        rejected_types,
     })
 }
 

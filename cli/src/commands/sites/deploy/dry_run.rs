@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::{PlannedFile, Site};
 use super::PreparedDeploy;
 use crate::{
     client::Client,
-    commands::upload::{estimate, review::Review},
+    commands::upload::{estimate, review::Review, samples::SampleSource},
     failure::Failure,
     output::Output,
     text::count,
@@ -23,7 +23,7 @@ impl PreparedDeploy {
         risks: &Review,
     ) -> Result<(), Failure> {
         let files = self.planned_files(site, self.manifest.files.keys());
-        let cost = estimate::request(client, &site.vault_id, 0, &files).await?;
+        let mut cost = estimate::request(client, &site.vault_id, 0, &files).await?;
         if self.args.dry_run {
             if output.is_json() {
                 output.document(&json!({
@@ -42,6 +42,15 @@ impl PreparedDeploy {
         }
         estimate::check(&cost, self.args.max_cost)?;
         if self.args.dry_run {
+            if cost.restricts_types {
+                let local = self.manifest.files.values();
+                let sources: Vec<_> = local
+                    .map(|(file, _)| SampleSource::Plain { file, declared_type: "" })
+                    .collect();
+                cost.rejected_types =
+                    Box::pin(estimate::rejected_types(client, &site.vault_id, &files, &sources))
+                        .await?;
+            }
             let paths: Vec<&str> = self.manifest.files.keys().map(String::as_str).collect();
             estimate::check_limits(&cost, &paths)?;
         }
@@ -60,6 +69,7 @@ impl PreparedDeploy {
             name: String::new(),
             size: file.size(),
             digest: if reuses_files { hash.as_bytes().to_vec().into() } else { Default::default() },
+            sample: None,
         });
         files.collect()
     }
