@@ -3,6 +3,7 @@
 use http::Method;
 use http_body_util::BodyExt as _;
 use serde_json::json;
+use wcdn_node::config::Only;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{Fleet, bytes, client::Client, sites, uploader::fault};
 
@@ -50,6 +51,8 @@ async fn a_seek_fetches_one_part_and_a_purge_or_block_of_a_part_applies_to_the_f
     let before = others().await;
     let range = format!("bytes={PART}-{}", PART + 9);
     assert_body(&fleet.client.range(&fleet.edge(0, PATH), &range).await, &content[PART..PART + 10]);
+    let line = format!("download films/a.bin --range {PART}-{} -o -", PART + 9);
+    assert_eq!(account.cli.run(&line).await.stdout, content[PART..PART + 10]);
     assert_eq!(others().await, before);
     Box::pin(assert_reads(&fleet, &account, &content)).await;
 
@@ -98,4 +101,44 @@ async fn a_pending_download_continues_from_the_parts_and_the_etag_stays() {
     assert!(body.collect().await.unwrap().to_bytes() == content);
     let tail = fleet.client.range(&fleet.edge(0, PATH), "bytes=-10").await;
     assert_eq!(tail.headers["etag"], headers["etag"]);
+}
+
+#[tokio::test]
+async fn an_edge_for_pinned_content_needs_a_pin_of_every_part() {
+    let (fleet, account) = start(|topology| topology.edge.content.only = Some(Only::Pinned)).await;
+    account.rest.has_vault(json!({"name": "films", "access": "public"})).await;
+    let content = bytes(1, PART + 1_000);
+    store(&fleet, &account, &content).await;
+
+    fleet.operator().hold(&part_ids(&fleet, &content)[..1]).await;
+    let pinned_part = fleet.client.range(&fleet.edge(0, PATH), "bytes=0-9").await;
+    assert_eq!(pinned_part.code(), "NOT_SERVED_HERE");
+    account.run("cache pins create films/a.bin --wait").await;
+    assert_body(&fleet.get(PATH).await, &content);
+}
+
+#[tokio::test]
+async fn a_block_of_a_part_that_was_already_sent_ends_a_download_by_name() {
+    let (fleet, account) = start(|topology| topology.edge.content.only = Some(Only::Names)).await;
+    account.rest.has_vault(json!({"name": "films", "access": "public"})).await;
+    let content = bytes(1, 2 * PART);
+    let parts = part_ids(&fleet, &content);
+    store(&fleet, &account, &content).await;
+    assert_eq!(fleet.get(&format!("/cdn/{}", parts[0])).await.code(), "NOT_SERVED_HERE");
+    assert_body(&fleet.get(PATH).await, &content);
+
+    // The first part stays in memory, and the second one stalls at the aggregators.
+    fleet.operator().purge(&[parts[1]]).await;
+    fleet.fault_all(json!({"hold_at": 1})).await;
+    let request = fleet.client.request(Method::GET, &fleet.edge(0, PATH));
+    let (status, _, mut body) = request.open().await.unwrap();
+    assert_eq!(status, 200);
+    let mut received = 0;
+    while received < PART {
+        received += body.frame().await.unwrap().unwrap().into_data().unwrap().len();
+    }
+    fleet.operator().block(&[parts[0]]).await;
+    fleet.fault_all(json!({})).await;
+    assert!(body.collect().await.is_err());
+    assert_eq!(fleet.metric("wcdn_events_responses_cut_total", "").await, 1.0);
 }

@@ -3,10 +3,7 @@
 use http::Method;
 use serde_json::json;
 use wcdn_proto::Span;
-use wcdn_tests::{
-    bytes, eventually,
-    uploader::{Uploader, fault},
-};
+use wcdn_tests::{bytes, control_plane::Seat, eventually, uploader::fault};
 
 use super::support::{PART, PATH, assert_body, part_ids, start, store};
 use crate::{
@@ -17,9 +14,14 @@ use crate::{
 };
 
 #[tokio::test]
-async fn each_part_is_bought_once_across_a_restart_and_once_more_for_a_renewal() {
-    let (mut fleet, account) =
-        start(|topology| topology.control.walrus.refresh_interval = Span::millis(500)).await;
+async fn each_part_is_bought_once_across_a_crash_and_once_more_for_a_renewal() {
+    let (mut fleet, account) = start(|topology| {
+        topology.control.walrus.refresh_interval = Span::millis(500);
+        topology.control.storing.timeout = Span::secs(60);
+    })
+    .await;
+    let seat = Seat::take_over(&mut fleet.cluster).await;
+    let process = seat.start().await;
     let vault = json!({"name": "films", "access": "public", "epochs": 2, "renew": true});
     account.rest.has_vault(vault).await;
     let publisher = fleet.publisher();
@@ -31,13 +33,22 @@ async fn each_part_is_bought_once_across_a_restart_and_once_more_for_a_renewal()
     fault(&publisher, json!({"wallet_frost": price + price / 2})).await;
     let content = bytes(1, 2 * PART);
     let id = account.rest.upload_to("films", "a.bin", &content).await;
-    eventually("one part is paid for", async || paid_frost(&publisher).await > price).await;
-    assert_ne!(account.rest.file(&id).await["status"], "certified");
-    fleet.stop_control_plane().await;
+    let rest = &account.rest;
+    eventually("one part is certified", async || {
+        let file = rest.file(&id).await;
+        (0..2_usize).any(|index| file["parts"][index]["status"] == "certified")
+    })
+    .await;
+
+    // The publisher pays for the other part, and the control plane is killed before the response.
+    fault(&publisher, json!({"store_ms": 3_600_000})).await;
+    eventually("both parts are paid for", async || paid_frost(&publisher).await == 3 * price).await;
+    assert_ne!(rest.file(&id).await["status"], "certified");
+    process.kill().await;
     fault(&publisher, json!({})).await;
-    fleet.start_control_plane().await;
-    let rest = Uploader::of(&fleet);
+    let _process = seat.start().await;
     rest.sees(&id, "certified", 1).await;
+    assert_eq!(paid_frost(&publisher).await, 3 * price);
     let parts = part_ids(&fleet, &content);
     for part in &parts {
         assert_eq!(purchases(&publisher, part).await, 1);
