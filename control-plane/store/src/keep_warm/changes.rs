@@ -54,7 +54,7 @@ pub(super) async fn queue(tx: &mut Tx, ids: Option<&[String]>) -> Result<(), Sto
     let mut insert = Statement::new(tx, "INSERT INTO warm_vaults (vault, due_ms) SELECT v.id, ");
     insert.bind(now).push(concat!(" FROM vaults v WHERE ", effective_setting!(), " <> '!'"));
     let mut update = Statement::new(tx, "UPDATE warm_vaults SET due_ms = ");
-    update.bind(now).push(" WHERE due_ms = 0");
+    update.bind(now).push(" WHERE (due_ms = 0 OR due_ms > ").bind(now).push(")");
     if let Some(ids) = ids {
         insert.push(" AND v.id IN ").list(ids);
         update.push(" AND vault IN ").list(ids);
@@ -65,7 +65,7 @@ pub(super) async fn queue(tx: &mut Tx, ids: Option<&[String]>) -> Result<(), Sto
     Ok(())
 }
 
-/// Recomputes the entries of distinct names, in the given order, and numbers the changes that edges need.
+/// Recomputes the entries of distinct names, removals first and otherwise in the given order, and numbers the changes that edges need.
 pub(super) async fn refresh(
     tx: &mut Tx,
     vault: &WarmVault,
@@ -88,6 +88,9 @@ pub(super) async fn refresh(
     };
     let mut seq = vault.head_seq;
 
+    // A renamed file needs the allowance that its old name frees.
+    let mut names = Vec::from_iter(names);
+    names.sort_by_key(|name| served.contains_key(*name));
     let mut files = Vec::new();
     for name in names {
         let old = old_files.remove(name).unwrap_or_default();

@@ -19,6 +19,16 @@ const STEP_FILES: u16 = 250;
 /// How long removals stay in the feed. An edge that is away for longer lists the whole set again.
 const REMOVAL_RETENTION_MS: u64 = 24 * 3_600_000;
 
+/// Interval between checks of a vault whose reduction is deferred. Its `due_ms` is in the future meanwhile.
+pub(super) const RECHECK_INTERVAL_MS: u64 = 5 * 60_000;
+
+/// When a vault needs its next step.
+enum NextStep {
+    Now,
+    AfterRecheckInterval,
+    WhenQueued,
+}
+
 /// A way to bring a vault in line with its owner's allowance.
 #[derive(Clone, Copy)]
 enum Rebalance {
@@ -55,23 +65,29 @@ impl Store {
         let select = sqlx::query(with_states!(
             "SELECT w.one FROM warm_head w CROSS JOIN head h WHERE w.one = 1 AND h.one = 1 \
              AND (w.log_epoch <> h.epoch OR h.warm_seq <> h.seq \
-             OR (SELECT MIN(due_ms) FROM warm_vaults WHERE due_ms > 0) > 0 \
+             OR (SELECT MIN(due_ms) FROM warm_vaults WHERE due_ms > 0) <= $2 \
              OR (SELECT MIN(changed_ms) FROM warm_files WHERE state = {warm.removed}) < $1 \
              OR (SELECT MIN(changed_ms) FROM warm_blobs WHERE files = 0) < $1)"
         ));
         let select = select.bind(sql(now_ms.saturating_sub(REMOVAL_RETENTION_MS)));
-        Ok(select.fetch_optional(&self.readers).await?.is_some())
+        Ok(select.bind(sql(now_ms)).fetch_optional(&self.readers).await?.is_some())
     }
 
     /// Updates one batch of the vault that has waited longest, and prunes old removals.
     pub async fn run_warm_step(&self, now_ms: u64) -> Result<(), StoreError> {
         self.log_transaction(None, |mut tx, _| async move {
             restart_feed_after_gap(&mut tx).await?;
-            let select = "SELECT vault FROM warm_vaults WHERE due_ms > 0 ORDER BY due_ms LIMIT 1";
-            let next: Option<String> = sqlx::query_scalar(select).fetch_optional(&mut *tx).await?;
+            let select = sqlx::query_scalar(
+                "SELECT vault FROM warm_vaults WHERE due_ms > 0 AND due_ms <= $1 \
+                 ORDER BY due_ms LIMIT 1",
+            );
+            let next: Option<String> = select.bind(sql(now_ms)).fetch_optional(&mut *tx).await?;
             if let Some(id) = next {
-                let has_more = Box::pin(advance_vault(&mut tx, &id)).await?;
-                let due_ms = if has_more { sql(now_ms) } else { 0 };
+                let due_ms = match Box::pin(advance_vault(&mut tx, &id)).await? {
+                    NextStep::Now => sql(now_ms),
+                    NextStep::AfterRecheckInterval => sql(now_ms + RECHECK_INTERVAL_MS),
+                    NextStep::WhenQueued => 0,
+                };
                 let update = sqlx::query("UPDATE warm_vaults SET due_ms = $1 WHERE vault = $2");
                 update.bind(due_ms).bind(id).execute(&mut *tx).await?;
             }
@@ -103,21 +119,28 @@ async fn restart_feed_after_gap(tx: &mut Tx) -> Result<(), StoreError> {
     changes::queue(tx, None).await
 }
 
-/// Runs one step for a vault, and returns whether it may need another.
-async fn advance_vault(tx: &mut Tx, id: &str) -> Result<bool, StoreError> {
+/// Runs one step for a vault.
+async fn advance_vault(tx: &mut Tx, id: &str) -> Result<NextStep, StoreError> {
     let vault = WarmVault::load(tx, id).await?;
     let vault = vault.adopt_settings(tx).await?;
     if vault.scan != Scan::Idle {
         scan_batch(tx, &vault).await?;
-        return Ok(true);
+        return Ok(NextStep::Now);
     }
     if vault.regions == KeepWarm::Off {
         sqlx::query("DELETE FROM warm_vaults WHERE vault = $1").bind(id).execute(&mut **tx).await?;
-        return Ok(false);
+        return Ok(NextStep::WhenQueued);
     }
     let names = names_to_rebalance(tx, &vault).await?;
     changes::refresh(tx, &vault, &names, Resend::Nothing).await?;
-    Ok(!names.is_empty())
+    if !names.is_empty() {
+        return Ok(NextStep::Now);
+    }
+    Ok(if vault.is_reduction_deferred {
+        NextStep::AfterRecheckInterval
+    } else {
+        NextStep::WhenQueued
+    })
 }
 
 /// Refreshes the next names that are in the vault or in the set.

@@ -1,5 +1,10 @@
 //! The keep-warm setting, a vault's totals, and the feed's cursor.
 
+use std::collections::BTreeSet;
+
+/// Maximum length of a merged list of regions, which repeated changes would otherwise grow without limit.
+const MAX_MERGED_REGIONS: usize = 200;
+
 /// Where a vault is kept warm.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum KeepWarm {
@@ -41,6 +46,14 @@ pub struct WarmSummary {
     pub last_seq: i64,
 }
 
+/// A vault in the warm set.
+#[derive(Debug, Clone)]
+pub struct ListedWarmVault {
+    pub id: String,
+    /// Whether it keeps regions or allowance beyond its settings, to protect expired files.
+    pub is_reduction_deferred: bool,
+}
+
 impl KeepWarm {
     /// Returns whether the setting selects a region.
     pub fn includes(&self, region: &str) -> bool {
@@ -48,6 +61,22 @@ impl KeepWarm {
             Self::Default | Self::Off => false,
             Self::AllRegions => true,
             Self::Regions(regions) => regions.iter().any(|it| it == region),
+        }
+    }
+
+    /// Adds the regions of `other`. The result equals `other` if that includes all of these regions.
+    pub(super) fn merge(&self, other: &Self) -> Self {
+        match (self, other) {
+            (Self::Default | Self::Off, _) | (_, Self::AllRegions) => other.clone(),
+            (Self::Regions(old), _) if old.iter().all(|it| other.includes(it)) => other.clone(),
+            (Self::Regions(old), Self::Regions(new)) => {
+                let merged = BTreeSet::from_iter(old.iter().chain(new).cloned());
+                if merged.len() > MAX_MERGED_REGIONS {
+                    return self.clone();
+                }
+                Self::Regions(Vec::from_iter(merged))
+            }
+            _ => self.clone(),
         }
     }
 

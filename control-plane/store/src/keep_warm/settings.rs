@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use wcdn_proto::pb::edge::v1::Restriction;
 
 use super::{
-    model::{KeepWarm, WarmSummary},
+    model::{KeepWarm, ListedWarmVault, WarmSummary},
     vault::{effective_setting, owner_columns},
 };
 use crate::{
@@ -12,10 +12,13 @@ use crate::{
     audit::{self, author::Author, model::AuditAction},
     db::{row::from_row, states::with_states},
     files::names,
-    number,
+    now_ms, number, sql,
     tenants::restriction::{decode_restriction, restriction_of_vault},
     vaults::{VaultRefused, audit_detail, audit_entry, load_and_lock, model::VaultId},
 };
+
+/// A vault that is due further ahead than this has a deferred reduction. The margin allows for clock skew between control planes.
+const DEFERRAL_MARGIN_MS: u64 = 5_000;
 
 from_row! {
     struct SummaryRow {
@@ -69,6 +72,22 @@ impl Store {
         .await
     }
 
+    /// Returns up to `limit` warm vaults: those with a deferred reduction, then those over the allowance, then the largest.
+    pub async fn list_warm_vaults(&self, limit: u16) -> Result<Vec<ListedWarmVault>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT vault, CAST(CASE WHEN due_ms > $1 THEN 1 ELSE 0 END AS BIGINT) AS is_deferred \
+             FROM warm_vaults WHERE regions <> '!' \
+             ORDER BY is_deferred DESC, rejected_bytes DESC, used_bytes DESC, vault LIMIT $2",
+        );
+        let select = select.bind(sql(now_ms() + DEFERRAL_MARGIN_MS)).bind(i64::from(limit));
+        let rows: Vec<(String, i64)> = select.fetch_all(&self.readers).await?;
+        let vaults = rows.into_iter().map(|(id, is_deferred)| ListedWarmVault {
+            id,
+            is_reduction_deferred: is_deferred != 0,
+        });
+        Ok(vaults.collect())
+    }
+
     /// Returns a vault's setting and totals, or `None` if the vault does not exist.
     pub async fn warm_summary(&self, id: &VaultId) -> Result<Option<WarmSummary>, StoreError> {
         let select = sqlx::query_as(with_states!(concat!(
@@ -78,7 +97,8 @@ impl Store {
             restriction_of_vault!(),
             " AS restriction, ",
             owner_columns!(),
-            ", CAST(CASE WHEN w.due_ms = 0 AND NOT EXISTS (SELECT 1 FROM moved_names m \
+            ", CAST(CASE WHEN (w.due_ms = 0 OR w.due_ms > $2) \
+             AND NOT EXISTS (SELECT 1 FROM moved_names m \
              WHERE m.vault = $1) THEN 0 ELSE 1 END AS BIGINT) AS is_updating, \
              (SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM blobs b WHERE w.deploys = '' \
              AND b.vault = $1 AND b.spool <> '' AND b.state < {blob.certified}) AS spooled_bytes, \
@@ -87,8 +107,8 @@ impl Store {
              FROM vaults v CROSS JOIN warm_head h LEFT JOIN warm_vaults w ON w.vault = v.id \
              WHERE v.id = $1 AND h.one = 1"
         )));
-        let row: Option<SummaryRow> =
-            select.bind(id.as_str()).fetch_optional(&self.readers).await?;
+        let select = select.bind(id.as_str()).bind(sql(now_ms() + DEFERRAL_MARGIN_MS));
+        let row: Option<SummaryRow> = select.fetch_optional(&self.readers).await?;
         Ok(row.map(|row| WarmSummary {
             setting: KeepWarm::decode(&row.setting),
             is_default: row.keep_warm.is_empty(),

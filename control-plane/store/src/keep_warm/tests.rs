@@ -4,7 +4,10 @@ use bytes::Bytes;
 use wcdn_gossip::frame::SigningKey;
 use wcdn_proto::pb::edge::v1::ListWarmChangesResponse;
 
-use super::model::{KeepWarm, WarmDefaults, WarmSummary};
+use super::{
+    maintenance::RECHECK_INTERVAL_MS,
+    model::{KeepWarm, WarmDefaults, WarmSummary},
+};
 use crate::{
     Store,
     audit::author::Author,
@@ -15,6 +18,7 @@ use crate::{
         model::{Action, Request},
     },
     now_ms,
+    publishing::epoch::{EpochClock, SavedEpoch},
     tenants::model::{LimitChange, Subject, WarmAllowance},
     testing::{Backend, StoreExt as _, TestStore, on_both},
     vaults::model::VaultId,
@@ -27,6 +31,8 @@ on_both!(
     a_repacked_quilt_counts_once_and_stays_after_a_lapse,
     a_gap_in_the_feed_makes_edges_list_the_set_again,
     a_deleted_vault_leaves_no_rows,
+    last_copies_stay_warm_through_every_reduction,
+    a_deferred_reduction_applies_once_no_warm_file_is_at_risk,
     a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured,
 );
 
@@ -222,6 +228,68 @@ async fn a_repacked_quilt_counts_once_and_stays_after_a_lapse(on: Backend) {
     scene.delete_first_file().await;
     assert_eq!(edge.counts(&scene.store).await, (1, 1));
     assert_eq!(scene.summary().await.blob_bytes, 50_000);
+}
+
+async fn last_copies_stay_warm_through_every_reduction(on: Backend) {
+    let scene = Scene::new(on, 1, 1 << 30).await;
+    let store = &scene.store;
+    let mut edge = Follower { region: "eu", ..Follower::default() };
+    scene.set(KeepWarm::Regions(vec!["eu".to_owned()])).await;
+    store.run("UPDATE vaults SET renews = 1").await;
+    store.run("UPDATE blobs SET state = 5, recoverable = 1").await;
+
+    scene.set(KeepWarm::Regions(vec!["us".to_owned()])).await;
+    for (region, files) in [("eu", 1), ("us", 1), ("asia", 0)] {
+        let mut edge = Follower { region, ..Follower::default() };
+        assert_eq!(edge.counts(store).await, (files, files), "{region}");
+    }
+    scene.allow(WarmAllowance::Bytes(0)).await;
+    // The new name sorts before the old one on the second rename.
+    for rename in [
+        "UPDATE files SET name = CAST('10000001' AS BLOB)",
+        "UPDATE files SET name = CAST('10000000' AS BLOB)",
+    ] {
+        store.run(rename).await;
+        scene.announce().await;
+        assert_eq!(edge.counts(store).await, (1, 1));
+    }
+    scene.limit(LimitChange::Suspend { reason: String::new() }).await;
+    assert_eq!(edge.counts(store).await, (1, 1));
+    scene.limit(LimitChange::Resume).await;
+    scene.set(KeepWarm::Off).await;
+    assert_eq!(edge.counts(store).await, (1, 1));
+    assert!(!scene.summary().await.is_updating);
+    assert!(store.list_warm_vaults(1).await.unwrap()[0].is_reduction_deferred);
+
+    scene.delete_first_file().await;
+    assert_eq!(edge.counts(store).await, (0, 0));
+}
+
+async fn a_deferred_reduction_applies_once_no_warm_file_is_at_risk(on: Backend) {
+    let scene = Scene::new(on, 1, 1 << 30).await;
+    let store = &scene.store;
+    let mut edge = Follower::default();
+    // Epoch 9 has begun by the estimate, but no row is marked as expired.
+    let clock = EpochClock::without_schedule(8, 86_400_000, now_ms() - 60_000);
+    store.save_epoch("test", &SavedEpoch { clock, committee: Vec::new() }).await.unwrap();
+    for release in [
+        "UPDATE blobs SET end_epoch = 20 WHERE owner = 'ann'",
+        "UPDATE vaults SET renews = 0",
+        "UPDATE blobs SET state = 5, recoverable = 1, missing = 1",
+    ] {
+        store.run("UPDATE vaults SET renews = 1").await;
+        store.run("UPDATE blobs SET end_epoch = 9").await;
+        scene.set(KeepWarm::AllRegions).await;
+        scene.set(KeepWarm::Off).await;
+        assert_eq!(edge.counts(store).await, (1, 1), "{release}");
+
+        store.run(release).await;
+        let later_ms = now_ms() + RECHECK_INTERVAL_MS;
+        while store.has_warm_work(later_ms).await.unwrap() {
+            store.run_warm_step(later_ms).await.unwrap();
+        }
+        assert_eq!(edge.counts(store).await, (0, 0), "{release}");
+    }
 }
 
 async fn a_gap_in_the_feed_makes_edges_list_the_set_again(on: Backend) {

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::edge::v1::Restriction;
 
-use super::{admission::Totals, model::KeepWarm};
+use super::{admission::Totals, last_copies::has_last_copies, model::KeepWarm};
 use crate::{
     StoreError, Tx,
     db::{row::from_row, states::with_states},
@@ -49,8 +49,10 @@ pub(super) struct WarmVault {
     pub(super) scan: Scan,
     pub(super) scan_after: Vec<u8>,
     pub(super) totals: Totals,
-    /// The allowance, less the charge for the owner's other vaults.
+    /// The allowance, less the charge for the owner's other vaults. With last copies, at least the vault's own charge.
     pub(super) limit: i64,
+    /// Whether `limit` or `regions` exceeds the settings, to protect last copies. Only `adopt_settings` checks the regions.
+    pub(super) is_reduction_deferred: bool,
     /// False while a current file in any of the owner's vaults exceeds the allowance.
     pub(super) admits_fallbacks: bool,
     /// The number of the last change to any vault.
@@ -86,6 +88,9 @@ impl WarmVault {
         ));
         let row: Row = select.bind(id).fetch_one(&mut **tx).await?;
         let Row { used_bytes, blob_bytes, pending_bytes, rejected_bytes, .. } = row;
+        let limit = row.allowance - (row.owner_bytes - used_bytes);
+        let is_reduction_deferred =
+            blob_bytes > 0 && used_bytes > limit && Box::pin(has_last_copies(tx, id)).await?;
         Ok(Self {
             id: id.to_owned(),
             owner: row.owner,
@@ -98,7 +103,8 @@ impl WarmVault {
             },
             scan_after: row.scan_after.unwrap_or_default(),
             totals: Totals { used_bytes, blob_bytes, pending_bytes, rejected_bytes },
-            limit: row.allowance - (row.owner_bytes - used_bytes),
+            limit: if is_reduction_deferred { used_bytes } else { limit },
+            is_reduction_deferred,
             admits_fallbacks: row.vaults_over_allowance == 0,
             head_seq: row.seq,
         })
@@ -109,7 +115,7 @@ impl WarmVault {
     }
 
     /// Adopts the vault's current owner, setting and deploys. A difference restarts the scan.
-    pub(super) async fn adopt_settings(self, tx: &mut Tx) -> Result<Self, StoreError> {
+    pub(super) async fn adopt_settings(mut self, tx: &mut Tx) -> Result<Self, StoreError> {
         let select = sqlx::query_as(concat!(
             "SELECT v.owner, ",
             effective_setting!(),
@@ -121,13 +127,17 @@ impl WarmVault {
             select.bind(&self.id).fetch_optional(&mut **tx).await?;
         let found = found.filter(|row| decode_restriction(row.2) != Restriction::Suspended);
         let owner = found.as_ref().map_or(&self.owner, |row| &row.0);
-        let regions = found.as_ref().map_or(KeepWarm::Off, |row| KeepWarm::decode(&row.1));
+        let chosen = found.as_ref().map_or(KeepWarm::Off, |row| KeepWarm::decode(&row.1));
+        let merged = self.regions.merge(&chosen);
+        let keeps_regions = merged != chosen && Box::pin(has_last_copies(tx, &self.id)).await?;
+        let regions = if keeps_regions { merged } else { chosen };
         let deploys = served_deploys(tx, &self.id).await?;
         let scan = if *owner != self.owner || regions != self.regions {
             Scan::Resend
         } else if deploys != self.deploys {
             self.scan.max(Scan::Changes)
         } else {
+            self.is_reduction_deferred |= keeps_regions;
             return Ok(self);
         };
         sqlx::query(
@@ -144,7 +154,9 @@ impl WarmVault {
         if *owner != self.owner {
             self.queue_rebalance_of_owner(tx).await?;
         }
-        Self::load(tx, &self.id).await
+        let mut adopted = Self::load(tx, &self.id).await?;
+        adopted.is_reduction_deferred |= keeps_regions;
+        Ok(adopted)
     }
 
     /// Saves the result of a batch whose last change has the number `seq`.
@@ -175,7 +187,7 @@ impl WarmVault {
     /// Queues the owner's vaults with rejected files that may fit now, or with fallback assets that must be evicted.
     pub(super) async fn queue_rebalance_of_owner(&self, tx: &mut Tx) -> Result<(), StoreError> {
         let update = sqlx::query(with_states!(
-            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND due_ms = 0 \
+            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND (due_ms = 0 OR due_ms > $1) \
              AND (rejected_bytes > 0 OR (SELECT f.state FROM warm_files f \
              WHERE f.vault = warm_vaults.vault AND f.state = CASE WHEN EXISTS \
              (SELECT 1 FROM warm_vaults o WHERE o.owner = $2 AND o.rejected_bytes > 0) \
