@@ -21,6 +21,7 @@ mod renewals;
 mod self_tests;
 mod storage_nodes;
 mod wallets;
+mod warm_vaults;
 
 use std::path::PathBuf;
 
@@ -108,6 +109,7 @@ impl Doctor {
             quilts,
             full_nodes,
             renewals,
+            warm_vaults,
         ) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(
@@ -125,6 +127,7 @@ impl Doctor {
             Box::pin(quilts::check(store)),
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
+            Box::pin(warm_vaults::check(store, nodes)),
         );
         let (event_log, drains, master_keys, backups) = tokio::join!(
             Box::pin(event_log::check(store)),
@@ -149,6 +152,7 @@ impl Doctor {
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
+        checks.extend(warm_vaults);
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(global_check);
         checks.extend(urls.checks);

@@ -67,6 +67,12 @@ async fn only_chosen_regions_fetch_files_and_only_within_the_allowance() {
     let shown = operator.run("vaults warm-status library").await;
     assert!(shown.contains("unknown_region"), "{shown}");
     assert_eq!(fleet.fetches(&admitted).await, 2);
+    let report = operator.post("/doctor", json!({})).await;
+    let checks = report["checks"].as_array().unwrap();
+    let check = checks.iter().find(|it| it["name"] == "keep-warm").unwrap();
+    assert_eq!(check["status"], "warn", "{check}");
+    assert_eq!(check["subject"], "library", "{check}");
+    assert!(text(&check["message"]).contains("unknown_region in mars"), "{check}");
 
     Box::pin(fleet.restart_edge(0, disable_disk)).await;
     operator.run("vaults update library --keep-warm").await;
