@@ -10,7 +10,7 @@ use wcdn_tests::{Fleet, eventually, program::EdgeProcess};
 
 use super::{
     library::{self, File, Library, aggregator_requests},
-    support::enable_disk,
+    support::{enable_disk, wait_until_warm},
 };
 use crate::{
     names::changed,
@@ -124,6 +124,10 @@ async fn killed_edges_serve_every_warm_file_without_walrus_or_a_control_plane() 
     success(operator.s3_with(Method::PUT, "/plain/download.txt", header, "download").await);
     library.files.push(File::named("plain", "download.txt", "download".into()));
     operator.store("plain", "overwritten.txt", "first version").await;
+    operator.run("vaults create www --website --batch=false --keep-warm").await;
+    operator.store("www", "dir/index.html", "folder page").await;
+    library.files.push(File::named("www", "dir/", "folder page".into()));
+    wait_until_warm(&operator.rest, "www", &[REGION]).await;
     let deleted = operator.store("plain", "deleted.txt", "deleted").await;
     library.wait_until_warm(&[REGION]).await;
     region.wait_for_vault_checkpoints(operator).await;
