@@ -32,7 +32,9 @@ pub(super) async fn check(store: &Store, nodes: &Nodes) -> Vec<Check> {
             "no problem in {}; the check covers up to {MAX_VAULTS}",
             format_count(count, "warm vault")
         )),
-        Ok(Err(error)) => subject.warn(format!("cannot run this check: {error}"), next_step),
+        Ok(Err(error)) => {
+            subject.warn(format!("cannot run this check: {}", error.message()), next_step)
+        }
         Err(_) => subject.warn(format!("the check did not finish within {TIMEOUT:?}"), next_step),
     });
     checks
