@@ -1,0 +1,81 @@
+//! Facts about sources and running fills, from which a request chooses how to read a blob.
+
+use wcdn_types::BlobId;
+
+use super::{Fills, request::FillSource};
+use crate::{
+    content::Source,
+    storage_nodes::{PendingHashes, StorageNodes},
+};
+
+impl Fills {
+    /// Returns the offset up to which a running fill of the whole blob serves a reader without delay. That is
+    /// `u64::MAX` if the fill fetches any offset on demand.
+    pub(crate) fn reached(&self, id: &BlobId) -> Option<u64> {
+        let fill = self.whole_fill(id)?;
+        let state = fill.state.borrow();
+        let can_seek = matches!(self.way, FillSource::Walrus) && !state.is_sequential;
+        Some(if can_seek { u64::MAX } else { state.got })
+    }
+
+    /// Returns whether a blob's fill is likely to finish before a new request would.
+    pub(crate) fn is_nearly_filled(&self, id: &BlobId) -> bool {
+        self.whole_fill(id).is_some_and(|fill| {
+            let (speed, state) = (self.shared.pool.fastest(), fill.state.borrow());
+            let in_flight = match state.is_sequential {
+                true => speed.bytes_per_round_trip(),
+                false => speed.window_bytes(),
+            };
+            state.missing_bytes().is_some_and(|missing| missing <= in_flight)
+                && fill.started_at.elapsed() >= speed.latency / 2
+        })
+    }
+
+    /// Returns whether storage nodes are expected to supply a blob's length and row hashes.
+    pub(crate) fn expects_hashes(&self) -> bool {
+        matches!(self.way, FillSource::Walrus)
+            && self.shared.limits.proves_rows
+            && self.shared.verifier.storage_nodes().is_some_and(StorageNodes::is_reachable)
+    }
+
+    /// Requests a blob's hashes from storage nodes.
+    pub(crate) fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
+        self.shared.verifier.ask(id)
+    }
+
+    /// Whether a slice of any blob can be had by itself, and proved.
+    pub(crate) fn proves_slices(&self) -> bool {
+        match &self.way {
+            FillSource::Walrus => self.shared.limits.proves_rows,
+            FillSource::Ipfs(_) => true,
+            FillSource::Copy(_) => false,
+        }
+    }
+
+    /// Where the bytes come from that it has fetched, if the region has none.
+    pub(crate) fn source(&self) -> Source {
+        match &self.way {
+            FillSource::Walrus => Source::Walrus,
+            FillSource::Ipfs(_) | FillSource::Copy(_) => Source::Ipfs,
+        }
+    }
+
+    /// Whether a length may be asked for by itself: of a blob it is taken from an origin's word, as slices of large ones need it.
+    pub fn probes(&self) -> bool {
+        match &self.way {
+            FillSource::Walrus => !self.shared.limits.strict,
+            FillSource::Ipfs(body) => body.may_span_blocks(),
+            FillSource::Copy(_) => false,
+        }
+    }
+
+    /// Whether the region's Redis has a blob: then nothing needs to be asked of origins.
+    pub async fn region_holds(&self, id: &BlobId) -> bool {
+        match &self.shared.redis {
+            Some(redis) if self.shared.cache.log().positions.trusts_caches() => {
+                redis.holds(id).await
+            }
+            _ => false,
+        }
+    }
+}
