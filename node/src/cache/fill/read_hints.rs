@@ -1,10 +1,14 @@
 //! Facts about sources and running fills, from which a request chooses how to read a blob.
 
+use std::time::Duration;
+
 use wcdn_types::BlobId;
 
-use super::{Fills, request::FillSource};
+use super::{Fills, error::FillError, request::FillSource};
 use crate::{
-    content::Source,
+    clients::Account,
+    content::{ServedFrom, Source},
+    entry::{Key, Level, Part},
     storage_nodes::{PendingHashes, StorageNodes},
 };
 
@@ -41,6 +45,53 @@ impl Fills {
     /// Requests a blob's hashes from storage nodes.
     pub(crate) fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
         self.shared.verifier.ask(id)
+    }
+
+    /// Returns the verified length from storage nodes, unless a probe is likely to be faster.
+    ///
+    /// # Errors
+    /// If `account` has exhausted its miss budget.
+    pub(crate) async fn length_from_hashes(
+        &self,
+        id: BlobId,
+        account: &Account,
+    ) -> Result<Option<u64>, FillError> {
+        // A probe gets the length of a warm blob from its keepers.
+        if !self.expects_hashes() || self.log().warm.contains(&id) {
+            return Ok(None);
+        }
+        // Refunded, because no origin is contacted.
+        let _charge = self.charge(account)?;
+        let Some(pending_hashes) = self.request_hashes(id) else { return Ok(None) };
+        pending_hashes.hedge_now();
+        Ok(pending_hashes.wait_until_overdue(Duration::ZERO).await.map(|hashes| hashes.length()))
+    }
+
+    /// Returns whether to read a blob in slices even if it fits in one entry.
+    pub(crate) fn prefers_slices(&self, id: BlobId) -> bool {
+        // A fill from a keeper returns nothing before its end.
+        self.log().warm.is_large(&id)
+            && self.proves_slices()
+            && !self.shared.cache.may_hold(&Key { id, part: Part::Whole })
+    }
+
+    /// Returns the source of a length that was fetched with `level`.
+    pub(crate) fn source_of_length(&self, id: &BlobId, level: Level) -> Source {
+        // Only a keeper attests a length.
+        let is_from_keeper = level == Level::Attested && self.log().warm.contains(id);
+        if is_from_keeper { Source::Peer } else { self.source() }
+    }
+
+    /// Predicts the source of a blob's slices from that of the `first`, because headers precede the other fills.
+    pub(crate) fn source_of_slices(&self, id: &BlobId, first: Option<ServedFrom>) -> ServedFrom {
+        match first {
+            Some(ServedFrom::Region) => ServedFrom::Region,
+            // Within a region, only keepers are expected to have every slice.
+            Some(ServedFrom::Memory | ServedFrom::Peer) if self.log().warm.contains(id) => {
+                ServedFrom::Peer
+            }
+            _ => self.source().into(),
+        }
     }
 
     /// Whether a slice of any blob can be had by itself, and proved.

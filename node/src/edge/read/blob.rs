@@ -59,10 +59,7 @@ pub(super) async fn open(
     {
         return Ok(Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await);
     }
-    // A fill from a keeper returns nothing before its end, so a large blob is read in slices.
-    if cache.log().warm.is_large(&id)
-        && fills.proves_slices()
-        && !cache.may_hold(&blob_key(id))
+    if fills.prefers_slices(id)
         && let Ok((total, level)) = Box::pin(miss.length_from_origins()).await
         && level.is_verified()
     {
@@ -189,15 +186,10 @@ impl BlobMiss<'_> {
     /// Returns the verified length. Storage nodes respond much sooner than an aggregator.
     async fn length_from_storage_nodes(&self) -> Result<Option<u64>, ServeError> {
         let Self { read, fills, id } = *self;
-        // A probe gets the length of a warm blob from its keepers.
-        if read.bytes.is_metadata() || !fills.expects_hashes() || fills.log().warm.contains(&id) {
+        if read.bytes.is_metadata() {
             return Ok(None);
         }
-        // Refunded, because no origin is contacted.
-        let _charge = fills.charge(read.account).map_err(|error| ServeError::from(&error))?;
-        let Some(pending_hashes) = fills.request_hashes(id) else { return Ok(None) };
-        pending_hashes.hedge_now();
-        Ok(pending_hashes.wait_until_overdue(Duration::ZERO).await.map(|hashes| hashes.length()))
+        fills.length_from_hashes(id, read.account).await.map_err(|error| ServeError::from(&error))
     }
 
     async fn length_from_origins(&self) -> Result<(u64, Level), Arc<FillError>> {
@@ -230,11 +222,10 @@ impl BlobMiss<'_> {
         let about = About::Arriving { etag: self.etag(total, level), media: None };
         let facts = match cached {
             Some(_) => Facts::of_id(about, CacheResult::Hit(level), Source::Memory),
-            // Only a keeper attests a length.
-            None if level == Level::Attested && self.fills.log().warm.contains(&self.id) => {
-                Facts::of_id(about, CacheResult::Asked(level), Source::Peer)
+            None => {
+                let source = self.fills.source_of_length(&self.id, level);
+                Facts::of_id(about, CacheResult::Asked(level), source)
             }
-            None => Facts::of_id(about, CacheResult::Asked(level), self.fills.source()),
         };
         let id = ContentId::Blob(self.id);
         let source = ByteSource::stream(NoBytes);
@@ -264,14 +255,8 @@ impl BlobMiss<'_> {
             // Browsers would guess a missing type.
             media: Some(media.unwrap_or(MediaType::OCTET_STREAM)),
         };
-        // A local copy of the first slice says little about the others.
-        let is_warm = self.fills.log().warm.contains(&self.id);
-        let source = match first_source {
-            Some(ServedFrom::Region) => first_source,
-            Some(ServedFrom::Memory | ServedFrom::Peer) if is_warm => Some(ServedFrom::Peer),
-            _ => None,
-        };
-        let mut facts = Facts::of_id(about, result, source.unwrap_or(self.fills.source().into()));
+        let source = self.fills.source_of_slices(&self.id, first_source);
+        let mut facts = Facts::of_id(about, result, source);
         facts.name_is_immutable = is_final;
         let id = ContentId::Blob(self.id);
         Content { id, facts, length: total, source: ByteSource::stream(reader) }
