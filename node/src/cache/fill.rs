@@ -35,6 +35,7 @@ mod read_hints;
 mod reader;
 mod reads;
 mod receive;
+mod recheck;
 mod recovery;
 mod request;
 mod row_proofs;
@@ -55,7 +56,10 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::{Semaphore, watch},
+    time::Instant,
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_walrus::Encoding;
 
@@ -124,6 +128,8 @@ struct Shared {
     regions: OnceLock<Regions>,
     notes: Option<Notes>,
     verifier: Verifier,
+    /// Allows one recheck at a time to compute a blob ID, so that rechecks cannot fill the verifier's queue.
+    local_recheck: Semaphore,
     limits: Limits,
     /// What blobs that arrive take together, of the cache's budget.
     arriving: Budget,
@@ -202,6 +208,7 @@ impl Fills {
             regions: OnceLock::new(),
             notes,
             verifier,
+            local_recheck: Semaphore::new(1),
             limits,
             arriving: Budget::new(limits.arriving),
             unread: Budget::new(limits.unread),

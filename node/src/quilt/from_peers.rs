@@ -9,7 +9,7 @@ use bytes::Bytes;
 use tokio::time::{Instant, timeout};
 use wcdn_disk::Chunk;
 use wcdn_types::{BlobId, Position, QuiltPatchId};
-use wcdn_walrus::quilt::{QuiltIndex, Shape};
+use wcdn_walrus::quilt::{QuiltIndex, Shape, read_patch};
 
 use super::{CachedQuiltIndex, Load, Quilts, StoredFile, from_disk::Location, key, whole};
 use crate::{
@@ -245,16 +245,32 @@ impl Quilts {
         Some(Entry::new(record, etag, slices, memory).with(owner_headers))
     }
 
-    /// Compares a peer's file with its verified columns. The peer's memory may be faulty, or the cluster key stolen.
-    async fn recheck(&self, id: QuiltPatchId, digest: blake3::Hash, peer: &Peer) {
-        if self.verified_digest(id).await.is_some_and(|verified| verified != digest) {
+    /// Compares a peer's file with a verified copy. The peer's memory may be faulty, or the cluster key stolen.
+    pub(crate) async fn recheck(&self, id: QuiltPatchId, digest: blake3::Hash, peer: &Peer) {
+        let verified = match Box::pin(self.digest_from_warm_quilt(id)).await {
+            Some(verified) => Some(verified),
+            None => Box::pin(self.digest_from_storage_nodes(id)).await,
+        };
+        if verified.is_some_and(|verified| verified != digest) {
             self.fills().count_false_attestation();
             peer.lied(&id.quilt());
             self.cache().remove(&key(id));
         }
     }
 
-    async fn verified_digest(&self, id: QuiltPatchId) -> Option<blake3::Hash> {
+    async fn digest_from_warm_quilt(&self, id: QuiltPatchId) -> Option<blake3::Hash> {
+        let quilt = self.fills().verified_warm_copy(id.quilt()).await?;
+        let _core = self.context.cores.acquire().await.ok()?;
+        let _memory = self.cache().reserve_by_size(self.most(id, quilt.record().length))?;
+        let encoding = self.context.encoding;
+        let extraction = tokio::task::spawn_blocking(move || {
+            let file = read_patch(encoding, quilt.slices(), id.start(), id.end()).ok()?;
+            Some(blake3::hash(&file.data))
+        });
+        extraction.await.ok()?
+    }
+
+    async fn digest_from_storage_nodes(&self, id: QuiltPatchId) -> Option<blake3::Hash> {
         let pending = self.context.storage_nodes.request_hashes(id.quilt())?;
         let hashes = pending.within(RECHECK_TIMEOUT).await?;
         let length = hashes.length();

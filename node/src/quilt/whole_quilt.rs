@@ -107,7 +107,7 @@ impl Quilts {
 
     /// The most bytes a file can have: those of its columns. What is too much is given back once
     /// it is cut.
-    fn most(&self, id: QuiltPatchId, quilt_length: u64) -> u64 {
+    pub(super) fn most(&self, id: QuiltPatchId, quilt_length: u64) -> u64 {
         let column = quilt_length / u64::from(self.context.encoding.columns());
         (column * u64::from(id.end() - id.start())).min(quilt_length)
     }

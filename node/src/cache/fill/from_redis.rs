@@ -1,19 +1,15 @@
 //! A blob from the region's Redis, slice by slice, each attested by whoever checked the whole.
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, stream};
 
 use super::{
     Fills, error::FillError, failover::Failover, request::FillSource, state::Head, task::Task,
-    upstream::Upstream,
 };
 use crate::{
-    cache::{
-        disk::Object,
-        redis::{FIND_COST, Found},
-    },
+    cache::redis::{FIND_COST, Found},
     content::Source,
     entry::{self, Entry, Level, Part, Record, SLICE, budget::Reservation},
     origin::{
@@ -21,7 +17,6 @@ use crate::{
         attempt::{AttemptError, ByteRange},
     },
     peer::Peers,
-    verify::Verdict,
 };
 
 /// What Redis gave.
@@ -39,9 +34,6 @@ struct Rest {
     odd: Vec<(Arc<Origin>, blake3::Hash)>,
 }
 
-/// How long a check that nobody waits for waits for what the blob is proved by.
-const RECHECK_PATIENCE: Duration = Duration::from_secs(10);
-
 /// Slices that are asked for at once: a large blob takes fewer round trips.
 const SLICES_AHEAD: usize = 4;
 
@@ -49,16 +41,6 @@ impl Fills {
     /// Returns the region's other edges, once this edge knows which of their copies were purged.
     pub(crate) fn trusted_peers(&self) -> Option<&Peers> {
         self.shared.peers.as_ref().filter(|_| self.log().positions.trusts_caches())
-    }
-
-    /// Decides at random whether to verify content that another edge has attested.
-    pub(crate) fn should_recheck(&self) -> bool {
-        rand::random::<f64>() < self.shared.limits.recheck
-    }
-
-    /// Counts attested content that failed verification.
-    pub(crate) fn count_false_attestation(&self) {
-        self.shared.metrics.false_attestations.inc();
     }
 }
 
@@ -236,56 +218,5 @@ impl Task {
             level: record.level,
             token: record.token,
         }
-    }
-
-    /// Now and then checks in full what another node vouched for: its memory may be bad, or its key
-    /// stolen.
-    pub(super) fn recheck_sometimes(&self, entry: &Arc<Entry>, upstream: Option<Upstream>) {
-        // What comes from IPFS has another name than its bytes would have on Walrus.
-        if !self.is_verified_by_cid() && rand::random::<f64>() < self.shared.limits.recheck {
-            self.recheck(Arc::clone(entry), upstream);
-        }
-    }
-
-    fn recheck(&self, entry: Arc<Entry>, upstream: Option<Upstream>) {
-        let (shared, key) = (Arc::clone(&self.shared), self.fill.key);
-        let work = async move {
-            // A blob whose columns are wrong has another id, though its bytes are right: nobody is to blame.
-            let hashes = match shared.verifier.ask(key.id) {
-                Some(coming) => match coming.within(RECHECK_PATIENCE).await {
-                    None => return,
-                    hashes => hashes,
-                },
-                None => None,
-            };
-            let mut verdict = shared.verifier.prove(key.id, Arc::clone(&entry), hashes).await;
-            if let Verdict::Late(finding) = verdict {
-                verdict = match finding.await {
-                    Ok(true) => Verdict::Match,
-                    Ok(false) => Verdict::Mismatch,
-                    Err(_stopped) => return,
-                };
-            }
-            match verdict {
-                Verdict::Match => {
-                    let etag = entry.etag().clone();
-                    shared.cache.admit(key, Arc::new(entry.verified(Level::Full, etag)));
-                }
-                Verdict::Mismatch => {
-                    tracing::error!(blob = %key.id, "a node in this cluster attested data that does not match the blob ID");
-                    shared.metrics.false_attestations.inc();
-                    upstream.inspect(|upstream| upstream.lied(&key.id));
-                    shared.cache.remove(&key);
-                    shared.cache.disk().inspect(|disk| disk.discard(Object::blob(key.id)));
-                    shared.notes.iter().for_each(|notes| notes.forget(&key.id));
-                    if let Some(redis) = &shared.redis {
-                        let _removed = redis.remove(&key.id).await;
-                    }
-                }
-                Verdict::Skipped | Verdict::Late(_) | Verdict::Busy => {}
-            }
-        };
-        let shutdown = self.shared.shutdown.clone();
-        self.shared.tasks.spawn(shutdown.run_until_cancelled_owned(work));
     }
 }

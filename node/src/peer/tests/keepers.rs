@@ -7,10 +7,14 @@ use tempfile::TempDir;
 use tokio::{net::TcpListener, time::Instant};
 use tokio_util::sync::CancellationToken;
 use wcdn_types::{BlobId, ByteSize, ContentId, Span, pb::edge::v1 as edge};
+use wcdn_walrus::{
+    blob_id,
+    quilt::{self, NewPatch, Tags},
+};
 
 use super::{
     origin::Origin,
-    scene::{KEY, Scene, at, blob, member, without_timeouts},
+    scene::{KEY, Scene, at, blob, encoding, member, without_timeouts},
 };
 use crate::{
     cache::disk::Object,
@@ -25,6 +29,8 @@ use crate::{
     },
     peer::{attestation::Voucher, tls},
     peer_server::{Server, serve},
+    quilt::{QuiltReadContext, Quilts},
+    storage_nodes::StorageNodes,
     warm_index::{
         WarmBlob, WarmIndex,
         tests::{listing, open_writer},
@@ -94,6 +100,10 @@ struct Region {
 impl Region {
     async fn start() -> Self {
         let (id, body) = blob(1, 10_000);
+        Box::pin(Self::with_blob(id, body)).await
+    }
+
+    async fn with_blob(id: BlobId, body: Bytes) -> Self {
         // The listed size of a quilt can be an estimate.
         let blob =
             WarmBlob { id, vault: "vault".into(), size: 9_000, owner_key: 1, is_quilt: true };
@@ -230,4 +240,56 @@ async fn a_warm_blob_survives_eviction_right_after_a_restart() {
     assert!(!disk.contains_any(other(1)));
     assert!(disk.contains(Object::blob(blob.id), 0..body.len() as u64));
     assert!(restarted.origin.asked.lock().is_empty());
+}
+
+#[tokio::test]
+async fn files_of_a_warm_quilt_are_rechecked_within_the_region() {
+    let data = Bytes::from(vec![7_u8; 5_000]);
+    let digest = blake3::hash(&data);
+    let files = vec![NewPatch { identifier: "a".to_owned(), tags: Tags::new(), data }];
+    let built = quilt::build(encoding(), files).unwrap();
+    let id = blob_id(encoding(), std::slice::from_ref(&built.blob)).unwrap();
+    let file = built.index.patches()[0].id(id);
+    let region = Box::pin(Region::with_blob(id, built.blob)).await;
+    let scene = &region.empty.scene;
+    let runtime = (scene.tasks.clone(), CancellationToken::new());
+    let quilts = Quilts::new(QuiltReadContext {
+        encoding: encoding(),
+        cache: Arc::clone(&scene.cache),
+        fills: scene.fills.clone(),
+        storage_nodes: StorageNodes::new(
+            Vec::new(),
+            encoding(),
+            &scene.metrics.verify.proof,
+            runtime,
+        ),
+        metrics: Arc::clone(&scene.metrics.verify),
+        cores: QuiltReadContext::new_cpu_semaphore(),
+    });
+    let keeper = scene.peers.keepers(&id).pop().unwrap();
+    let checks = scene.checks("match");
+
+    quilts.recheck(file, digest, &keeper).await;
+    assert_eq!(scene.metrics.fill.false_attestations.get(), 0);
+    quilts.recheck(file, blake3::hash(b"damaged"), &keeper).await;
+    assert_eq!(scene.metrics.fill.false_attestations.get(), 1);
+    assert_eq!(scene.checks("match"), checks + 1, "the ID is computed once");
+    assert_eq!(region.origin_requests(), 1);
+}
+
+#[tokio::test]
+async fn a_recheck_neither_uses_nor_caches_a_damaged_copy() {
+    let region = Box::pin(Region::start()).await;
+    let Region { blob, body, full, empty, .. } = &region;
+    let key = Key { id: blob.id, part: Part::Whole };
+    let intact = full.scene.get(blob.id).await.unwrap().entry;
+    let memory = full.scene.cache.reserve(entry::cost(body.len() as u64)).unwrap();
+    let zeros = vec![Bytes::from(vec![0_u8; body.len()])];
+    let damaged = Entry::new(intact.record().clone(), intact.etag().clone(), zeros, memory);
+    full.scene.cache.memory().remove(&key);
+    full.scene.cache.admit(key, Arc::new(damaged));
+
+    assert!(empty.scene.fills.verified_warm_copy(blob.id).await.is_none());
+    assert_eq!(empty.scene.checks("mismatch"), 1);
+    assert!(empty.scene.cache.memory().get(&key).is_none());
 }

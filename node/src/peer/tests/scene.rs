@@ -64,7 +64,7 @@ pub(super) fn at(epoch: u64, seq: u64) -> Position {
     Position { epoch, seq }
 }
 
-fn encoding() -> Encoding {
+pub(super) fn encoding() -> Encoding {
     Encoding::new(10).unwrap()
 }
 
