@@ -172,7 +172,10 @@ impl Peer {
         let opened = Arc::clone(&self).head(&ask, priority).await;
         match &opened {
             Ok(_) => {
-                self.context.hedging.lock().head(asked.elapsed());
+                // The peer does not hedge a background fill, so its latency would delay the hedges of viewers.
+                if priority == Priority::Viewer {
+                    self.context.hedging.lock().head(asked.elapsed());
+                }
                 self.context.metrics.request("found");
             }
             Err(error) => {

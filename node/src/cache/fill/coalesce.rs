@@ -56,7 +56,7 @@ impl Fills {
     }
 
     /// Like [`Self::obtain`] for a whole body that no viewer waits for.
-    pub(super) async fn obtain_in_background(
+    pub(crate) async fn obtain_in_background(
         &self,
         key: Key,
         total: Option<u64>,

@@ -185,6 +185,19 @@ impl Task {
         }
     }
 
+    /// Repeats the request to `peer` when a viewer joins this background fill, so that the peer starts to hedge too.
+    pub(super) async fn forward_viewer_priority(&self, peer: &Arc<Peer>) {
+        if self.fill.viewer_joined.is_cancelled() {
+            return;
+        }
+        self.fill.viewer_joined.cancelled().await;
+        if self.asked.get().is_none() && !self.is_from_region() {
+            let got = self.fill.state.borrow().got;
+            // The first request still supplies the body.
+            drop(Box::pin(self.ask(Arc::clone(peer), got)).await);
+        }
+    }
+
     pub(super) async fn ask(&self, peer: Arc<Peer>, got: u64) -> Opened {
         let (log, key) = (self.shared.cache.log(), self.fill.key);
         let least = log.removed.least(&key.id).max(self.least);

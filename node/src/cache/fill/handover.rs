@@ -28,6 +28,7 @@ impl Task {
         let fills = Fills { shared: Arc::clone(&self.shared), way: self.way.clone() };
         let slice = FillRequest {
             min_position: self.least,
+            priority: self.fill.priority(),
             ..FillRequest::for_viewer(key, Some(total), &self.way)
         };
         let handover = Handover { request, position: self.token() };

@@ -3,7 +3,7 @@
 use std::{future::ready, sync::Arc};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout_at};
 
 use super::{failover::Failover, task::Task};
 use crate::origin::{
@@ -91,12 +91,14 @@ impl Task {
         // From then on it may be reading a large blob, or be silent: another is asked, as if it had failed.
         let late = pool.fetch().head_timeout.duration();
         let patience = pool.patience().unwrap_or(late).min(late);
-        if let Ok(opened) = timeout(patience, head(first)).await {
+        let late_at = Instant::now() + late;
+        let early = Box::pin(self.until_hedge_is_due(patience, head(first)));
+        if let Ok(Some(opened)) = timeout_at(late_at, early).await {
             return opened;
         }
-        if patience < late
+        if Instant::now() < late_at
             && !pool.may_hedge()
-            && let Ok(opened) = timeout(late - patience, head(first)).await
+            && let Ok(opened) = timeout_at(late_at, head(first)).await
         {
             return opened;
         }

@@ -28,11 +28,13 @@ impl Task {
     /// Serves seeks from `peer` until the fill turns to origins. Never completes.
     pub(super) async fn serve_seeks_from(&self, peer: Arc<Peer>) -> Infallible {
         let has_rows = matches!(self.fill.key.part, Part::Whole | Part::Slice(_));
-        if has_rows && self.shared.limits.proves_rows {
-            let work =
-                async { tokio::join!(self.follow_seeks(&peer), self.request_hashes_early()) };
-            self.fill.by_itself.run_until_cancelled(work).await;
-        }
+        let seeks = async {
+            if has_rows && self.shared.limits.proves_rows {
+                tokio::join!(self.follow_seeks(&peer), self.request_hashes_early());
+            }
+        };
+        let work = async { tokio::join!(seeks, self.forward_viewer_priority(&peer)) };
+        self.fill.by_itself.run_until_cancelled(Box::pin(work)).await;
         pending().await
     }
 

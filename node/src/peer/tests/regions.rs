@@ -14,12 +14,15 @@ use tokio::{
     net::TcpListener,
     time::{interval, timeout},
 };
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::{
+    sync::{CancellationToken, DropGuard},
+    task::TaskTracker,
+};
 use wcdn_types::{BlobId, ByteSize, ContentId, Position, Span};
 
 use super::{
     origin::Origin,
-    scene::{KEY, PATIENCE, Scene, at, blob, without_timeouts},
+    scene::{FakePeer, KEY, PATIENCE, Reply, Scene, at, blob, without_timeouts},
 };
 use crate::{
     cache::{disk::Object, fill::prefetch::Prefetcher},
@@ -308,4 +311,32 @@ async fn the_listener_rejects_the_other_requests_of_the_peer_port() {
     let error = listener.open(ask).await.unwrap_err();
     assert!(matches!(error, PeerError::Refused(Refusal::Malformed)), "{error}");
     assert_eq!(far.fetches(), 0);
+}
+
+#[tokio::test]
+async fn the_owner_is_notified_when_a_viewer_joins_a_background_fill() {
+    let (id, body) = blob(1, 10_000);
+    let owner = FakePeer::start(&TaskTracker::new(), |_| Reply::Nothing).await;
+    let (edge, origin) = Scene::with(&id, body, owner.address, |config| {
+        without_timeouts(config);
+        config.fetch.hedge = 0.0;
+    })
+    .await;
+    let (client, _) = tls::configs(&KEY, None).unwrap();
+    let metrics = Arc::<PeerMetrics>::default();
+    let shutdown = CancellationToken::new();
+    edge.fills.set_regions(Regions::start(&edge.config, client, &metrics, &edge.tasks, &shutdown));
+    let key = Key { id, part: Part::Whole };
+    let account = edge.account();
+    let background = Box::pin(edge.fills.obtain_in_background(key, None, &account, PATIENCE));
+    let viewer = async {
+        until(|| owner.asked.lock().len() == 1).await;
+        let _joined = edge.fills.join(key, None, &account).unwrap();
+        until(|| owner.asked.lock().len() == 2).await;
+    };
+    tokio::select! {
+        ended = background => panic!("the fill ended: {ended:?}"),
+        () = viewer => {}
+    }
+    assert!(origin.asked.lock().is_empty());
 }
