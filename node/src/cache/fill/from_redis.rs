@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cache::redis::{FIND_COST, Found},
     content::Source,
-    entry::{self, Entry, Level, Part, Record, SLICE, budget::Reservation},
+    entry::{self, Entry, Part, Record, SLICE, budget::Reservation},
     origin::{
         Origin,
         attempt::{AttemptError, ByteRange},
