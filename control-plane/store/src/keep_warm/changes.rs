@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use super::{
     admission::{FileState, Ledger},
     rows,
-    vault::{WarmVault, effective_setting},
+    vault::{DEFERRED_OFFSET, WarmVault, effective_setting},
 };
 use crate::{ROWS, StoreError, Tx, db::statement::Statement, now_ms, sql};
 
@@ -54,7 +54,7 @@ pub(super) async fn queue(tx: &mut Tx, ids: Option<&[String]>) -> Result<(), Sto
     let mut insert = Statement::new(tx, "INSERT INTO warm_vaults (vault, due_ms) SELECT v.id, ");
     insert.bind(now).push(concat!(" FROM vaults v WHERE ", effective_setting!(), " <> '!'"));
     let mut update = Statement::new(tx, "UPDATE warm_vaults SET due_ms = ");
-    update.bind(now).push(" WHERE (due_ms = 0 OR due_ms > ").bind(now).push(")");
+    update.bind(now).push(" WHERE (due_ms = 0 OR due_ms > ").bind(DEFERRED_OFFSET).push(")");
     if let Some(ids) = ids {
         insert.push(" AND v.id IN ").list(ids);
         update.push(" AND vault IN ").list(ids);

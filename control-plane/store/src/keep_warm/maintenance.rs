@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     changes::{self, Resend},
     model::{KeepWarm, WarmDefaults},
-    vault::{Scan, WarmVault},
+    vault::{DEFERRED_OFFSET, Scan, WarmVault},
 };
 use crate::{
     Commit, Store, StoreError, Tx,
@@ -19,7 +19,7 @@ const STEP_FILES: u16 = 250;
 /// How long removals stay in the feed. An edge that is away for longer lists the whole set again.
 const REMOVAL_RETENTION_MS: u64 = 24 * 3_600_000;
 
-/// Interval between checks of a vault whose reduction is deferred. Its `due_ms` is in the future meanwhile.
+/// Interval between checks of a vault whose reduction is deferred.
 pub(super) const RECHECK_INTERVAL_MS: u64 = 5 * 60_000;
 
 /// When a vault needs its next step.
@@ -70,7 +70,8 @@ impl Store {
              OR (SELECT MIN(changed_ms) FROM warm_blobs WHERE files = 0) < $1)"
         ));
         let select = select.bind(sql(now_ms.saturating_sub(REMOVAL_RETENTION_MS)));
-        Ok(select.bind(sql(now_ms)).fetch_optional(&self.readers).await?.is_some())
+        let select = select.bind(DEFERRED_OFFSET + sql(now_ms));
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
     }
 
     /// Updates one batch of the vault that has waited longest, and prunes old removals.
@@ -81,11 +82,14 @@ impl Store {
                 "SELECT vault FROM warm_vaults WHERE due_ms > 0 AND due_ms <= $1 \
                  ORDER BY due_ms LIMIT 1",
             );
-            let next: Option<String> = select.bind(sql(now_ms)).fetch_optional(&mut *tx).await?;
+            let select = select.bind(DEFERRED_OFFSET + sql(now_ms));
+            let next: Option<String> = select.fetch_optional(&mut *tx).await?;
             if let Some(id) = next {
                 let due_ms = match Box::pin(advance_vault(&mut tx, &id)).await? {
                     NextStep::Now => sql(now_ms),
-                    NextStep::AfterRecheckInterval => sql(now_ms + RECHECK_INTERVAL_MS),
+                    NextStep::AfterRecheckInterval => {
+                        DEFERRED_OFFSET + sql(now_ms + RECHECK_INTERVAL_MS)
+                    }
                     NextStep::WhenQueued => 0,
                 };
                 let update = sqlx::query("UPDATE warm_vaults SET due_ms = $1 WHERE vault = $2");

@@ -5,20 +5,17 @@ use wcdn_proto::pb::edge::v1::Restriction;
 
 use super::{
     model::{KeepWarm, ListedWarmVault, WarmSummary},
-    vault::{effective_setting, owner_columns},
+    vault::{DEFERRED_OFFSET, effective_setting, owner_columns},
 };
 use crate::{
     Commit, Rollback, Store, StoreError,
     audit::{self, author::Author, model::AuditAction},
     db::{row::from_row, states::with_states},
     files::names,
-    now_ms, number, sql,
+    number,
     tenants::restriction::{decode_restriction, restriction_of_vault},
     vaults::{VaultRefused, audit_detail, audit_entry, load_and_lock, model::VaultId},
 };
-
-/// A vault that is due further ahead than this has a deferred reduction. The margin allows for clock skew between control planes.
-const DEFERRAL_MARGIN_MS: u64 = 5_000;
 
 from_row! {
     struct SummaryRow {
@@ -79,7 +76,7 @@ impl Store {
              FROM warm_vaults WHERE regions <> '!' \
              ORDER BY is_deferred DESC, rejected_bytes DESC, used_bytes DESC, vault LIMIT $2",
         );
-        let select = select.bind(sql(now_ms() + DEFERRAL_MARGIN_MS)).bind(i64::from(limit));
+        let select = select.bind(DEFERRED_OFFSET).bind(i64::from(limit));
         let rows: Vec<(String, i64)> = select.fetch_all(&self.readers).await?;
         let vaults = rows.into_iter().map(|(id, is_deferred)| ListedWarmVault {
             id,
@@ -107,7 +104,7 @@ impl Store {
              FROM vaults v CROSS JOIN warm_head h LEFT JOIN warm_vaults w ON w.vault = v.id \
              WHERE v.id = $1 AND h.one = 1"
         )));
-        let select = select.bind(id.as_str()).bind(sql(now_ms() + DEFERRAL_MARGIN_MS));
+        let select = select.bind(id.as_str()).bind(DEFERRED_OFFSET);
         let row: Option<SummaryRow> = select.fetch_optional(&self.readers).await?;
         Ok(row.map(|row| WarmSummary {
             setting: KeepWarm::decode(&row.setting),

@@ -31,6 +31,7 @@ on_both!(
     a_repacked_quilt_counts_once_and_stays_after_a_lapse,
     a_gap_in_the_feed_makes_edges_list_the_set_again,
     a_deleted_vault_leaves_no_rows,
+    work_queued_by_a_fast_clock_runs_at_once,
     last_copies_stay_warm_through_every_reduction,
     a_deferred_reduction_applies_once_no_warm_file_is_at_risk,
     a_quilt_of_unknown_length_is_charged_in_full_once_it_is_measured,
@@ -290,6 +291,16 @@ async fn a_deferred_reduction_applies_once_no_warm_file_is_at_risk(on: Backend) 
         }
         assert_eq!(edge.counts(store).await, (0, 0), "{release}");
     }
+}
+
+async fn work_queued_by_a_fast_clock_runs_at_once(on: Backend) {
+    let scene = Scene::new(on, 1, 1 << 30).await;
+    let store = &scene.store;
+    store.run("UPDATE warm_vaults SET due_ms = 9000000000000").await;
+    assert!(scene.summary().await.is_updating);
+    assert!(!store.list_warm_vaults(1).await.unwrap()[0].is_reduction_deferred);
+    settle(store).await;
+    assert!(!scene.summary().await.is_updating);
 }
 
 async fn a_gap_in_the_feed_makes_edges_list_the_set_again(on: Backend) {

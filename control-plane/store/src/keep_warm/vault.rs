@@ -13,6 +13,10 @@ use crate::{
 /// Number of a site's most recent fallback deploys whose assets stay warm. A fallback manifest draws on no more.
 const WARM_FALLBACK_DEPLOYS: i64 = 10;
 
+/// Offset that marks a `due_ms` as the time of a deferred reduction's next check. Smaller values only order the queue,
+/// so clock skew between control planes cannot delay other work.
+pub(super) const DEFERRED_OFFSET: i64 = 1 << 60;
+
 /// SQL for the setting of the vault `v`, after the default is applied.
 macro_rules! effective_setting {
     () => {
@@ -187,14 +191,15 @@ impl WarmVault {
     /// Queues the owner's vaults with rejected files that may fit now, or with fallback assets that must be evicted.
     pub(super) async fn queue_rebalance_of_owner(&self, tx: &mut Tx) -> Result<(), StoreError> {
         let update = sqlx::query(with_states!(
-            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND (due_ms = 0 OR due_ms > $1) \
+            "UPDATE warm_vaults SET due_ms = $1 WHERE owner = $2 AND (due_ms = 0 OR due_ms > $3) \
              AND (rejected_bytes > 0 OR (SELECT f.state FROM warm_files f \
              WHERE f.vault = warm_vaults.vault AND f.state = CASE WHEN EXISTS \
              (SELECT 1 FROM warm_vaults o WHERE o.owner = $2 AND o.rejected_bytes > 0) \
              THEN {warm.admitted_fallback} ELSE {warm.rejected_fallback} END \
              ORDER BY f.blob LIMIT 1) IS NOT NULL)"
         ));
-        update.bind(sql(now_ms())).bind(&self.owner).execute(&mut **tx).await?;
+        let update = update.bind(sql(now_ms())).bind(&self.owner).bind(DEFERRED_OFFSET);
+        update.execute(&mut **tx).await?;
         Ok(())
     }
 }
