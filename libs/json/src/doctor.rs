@@ -32,7 +32,7 @@ pub struct Diagnosis {
 struct Check {
     /// The kind of check, such as `read`, `certificate` or `drain`.
     name: String,
-    /// The edge, region or origin that was checked, or null if the check applies to the whole deployment.
+    /// The edge, region, origin or vault that was checked, or null if the check applies to the whole deployment.
     subject: Option<String>,
     status: CheckStatus,
     /// Description of the check's result.

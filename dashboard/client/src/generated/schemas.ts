@@ -355,7 +355,7 @@ export type Check = {
   /** Suggested fix for the operator. Null if the check passed. */
   nextStep?: string | null;
   status: CheckStatus;
-  /** The edge, region or origin that was checked, or null if the check applies to the whole deployment. */
+  /** The edge, region, origin or vault that was checked, or null if the check applies to the whole deployment. */
   subject?: string | null;
 };
 

@@ -654,7 +654,7 @@ class Check(TypedDict):
     """Suggested fix for the operator. Null if the check passed."""
     status: CheckStatus
     subject: NotRequired[str | None]
-    """The edge, region or origin that was checked, or null if the check applies to the whole deployment."""
+    """The edge, region, origin or vault that was checked, or null if the check applies to the whole deployment."""
 
 
 CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
