@@ -22,6 +22,7 @@ mod renewals;
 mod self_tests;
 mod storage_nodes;
 mod wallets;
+mod warm_vaults;
 
 use std::path::PathBuf;
 
@@ -109,6 +110,7 @@ impl Doctor {
             quilts,
             full_nodes,
             renewals,
+            warm_vaults,
         ) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(
@@ -126,6 +128,7 @@ impl Doctor {
             Box::pin(quilts::check(store)),
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
+            Box::pin(warm_vaults::check(store, nodes)),
         );
         let (event_log, drains, master_keys, backups, blob_urls) = tokio::join!(
             Box::pin(event_log::check(store)),
@@ -151,6 +154,7 @@ impl Doctor {
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
+        checks.extend(warm_vaults);
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(global_check);
         checks.extend(urls.checks);
