@@ -34,6 +34,7 @@ async fn a_variant_has_its_own_headers_and_follows_purge_block_and_deletion() {
         assert!(reply.header("cache-status").contains("detail=resized"));
         assert!(reply.header("etag").starts_with("W/"));
     }
+    assert_eq!(fleet.get(&format!("{path}&v=fil_1.2")).await.body, miss.body);
     assert_eq!(get_with(path, "if-none-match", miss.header("etag")).await.status, 304);
     assert_eq!(
         get_with("/cdn/n/plain/a.jpg", "if-none-match", miss.header("etag")).await.body,
@@ -72,6 +73,12 @@ async fn signed_and_site_urls_resize_only_with_access_and_the_setting() {
     let signed =
         fleet.get(&format!("{}?width=64&format=png", link["path"].as_str().unwrap())).await;
     assert_eq!(png_size(&signed), [64, 48]);
+    // The dashboard signs a whole vault, and adds `v` to bypass the browser's cache.
+    let request = json!({"vault": file["vaultId"], "path": ""}).to_string();
+    let folder = rest.ask(Method::POST, "/links", JSON, request).await.json();
+    let preview = format!("{}a.jpg?v=fil_1.2", folder["path"].as_str().unwrap());
+    assert_eq!(fleet.get(&preview).await.body, PHOTO);
+    assert_eq!(fleet.get(&format!("{preview}&width=64&format=png")).await.body, signed.body);
     assert!(signed.header("cache-control").contains("private"));
     assert!(!signed.header("etag").contains(file["blobId"].as_str().unwrap()));
     assert_eq!(fleet.get("/cdn/n/mine/a.jpg?width=64&format=png").await.status, 401);

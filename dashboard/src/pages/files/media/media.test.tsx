@@ -1,7 +1,8 @@
-import { fireEvent, screen, waitFor } from "@testing-library/react";
+import { act, fireEvent, screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import type { File, Vault } from "@wcdn/client";
 import { expect, it, vi } from "vitest";
+import { queryClient } from "@/api/queries";
 import { mockFile, vault } from "@/demo/fixtures";
 import { visitPage } from "@/demo/visit";
 
@@ -29,6 +30,14 @@ it("signs one URL for all thumbnails of a private vault", async () => {
   await waitFor(() => expect(sources()).toHaveLength(2));
   expect(sources()).toContain(`${SIGNED}a%20%231.jpg?v=${photo.id}.1&width=64&format=auto`);
   expect(createLink).toHaveBeenCalledOnce();
+});
+
+it("keeps signed URLs when the page refreshes its data", async () => {
+  const createLink = await visit({ access: "private", resizeImages: true }, photo);
+  await waitFor(() => expect(sources()).toHaveLength(3));
+  createLink.mockClear();
+  await act(() => queryClient.invalidateQueries());
+  expect(createLink).not.toHaveBeenCalled();
 });
 
 it("loads a full-size image only on request", async () => {

@@ -38,8 +38,10 @@ export function useMediaUrl(file: File, vault: Vault, { scope, width }: Options)
     queryKey: ["createLink", body],
     queryFn: () => callApi("createLink", { body }),
     enabled: !isPublic,
-    // A preview starts with the full hour, and keeps its URL so that a video does not restart.
-    staleTime: scope === "file" ? Number.POSITIVE_INFINITY : SIGNED_URL_REUSE_MS,
+    // Returning to the tab refetches all but static queries, and a new URL restarts a video.
+    staleTime: ({ state }) =>
+      scope === "file" || Date.now() - state.dataUpdatedAt < SIGNED_URL_REUSE_MS ? "static" : 0,
+    // A preview starts with the full hour.
     gcTime: scope === "file" ? 0 : SIGNED_URL_REUSE_MS,
     retryOnMount: false,
   });
