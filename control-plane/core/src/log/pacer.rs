@@ -35,7 +35,9 @@ pub(super) struct BulkWorkPacer {
 impl BulkWorkPacer {
     /// Takes note of changes that any control plane has committed.
     pub(super) fn observe_changes(&self, changes: &[CommittedChange]) {
-        let is_routine = |kind: &str| matches!(kind, "certify" | "names" | "file.delete");
+        let is_routine = |kind: &str| {
+            matches!(kind, "certify" | "names" | "file.delete" | "file.delete_version")
+        };
         if changes.iter().any(|change| !is_routine(&change.kind)) {
             *self.last_urgent.lock() = Some(Instant::now());
         }
