@@ -6,3 +6,5 @@ mod serving;
 mod storage;
 #[path = "split_files/support.rs"]
 mod support;
+#[path = "split_files/version_deletion.rs"]
+mod version_deletion;
