@@ -289,6 +289,7 @@ controlPlane:
   # -- Ingress for the REST API and the dashboard. Requires `controlPlane.config.proxy.trusted` and
   # `networkPolicy.controlPlaneFrom`. For the nginx ingress controller, the chart disables the upload size limit and buffering.
   # For other ingress controllers, add annotations that disable the upload size limit and buffering.
+  # With `tlsSecret`, `config.uploads.public_url` defaults to the first host that is not a wildcard.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
   # -- Gateway API routes to the control plane, as an alternative to `controlPlane.ingress`. Requires
   # `controlPlane.config.proxy.trusted` and `networkPolicy.controlPlaneFrom`. `grpcHostnames` must differ from `hostnames`. If

@@ -72,6 +72,23 @@ fn edge_url_is_derived_from_the_tls_or_ingress_host() {
     assert_eq!(url(&named).unwrap(), "https://d.example");
 }
 
+#[test]
+fn upload_urls_default_to_the_host_of_an_ingress_with_tls() {
+    let values = helm::file("wcdn/ci/uploads-values.yaml");
+    for (setting, expected) in [
+        ("ingress.hosts={*.a.example,b.example,c.example}", Some("https://b.example")),
+        ("config.uploads.public_url=https://d.example", Some("https://d.example")),
+        ("ingress.tlsSecret=", None),
+    ] {
+        let set = format!("--set=controlPlane.{setting}");
+        let release = Release::with(&["--values", values.to_str().unwrap(), set.as_str()]);
+        let programs = programs(&release);
+        let plane = programs.iter().find(|one| one.image == "wcdn-control-plane").unwrap();
+        let config: Table = plane.config().parse().unwrap();
+        assert_eq!(config["uploads"].get("public_url").and_then(|url| url.as_str()), expected);
+    }
+}
+
 /// It costs money there.
 #[test]
 fn the_test_stores_a_file_only_where_there_is_a_publisher() {

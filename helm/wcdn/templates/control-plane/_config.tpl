@@ -104,6 +104,12 @@
 {{- $_ := set $uploads "max_spool" (printf "%d MiB" $room) -}}
 {{- if lt $room 100 }}{{ $_ := set $uploads "max_file" (printf "%d MiB" $room) }}{{ end -}}
 {{- end -}}
+{{- /* Without tlsSecret the scheme is unknown, and an upload URL is a credential. */ -}}
+{{- if and $values.ingress.enabled $values.ingress.tlsSecret -}}
+{{- range $values.ingress.hosts -}}
+{{- if not (or $uploads.public_url (contains "*" .)) }}{{ $_ := set $uploads "public_url" (print "https://" .) }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- $splits := include "wcdn.controlPlane.partSize" . -}}
 {{- if .Values.scanner.enabled -}}
 {{- /* The scanner receives whole files, and is sized for max_file. */ -}}
