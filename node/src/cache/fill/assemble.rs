@@ -23,7 +23,7 @@ use crate::{
         Origin,
         attempt::{AttemptError, ByteRange},
     },
-    peer::{attestation::Attestation, error::PeerError, wire::Priority},
+    peer::{attestation::Attestation, error::PeerError},
     storage_nodes::PendingHashes,
 };
 
@@ -135,7 +135,7 @@ impl Task {
         let pending_hashes = pending_hashes.flatten().filter(|_| wanted.may_split);
         let is_parallel = |hashes: &Arc<SliverHashes>| self.is_parallel(hashes.length());
         if let Some(hashes) = pending_hashes.and_then(PendingHashes::now).filter(is_parallel)
-            && !self.prefers_one_request(&wanted, hashes.length())
+            && !self.starts_with_whole_blob(&wanted, hashes.length())
         {
             return Err(Stop::Ranges(hashes, self.handed_over.lock().take()));
         }
@@ -176,10 +176,8 @@ impl Task {
 
     /// Returns whether to request the whole blob although ranges could start now. Unlike a range, that request succeeds
     /// while some storage nodes are silent.
-    fn prefers_one_request(&self, wanted: &Wanted, total: u64) -> bool {
-        self.fill.priority() == Priority::Background
-            && wanted.range.is_none()
-            && total <= self.shared.limits.whole
+    fn starts_with_whole_blob(&self, wanted: &Wanted, total: u64) -> bool {
+        wanted.range.is_none() && total <= self.shared.limits.whole
     }
 
     /// Notes what somebody did wrong; stops when no other could do better.

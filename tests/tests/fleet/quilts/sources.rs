@@ -62,6 +62,14 @@ async fn a_file_with_silent_columns_is_hedged_with_the_whole_quilt() {
     fleet.fault_all(json!({"dead_rows": 1.0})).await;
     assert_eq!(source_of(&fleet, 0, quilt, "b").await, "walrus");
     assert_eq!(source_of(&fleet, 0, quilt, "c").await, "memory");
+
+    // No range can succeed, so these bytes show that the edge requested the whole quilt.
+    let mut sent = 0;
+    for aggregator in 0..3 {
+        let stats = fleet.client.get(&format!("{}/_stats", fleet.aggregator(aggregator))).await;
+        sent += stats.json()["body_bytes"].as_u64().unwrap();
+    }
+    assert!(sent > 1_000_000, "aggregators sent {sent} bytes");
 }
 
 #[tokio::test]
