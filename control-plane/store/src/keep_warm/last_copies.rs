@@ -7,7 +7,7 @@ use crate::{
     publishing::epoch::saved_clock,
 };
 
-/// Returns whether a vault renews, and has a current warm file that has expired and that an edge may still hold.
+/// Returns whether a vault renews, and has a warm file that has expired and that an edge may still hold.
 ///
 /// As for purges, the estimated epoch counts, because no row is marked as expired while the epoch cannot be confirmed.
 pub(super) async fn has_last_copies(tx: &mut Tx, vault: &str) -> Result<bool, StoreError> {
@@ -34,15 +34,16 @@ pub(super) async fn has_last_copies(tx: &mut Tx, vault: &str) -> Result<bool, St
     Ok(false)
 }
 
-/// Starts a statement that selects the rows `b` that a vault's current warm files use.
+/// Starts a statement that selects the rows `b` that a vault's files use and whose blobs it keeps warm.
 fn select_warm_rows(tx: &Tx, vault: &str) -> Statement {
     let mut select = Statement::new(tx, "SELECT b.end_epoch FROM blobs b WHERE ");
-    select.push(with_states!(
+    // The blob identifies the copy, because a file that was just renamed has no warm entry yet.
+    select.push(
         "(SELECT 1 FROM versions r WHERE r.blob = b.id AND \
-         (SELECT w.state = {warm.admitted} AND w.blob = SUBSTR(b.content, 1, 32) \
-         FROM files f CROSS JOIN warm_files w \
-         WHERE f.id = r.file AND w.vault = f.vault AND w.name = f.name AND f.vault = "
-    ));
+         (SELECT w.files > 0 AND f.trashed_at_ms = 0 FROM files f CROSS JOIN warm_blobs w \
+         WHERE f.id = r.file AND w.vault = f.vault AND w.blob = SUBSTR(b.content, 1, 32) \
+         AND f.vault = ",
+    );
     select.bind(vault).push(") LIMIT 1) = 1");
     select
 }
