@@ -5,7 +5,10 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::{
+    sync::RwLock,
+    time::{Instant, sleep},
+};
 use wcdn_disk::{State, WriteError};
 use wcdn_types::{BlobId, ByteSize, ContentId};
 
@@ -28,6 +31,8 @@ pub(super) struct PinStorage {
     cache: Arc<Cache>,
     prefetcher: Prefetcher,
     ledger: Mutex<Ledger>,
+    /// Held shared by every step that may be inspecting the disk for a stored copy.
+    inspections: RwLock<()>,
     catch_up_deadline: Instant,
 }
 
@@ -74,7 +79,13 @@ impl DiskHealth {
 impl PinStorage {
     pub(super) fn new(cache: Arc<Cache>, prefetcher: Prefetcher) -> Self {
         let catch_up_deadline = Instant::now() + CATCH_UP_TIMEOUT;
-        Self { cache, prefetcher, ledger: Mutex::default(), catch_up_deadline }
+        Self {
+            cache,
+            prefetcher,
+            ledger: Mutex::default(),
+            inspections: RwLock::default(),
+            catch_up_deadline,
+        }
     }
 
     /// Starts keeping a pin.
@@ -119,6 +130,7 @@ impl PinStorage {
 
     /// Performs the next step for a pin.
     pub(super) async fn step(&self, id: BlobId) -> Step {
+        let inspection = self.inspections.read().await;
         self.wait_for_disk().await;
         // After a restart, blobs that are already stored get their space before any other pin does.
         if let Some(disk) = self.disk_for(&id)
@@ -131,6 +143,9 @@ impl PinStorage {
             }
             return Step::Continue(String::new());
         }
+        drop(inspection);
+        // An origin can respond sooner than a busy disk, so wait for the inspections of other pins.
+        drop(self.inspections.write().await);
         let length = self.ledger.lock().length(&id);
         match length {
             Some(total) if total > self.prefetcher.whole() => self.store_slice(id, total).await,

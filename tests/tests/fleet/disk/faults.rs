@@ -3,7 +3,7 @@
 use std::{env, path::Path, process::Command, time::Duration};
 
 use wcdn_dev::faulty_disk::{Fault, FaultyDisk};
-use wcdn_proto::Span;
+use wcdn_proto::{ByteSize, Span, pb::admin::v1::PinState};
 use wcdn_tests::{deploy::told, eventually};
 
 use super::process::{Blob, DiskProcess};
@@ -103,4 +103,42 @@ async fn a_full_disk_is_bypassed_until_it_has_space() {
 
     drop(node);
     assert_eq!(told(Command::new("umount").arg(directory.path()).output().unwrap()), "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk() {
+    if !enter_mount_namespace("a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let disk = FaultyDisk::mount(directory.path()).unwrap();
+    let node = DiskProcess::start(disk.path(), |it| it.cache.disk.size = ByteSize::mib(16)).await;
+    // The disk is dropped first, because the edge cannot be reaped during slow I/O.
+    let (mut node, disk) = (node, disk);
+    node.wait_for_state("ready").await;
+    let operator = node.fleet.operator();
+    operator.sees(1).await;
+    // Either blob fits, but not both.
+    let stored = node.store(1, 7_000_000).await;
+    let waiting = node.store(2, 6_000_000).await;
+    operator.hold(&[stored.id]).await;
+    operator.pin(&[waiting.id]).await;
+    operator.settled_pins(&[waiting.id]).await;
+    assert_eq!(operator.standing(&waiting.id).await.state(), PinState::OverBudget);
+
+    node.restart().await;
+    disk.set(Fault::Slow(Duration::from_secs(1)));
+    eventually("one pin is over the budget", || async {
+        node.edge.metric("wcdn_pins", "over_budget").await == 1.0
+    })
+    .await;
+    eventually("the other pin is held", || async {
+        node.edge.metric("wcdn_pins", "held").await == 1.0
+    })
+    .await;
+    disk.set(Fault::None);
+    operator.settled_pins(&[stored.id, waiting.id]).await;
+    assert_eq!(operator.standing(&waiting.id).await.state(), PinState::OverBudget);
+    node.assert_on_disk(&stored).await;
 }
