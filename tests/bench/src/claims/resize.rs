@@ -76,7 +76,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         let rounds = rounds * PHOTOS.len() / sources.len();
         for output in &OUTPUTS {
             let case = format!("{source} to {}", output.name);
-            let ours = cpu::pinned_to(0, || worker_millis(folder, &sources, output, rounds))?;
+            let ours = cpu::pinned_to(0, || worker_millis(&sources, output, rounds))?;
             let our_score = score(folder, &sources, output)?;
             let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, output, rounds))?;
             let what = format!("{case}: CPU time, relative to libvips");
@@ -115,12 +115,7 @@ fn prepare(folder: &Path) -> anyhow::Result<()> {
 }
 
 /// Writes the worker's thumbnails. Returns the CPU time per photo, including the edge's side of the pipes.
-fn worker_millis(
-    folder: &Path,
-    sources: &[PathBuf],
-    output: &Output,
-    rounds: usize,
-) -> anyhow::Result<f64> {
+fn worker_millis(sources: &[PathBuf], output: &Output, rounds: usize) -> anyhow::Result<f64> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let pool = Pool::new(Some(process::sibling("wcdn-image")?), Limits::default());
     let job = Job { width: WIDTH, target: output.target };
