@@ -114,11 +114,15 @@ impl VariantStore {
             if file.encryption.is_some() { ImageSource::Decrypted } else { ImageSource::Upload };
         let key = ItemKey::resized(&upload, image.variant.number(), kind);
         let entry = self.cache.get_item(&key)?;
-        self.cache.remove_item(&key);
         if self.is_purged(file, entry.record().token) {
+            self.cache.remove_item(&key);
             return None;
         }
+        // Inserting first leaves no moment at which a concurrent request would compute the variant again.
         self.insert(image, &entry);
+        if key != image.cache_key() {
+            self.cache.remove_item(&key);
+        }
         self.save(image, &entry);
         Some(entry)
     }
