@@ -46,10 +46,10 @@ struct PartFailure {
 }
 
 impl PartFailure {
-    /// Describes a failure that no publisher caused. It records no attempt, so only the upload's age limits the retries.
+    /// Describes a failure that no publisher caused. It counts as no attempt, because a file that waits for daily budgets is
+    /// already older than `storing.give_up_after`, and one disk error would fail it.
     fn local(whole: &PendingBlob, problem: String, retry: RetrySchedule) -> Self {
-        let failure =
-            PublishFailure { problem, retry, needs_operator: true, attempts_made: u32::MAX };
+        let failure = PublishFailure { problem, retry, needs_operator: true, attempts_made: 0 };
         Self { blob: whole.id.blob(), earlier_attempts: whole.attempts, failure }
     }
 
