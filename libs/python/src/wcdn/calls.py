@@ -84,6 +84,7 @@ class BaseClient:
         query: Params | None = None,
         headers: Params | None = None,
         body: object = None,
+        min_timeout: float = 0.0,
     ) -> HTTPResponse:
         """Sends a request and returns the response as a stream."""
         request_headers = dict(headers or {})
@@ -91,12 +92,12 @@ class BaseClient:
             request_headers["Content-Type"] = body.content_type
             return self._send(method, path, query, request_headers, body.encode(), UPLOAD_TIMEOUT_S)
         if body is None:
-            return self._send(method, path, query, request_headers)
+            return self._send(method, path, query, request_headers, min_timeout=min_timeout)
         request_headers["Content-Type"] = (
             "text/plain" if isinstance(body, str) else "application/json"
         )
         text = body if isinstance(body, str) else json.dumps(body)
-        return self._send(method, path, query, request_headers, text.encode())
+        return self._send(method, path, query, request_headers, text.encode(), min_timeout)
 
     def _call(self, method: str, path: str, **options: Any) -> Any:
         """Sends a request and parses the JSON response."""

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import BinaryIO, NamedTuple, TypeVar
 
-from .calls import UPLOAD_TIMEOUT_S, Params
+from .calls import UPLOAD_TIMEOUT_S, Params, quote_segment
 from .errors import ApiError, Unreachable
 from .forms import CHUNK_BYTES
 from .generated.operations import Operations
 from .generated.schemas import File
+from .generated.schemas import Upload as UploadState
 from .transport import Body
 
 PART_BYTES = 16 << 20
@@ -86,7 +87,7 @@ class Upload:
             part = self._read_part(offset)
             self._retry(partial(self._send_part, part, offset))
             offset += len(part)
-        file = self._retry(lambda: self._api.get_upload(self._id)).get("file")
+        file = self._retry(self._fetch_state).get("file")
         if file is None:
             raise ApiError(404, "FILE_UNKNOWN", "the uploaded file was since deleted or replaced")
         return file
@@ -134,11 +135,17 @@ class Upload:
 
     def _refresh_offset(self) -> None:
         """Fetches the upload's offset. Progress resets the failure count."""
-        upload = self._api.get_upload(self._id)
+        upload = self._fetch_state()
         if upload["received"] > self._received:
             self._failures = 0
         self._received = upload["received"]
         self._length_declared = upload.get("length") is not None
+
+    def _fetch_state(self) -> UploadState:
+        """Fetches the upload. After its last byte, the response waits until the file is created."""
+        path = f"/uploads/{quote_segment(self._id)}"
+        state: UploadState = self._api._call("GET", path, min_timeout=UPLOAD_TIMEOUT_S)
+        return state
 
     def _tus_request(
         self, method: str, path: str, headers: Params, body: Body | None = None
