@@ -675,6 +675,23 @@ export interface Operations {
     limit?: number;
   }; gives: Api.Page<Api.Version> };
   /**
+   * Delete a version of a file permanently
+   *
+   * Edges stop serving the version by name, and purge its content unless the same content is still in use. The content stays
+   * on Walrus until its storage expires. The current version is rejected with `VERSION_CURRENT`. To see which edges have
+   * applied the deletion, get its receipt from `GET /purges/{id}`.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  deleteVersion: { takes: {
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
+    id: string;
+    /** Version number. */
+    version: number;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
+  }; gives: Api.Purged };
+  /**
    * Check the control plane's health
    *
    * Requires no API key and is not rate limited.
@@ -1544,6 +1561,20 @@ export interface Operations {
    */
   getStatus: { takes: Nothing; gives: Api.Status };
   /**
+   * Create an upload URL
+   *
+   * Anyone with an upload URL can upload one file under the given name, without an API key and from any web page. Send
+   * the file to the URL with `PUT`, or use the URL as a tus endpoint. `GET` on the URL returns the result.
+   *
+   * The upload counts against your API key's quotas. The URL stops working when your key is revoked, expires or loses
+   * access to the vault.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  createUploadUrl: { takes: {
+    body: Api.NewUploadUrl;
+  }; gives: Api.UploadUrl };
+  /**
    * Get the progress of a resumable upload
    *
    * Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
@@ -2038,6 +2069,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   retryFile: ["POST", "/files/{id}/retry", ["files:write"]],
   trashFile: ["POST", "/files/{id}/trash", ["files:write"]],
   listVersions: ["GET", "/files/{id}/versions", ["files:read"]],
+  deleteVersion: ["DELETE", "/files/{id}/versions/{version}", ["files:write"]],
   health: ["GET", "/health", []],
   listHooks: ["GET", "/hooks", ["hooks:admin"]],
   createHook: ["POST", "/hooks", ["hooks:admin"]],
@@ -2110,6 +2142,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   checkDomain: ["POST", "/sites/{site}/domains/{host}/check", ["files:write"]],
   rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write","sites:deploy"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
+  createUploadUrl: ["POST", "/upload-urls", ["files:upload"]],
   getUpload: ["GET", "/uploads/{id}", ["files:upload","sites:preview"]],
   getUsageSummary: ["GET", "/usage", ["analytics:read"]],
   listVaults: ["GET", "/vaults", ["files:read"]],

@@ -412,7 +412,7 @@ export type CordonReason = {
 
 /** The estimated cost of an upload or a deploy. */
 export type CostEstimate = {
-  /** Number of blobs to buy. A batch is one blob. */
+  /** Number of blobs to buy. A batch is one blob, and so is each part of a split file. */
   blobs: number;
   /** Total size of those files, in bytes. */
   bytes: number;
@@ -429,7 +429,7 @@ export type CostEstimate = {
   oversizedFiles?: number[];
   /**
    * Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
-   * Omitted if there are none.
+   * Split files that would take days to store are also described. Omitted if there are none.
    */
   warnings?: string[];
 };
@@ -813,11 +813,11 @@ export type File = Version & {
   /** Name of the vault that contains the file. */
   vault: string;
   vaultId: string;
-  /** Number of versions of the file. */
+  /** Number of versions that the file has had, including deleted ones. */
   versions: number;
   /**
    * Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
-   * storage budget or the publishers' size limit.
+   * storage budget or the publishers' size limit, or that will take days to store.
    */
   warning?: string;
 };
@@ -851,7 +851,7 @@ export type FileForm = {
 
 /** The key of a file version with server-side encryption. */
 export type FileKey = {
-  /** Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one. */
+  /** Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one, and for a split version. */
   content?: string | null;
   /** The secret key. Save it in a file, and pass that file to `age --decrypt --identity`. */
   identity: string;
@@ -1711,6 +1711,24 @@ export type NewSite = {
   owner?: string | null;
 };
 
+/** Settings for a new upload URL. */
+export type NewUploadUrl = {
+  /** Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days. */
+  expiresIn?: string | null;
+  /** Maximum file size in bytes. */
+  maxBytes: number;
+  /** Name of the file. If the file exists, the upload adds a version. */
+  name: string;
+  /**
+   * Up to 20 allowed media types, such as "image/png". An asterisk as the subtype matches any subtype. The type is
+   * detected from the file's content. Default: any type. HTML, SVG, XML and JavaScript are allowed only if their exact
+   * type is listed.
+   */
+  types?: string[];
+  /** Vault ID or name. */
+  vault: string;
+};
+
 /** Settings for a new vault. */
 export type NewVault = {
   /**
@@ -1721,6 +1739,8 @@ export type NewVault = {
    * - `private`: downloads require a signed URL.
    */
   access?: string | null;
+  /** Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all. */
+  allowedReferrers?: string[];
   /**
    * To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
    * account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
@@ -1750,6 +1770,8 @@ export type NewVault = {
    * plane's default storage duration.
    */
   epochs?: number | null;
+  /** Whether edges serve versions other than the current one only to API keys that can read the vault. */
+  hideOldVersions?: boolean;
   /**
    * How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
    * revalidate the file on every request.
@@ -1774,6 +1796,8 @@ export type NewVault = {
    * a vault with server-side encryption.
    */
   repack?: boolean | null;
+  /** Whether edges resize images for the `width` and `format` query parameters. */
+  resizeImages?: boolean;
   /**
    * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
    * combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -2642,6 +2666,16 @@ export type Upload = {
   received: number;
 };
 
+/** An upload URL. It contains a secret, and cannot be retrieved again. */
+export type UploadUrl = {
+  /** Time by which the upload must be complete. */
+  expiresAt?: string | null;
+  /** Path of the upload URL on the control plane. */
+  path: string;
+  /** Full upload URL. Null if `uploads.public_url` is not set. */
+  url?: string | null;
+};
+
 /** The uploaded files, in the order of the form. */
 export type UploadedFiles = {
   files: File[];
@@ -2751,6 +2785,8 @@ export type Vault = {
    * - `private`: downloads require a signed URL.
    */
   access: string;
+  /** Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all. */
+  allowedReferrers?: string[];
   /**
    * Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
    * stores its files directly on Walrus.
@@ -2778,6 +2814,8 @@ export type Vault = {
   epochs?: number | null;
   /** Number of files, including those in the trash. */
   files: number;
+  /** Whether edges serve versions other than the current one only to API keys that can read the vault. */
+  hideOldVersions?: boolean;
   /** Name of the site whose deploys the vault holds, if any. That site ignores `access`, and is deleted with the vault. */
   hostedSite?: string;
   id: string;
@@ -2804,6 +2842,8 @@ export type Vault = {
    * keep serving the old IDs, but other Walrus aggregators do not.
    */
   repack?: boolean;
+  /** Whether edges resize images for the `width` and `format` query parameters. */
+  resizeImages?: boolean;
   /**
    * Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
    * it for named and signed URLs.
@@ -2827,6 +2867,8 @@ export type VaultPatch = {
    * - `private`: downloads require a signed URL.
    */
   access?: string | null;
+  /** Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all. */
+  allowedReferrers?: string[] | null;
   /**
    * To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
    * `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
@@ -2842,6 +2884,8 @@ export type VaultPatch = {
   /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
   compress?: boolean | null;
   epochs?: number | null;
+  /** Whether edges serve versions other than the current one only to API keys that can read the vault. */
+  hideOldVersions?: boolean | null;
   /** How long browsers can cache a file requested by name, in seconds (up to one year). */
   maxAge?: number | null;
   maxBytes?: number | null;
@@ -2851,6 +2895,8 @@ export type VaultPatch = {
   renew?: boolean | null;
   /** Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. */
   repack?: boolean | null;
+  /** Whether edges resize images for the `width` and `format` query parameters. */
+  resizeImages?: boolean | null;
   /**
    * Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
    * encryption cannot be turned off again.
@@ -2864,7 +2910,7 @@ export type VaultPatch = {
 export type Version = {
   /**
    * ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-   * patch ID). Null while a small file waits to be stored together with other files.
+   * patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
    */
   blobId?: string | null;
   /**
@@ -2914,6 +2960,11 @@ export type Version = {
   /** Time of the next attempt to store the version. Null if no retry is scheduled. */
   nextTryAt?: string | null;
   /**
+   * Blobs of a split version, in order. Present only when you get one file or list its versions. The list is complete
+   * once the version is certified.
+   */
+  parts?: VersionPart[];
+  /**
    * Regions in `served` that did not preload this version, because it exceeded a preload limit or preloading is off.
    * Omitted if empty.
    */
@@ -2936,6 +2987,11 @@ export type Version = {
   serverSideEncryption?: boolean;
   size: number;
   /**
+   * True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a
+   * named or signed URL. Once it is certified, `needsPin` is reported only together with `parts`.
+   */
+  split?: boolean;
+  /**
    * Storage status of the version:
    *
    * - `received`: the control plane has saved the upload to disk.
@@ -2956,6 +3012,20 @@ export type Version = {
 /** The version to set as a file's current version. */
 export type VersionChoice = {
   version: number;
+};
+
+/** One blob of a split version. With encryption, the parts are ranges of the ciphertext. */
+export type VersionPart = {
+  /** ID of the part on Walrus. */
+  blobId: string;
+  /** Walrus epoch at whose start the part's storage expires. Null if unknown. */
+  endEpoch?: number | null;
+  /** Position of the part's first byte in the stored content. */
+  offset: number;
+  /** Size of the part, in bytes. */
+  size: number;
+  /** Storage status of the part. It has the same values as the status of a version. */
+  status: string;
 };
 
 /** A publisher's wallet. */

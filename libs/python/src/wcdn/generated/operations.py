@@ -954,6 +954,26 @@ class Operations(BaseClient):
             query={"cursor": cursor, "limit": limit},
         )
 
+    def delete_version(self, id: str, version: int, *, force: bool | None = None) -> api.Purged:
+        """Delete a version of a file permanently
+
+        Edges stop serving the version by name, and purge its content unless the same content is still in use. The content stays
+        on Walrus until its storage expires. The current version is rejected with `VERSION_CURRENT`. To see which edges have
+        applied the deletion, get its receipt from `GET /purges/{id}`.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `version`: Version number.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        """
+        result: api.Purged = self._call(
+            "DELETE",
+            f"/files/{quote_segment(id)}/versions/{quote_segment(version)}",
+            query={"force": force},
+        )
+        return result
+
     def health(self) -> api.Health:
         """Check the control plane's health
 
@@ -2002,6 +2022,20 @@ class Operations(BaseClient):
         Requires an API key with the scope `nodes:read`.
         """
         result: api.Status = self._call("GET", "/status")
+        return result
+
+    def create_upload_url(self, body: api.NewUploadUrl) -> api.UploadUrl:
+        """Create an upload URL
+
+        Anyone with an upload URL can upload one file under the given name, without an API key and from any web page. Send
+        the file to the URL with `PUT`, or use the URL as a tus endpoint. `GET` on the URL returns the result.
+
+        The upload counts against your API key's quotas. The URL stops working when your key is revoked, expires or loses
+        access to the vault.
+
+        Requires an API key with the scope `files:upload`.
+        """
+        result: api.UploadUrl = self._call("POST", "/upload-urls", body=body)
         return result
 
     def get_upload(self, id: str) -> api.Upload:

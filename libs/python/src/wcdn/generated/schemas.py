@@ -397,7 +397,7 @@ class Version(TypedDict):
 
     blobId: NotRequired[str | None]
     """ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-    patch ID). Null while a small file waits to be stored together with other files.
+    patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
     """
     blobUrl: NotRequired[str]
     """Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
@@ -437,6 +437,10 @@ class Version(TypedDict):
     """
     nextTryAt: NotRequired[str | None]
     """Time of the next attempt to store the version. Null if no retry is scheduled."""
+    parts: NotRequired[list[VersionPart]]
+    """Blobs of a split version, in order. Present only when you get one file or list its versions. The list is complete
+    once the version is certified.
+    """
     preloadSkipped: NotRequired[list[str]]
     """Regions in `served` that did not preload this version, because it exceeded a preload limit or preloading is off.
     Omitted if empty.
@@ -456,6 +460,10 @@ class Version(TypedDict):
     only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
     """
     size: int
+    split: NotRequired[bool]
+    """True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a
+    named or signed URL. Once it is certified, `needsPin` is reported only together with `parts`.
+    """
     status: str
     """Storage status of the version:
 
@@ -502,10 +510,10 @@ class File(Version):
     """Name of the vault that contains the file."""
     vaultId: str
     versions: int
-    """Number of versions of the file."""
+    """Number of versions that the file has had, including deleted ones."""
     warning: NotRequired[str]
     """Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
-    storage budget or the publishers' size limit.
+    storage budget or the publishers' size limit, or that will take days to store.
     """
 
 
@@ -577,6 +585,8 @@ class Vault(TypedDict):
     - `key`: downloads require an API key with read access, or a signed URL.
     - `private`: downloads require a signed URL.
     """
+    allowedReferrers: NotRequired[list[str]]
+    """Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all."""
     backend: NotRequired[str | None]
     """Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
     stores its files directly on Walrus.
@@ -601,6 +611,8 @@ class Vault(TypedDict):
     """
     files: int
     """Number of files, including those in the trash."""
+    hideOldVersions: NotRequired[bool]
+    """Whether edges serve versions other than the current one only to API keys that can read the vault."""
     hostedSite: NotRequired[str]
     """Name of the site whose deploys the vault holds, if any. That site ignores `access`, and is deleted with the vault."""
     id: str
@@ -624,6 +636,8 @@ class Vault(TypedDict):
     """Whether renewal rebuilds sparse quilts and merges small ones, which costs less. Files then get new blob IDs. Edges
     keep serving the old IDs, but other Walrus aggregators do not.
     """
+    resizeImages: NotRequired[bool]
+    """Whether edges resize images for the `width` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool]
     """Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
     it for named and signed URLs.
@@ -716,7 +730,7 @@ class CostEstimate(TypedDict):
     """The estimated cost of an upload or a deploy."""
 
     blobs: int
-    """Number of blobs to buy. A batch is one blob."""
+    """Number of blobs to buy. A batch is one blob, and so is each part of a split file."""
     bytes: int
     """Total size of those files, in bytes."""
     costFrost: NotRequired[int | None]
@@ -731,7 +745,7 @@ class CostEstimate(TypedDict):
     """
     warnings: NotRequired[list[str]]
     """Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
-    Omitted if there are none.
+    Split files that would take days to store are also described. Omitted if there are none.
     """
 
 
@@ -1082,7 +1096,7 @@ class FileKey(TypedDict):
     """The key of a file version with server-side encryption."""
 
     content: NotRequired[str | None]
-    """Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one."""
+    """Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one, and for a split version."""
     identity: str
     """The secret key. Save it in a file, and pass that file to `age --decrypt --identity`."""
     version: int
@@ -1969,6 +1983,24 @@ class NewSite(TypedDict):
     """
 
 
+class NewUploadUrl(TypedDict):
+    """Settings for a new upload URL."""
+
+    expiresIn: NotRequired[str | None]
+    """Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days."""
+    maxBytes: int
+    """Maximum file size in bytes."""
+    name: str
+    """Name of the file. If the file exists, the upload adds a version."""
+    types: NotRequired[list[str]]
+    """Up to 20 allowed media types, such as "image/png". An asterisk as the subtype matches any subtype. The type is
+    detected from the file's content. Default: any type. HTML, SVG, XML and JavaScript are allowed only if their exact
+    type is listed.
+    """
+    vault: str
+    """Vault ID or name."""
+
+
 class NewVault(TypedDict):
     """Settings for a new vault."""
 
@@ -1979,6 +2011,8 @@ class NewVault(TypedDict):
     - `key`: downloads require an API key with read access, or a signed URL.
     - `private`: downloads require a signed URL.
     """
+    allowedReferrers: NotRequired[list[str]]
+    """Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all."""
     backend: NotRequired[str | None]
     """To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
     account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
@@ -2003,6 +2037,8 @@ class NewVault(TypedDict):
     """Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
     plane's default storage duration.
     """
+    hideOldVersions: NotRequired[bool]
+    """Whether edges serve versions other than the current one only to API keys that can read the vault."""
     maxAge: NotRequired[int | None]
     """How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
     revalidate the file on every request.
@@ -2023,6 +2059,8 @@ class NewVault(TypedDict):
     """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
     a vault with server-side encryption.
     """
+    resizeImages: NotRequired[bool]
+    """Whether edges resize images for the `width` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool]
     """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
     combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -2886,6 +2924,17 @@ class Upload(TypedDict):
     """Number of bytes received and saved to disk."""
 
 
+class UploadUrl(TypedDict):
+    """An upload URL. It contains a secret, and cannot be retrieved again."""
+
+    expiresAt: NotRequired[str | None]
+    """Time by which the upload must be complete."""
+    path: str
+    """Path of the upload URL on the control plane."""
+    url: NotRequired[str | None]
+    """Full upload URL. Null if `uploads.public_url` is not set."""
+
+
 class UploadedFiles(TypedDict):
     """The uploaded files, in the order of the form."""
 
@@ -3001,6 +3050,8 @@ class VaultPatch(TypedDict):
     - `key`: downloads require an API key with read access, or a signed URL.
     - `private`: downloads require a signed URL.
     """
+    allowedReferrers: NotRequired[list[str] | None]
+    """Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all."""
     backend: NotRequired[str | None]
     """To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
     `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
@@ -3014,6 +3065,8 @@ class VaultPatch(TypedDict):
     compress: NotRequired[bool | None]
     """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     epochs: NotRequired[int | None]
+    hideOldVersions: NotRequired[bool | None]
+    """Whether edges serve versions other than the current one only to API keys that can read the vault."""
     maxAge: NotRequired[int | None]
     """How long browsers can cache a file requested by name, in seconds (up to one year)."""
     maxBytes: NotRequired[int | None]
@@ -3023,6 +3076,8 @@ class VaultPatch(TypedDict):
     renew: NotRequired[bool | None]
     repack: NotRequired[bool | None]
     """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs."""
+    resizeImages: NotRequired[bool | None]
+    """Whether edges resize images for the `width` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool | None]
     """Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
     encryption cannot be turned off again.
@@ -3035,6 +3090,21 @@ class VersionChoice(TypedDict):
     """The version to set as a file's current version."""
 
     version: int
+
+
+class VersionPart(TypedDict):
+    """One blob of a split version. With encryption, the parts are ranges of the ciphertext."""
+
+    blobId: str
+    """ID of the part on Walrus."""
+    endEpoch: NotRequired[int | None]
+    """Walrus epoch at whose start the part's storage expires. Null if unknown."""
+    offset: int
+    """Position of the part's first byte in the stored content."""
+    size: int
+    """Size of the part, in bytes."""
+    status: str
+    """Storage status of the part. It has the same values as the status of a version."""
 
 
 class Wallet(TypedDict):
