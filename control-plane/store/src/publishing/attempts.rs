@@ -5,6 +5,7 @@ use std::sync::Arc;
 use wcdn_proto::BlobId;
 
 use super::{
+    CORRUPT_BLOB_ERROR,
     blob_key::BlobKey,
     budget::{self, Purchase, RenewalReserves},
 };
@@ -252,6 +253,23 @@ pub(super) async fn charge_unconfirmed_purchases(
     update.push(" WHERE id IN ").list(encode_blob_keys(files));
     update.build().execute(&mut **tx).await?;
     analytics::record_cost(tx, payer, frost, frost).await
+}
+
+/// Adds the unconfirmed purchases of all parts of the split upload `whole` to the cost of the row `charged`.
+pub(super) async fn charge_unconfirmed_parts(
+    tx: &mut Tx,
+    whole: BlobKey,
+    payer: &str,
+    charged: BlobKey,
+) -> Result<(), StoreError> {
+    // A purchase of a part without attempts belongs to a renewal or to another upload.
+    let select = sqlx::query_scalar("SELECT id FROM blobs WHERE split_of = $1 AND attempts > 0");
+    let parts: Vec<Vec<u8>> = select.bind(whole.to_vec()).fetch_all(&mut **tx).await?;
+    for id in &parts {
+        let part = BlobKey::parse(id).ok_or(CORRUPT_BLOB_ERROR)?;
+        charge_unconfirmed_purchases(tx, &part.blob(), payer, &[charged]).await?;
+    }
+    Ok(())
 }
 
 /// Deletes the rows that have outlived [`UNCONFIRMED_RETENTION_MS`].

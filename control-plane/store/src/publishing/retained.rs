@@ -53,7 +53,10 @@ impl Store {
             update.list(encode_blob_keys(blobs)).push(" RETURNING id, state, digest");
             let rows: Vec<(Vec<u8>, i64, Vec<u8>)> = update.build_as().fetch_all(&mut *tx).await?;
             for (id, _, digest) in &rows {
-                if BlobKey::parse(id).is_some_and(|key| is_split(&key.blob(), digest)) {
+                if let Some(key) = BlobKey::parse(id)
+                    && is_split(&key.blob(), digest)
+                {
+                    attempts::charge_unconfirmed_parts(&mut tx, key, payer, key).await?;
                     progress::reset_attempts(&mut tx, id).await?;
                 }
             }

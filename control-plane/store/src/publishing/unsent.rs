@@ -56,6 +56,7 @@ impl Store {
             }
             let abandoned = plain.quilt.unwrap_or(plain.id.blob());
             attempts::charge_unconfirmed_purchases(&mut tx, &abandoned, &vault, &[key]).await?;
+            attempts::charge_unconfirmed_parts(&mut tx, plain.id, &vault, key).await?;
             delete_unreferenced_blob_rows(&mut tx, &[&plain.id.to_vec()]).await?;
             // The sweep removes the plain text once no row names it, also after a crash.
             sqlx::query("INSERT INTO retained_spool (name) VALUES ($1) ON CONFLICT DO NOTHING")

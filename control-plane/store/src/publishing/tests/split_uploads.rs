@@ -13,6 +13,8 @@ use crate::{
 };
 
 on_both!(
+    giving_up_charges_every_unconfirmed_part_once,
+    encrypting_charges_every_unconfirmed_part_once,
     a_block_by_cid_covers_imported_copies_but_spares_other_files,
     a_split_file_is_certified_and_served_with_its_last_part,
     a_retried_split_file_keeps_its_certified_parts,
@@ -133,4 +135,38 @@ async fn a_block_by_cid_covers_imported_copies_but_spares_other_files(on: Backen
     scene.certify(2, &[(3, patch)], 40, 0).await;
     told(&scene, block(&ids[0])).await;
     assert_eq!(withheld(&scene).await, for_law(&ids[..1]));
+}
+
+/// Uploads a split file, and starts a purchase of 7 FROST for each of its two parts.
+async fn start_both_parts(scene: &Scene) -> [BlobKey; 1] {
+    let uploads = [upload_film(scene).await];
+    for n in [1, 2] {
+        let attempt =
+            PublishAttempt { blob: blob(n), ..attempts::attempt(scene, &uploads, "one", 7) };
+        let outcome = scene.store.begin_attempt(scene.fence, &attempt).await.unwrap();
+        assert_eq!(outcome, BeginAttemptOutcome::Started);
+    }
+    uploads
+}
+
+async fn giving_up_charges_every_unconfirmed_part_once(on: Backend) {
+    let scene = scene(on, false, false).await;
+    let uploads = start_both_parts(&scene).await;
+    let payer = scene.vault.id.as_str();
+    for _repetition in 0..2 {
+        scene.store.give_up_blobs(scene.fence, &blob(2), payer, &uploads, "no").await.unwrap();
+        assert_eq!(scene.version("film").await.stored.cost_frost, 14);
+    }
+}
+
+async fn encrypting_charges_every_unconfirmed_part_once(on: Backend) {
+    let scene = scene(on, false, false).await;
+    let uploads = start_both_parts(&scene).await;
+    scene.store.postpone_blobs(scene.fence, &uploads, "", false, now_ms()).await.unwrap();
+    scene.store.run(unsent::ENCRYPT).await;
+    let plain = scene.open().await.remove(0);
+    for _repetition in 0..2 {
+        unsent::replace(&scene, &plain).await;
+        assert_eq!(scene.version("film").await.stored.cost_frost, 14);
+    }
 }

@@ -17,10 +17,11 @@ on_both!(
     a_twin_in_a_plain_vault_keeps_the_shared_spool_entry,
 );
 
-const ENCRYPT: &str = "UPDATE vaults SET server_side_encryption = 1 WHERE name = 'photos'";
+pub(super) const ENCRYPT: &str =
+    "UPDATE vaults SET server_side_encryption = 1 WHERE name = 'photos'";
 
 /// Replaces an upload with the ciphertext `blob(9)`.
-async fn replace(scene: &Scene, plain: &PendingBlob) {
+pub(super) async fn replace(scene: &Scene, plain: &PendingBlob) {
     let ciphertext = ReceivedBlob {
         id: blob(9),
         length: 300,
