@@ -126,10 +126,15 @@ impl Uploads {
 
     /// Returns the size of the parts of a split file, even if splitting has been disabled since its upload.
     pub fn part_bytes(&self, stored_length: u64) -> u64 {
+        let configured = if self.is_splitting() { self.part_size } else { Self::DEFAULT_BLOB };
+        Self::fit_part_size(configured.bytes(), stored_length)
+    }
+
+    /// Returns `part_size`, raised if the file would otherwise have too many parts.
+    pub fn fit_part_size(part_size: u64, stored_length: u64) -> u64 {
         // This leaves a margin below `MAX_PARTS` for the short parts that a change of the part size creates.
         const PLANNED_PARTS: u64 = 1000;
-        let configured = if self.is_splitting() { self.part_size } else { Self::DEFAULT_BLOB };
-        configured.bytes().max(stored_length.div_ceil(PLANNED_PARTS)).next_multiple_of(CHUNK_BYTES)
+        part_size.max(stored_length.div_ceil(PLANNED_PARTS)).next_multiple_of(CHUNK_BYTES)
     }
 
     /// Returns the lengths of the blobs that a file is stored as.

@@ -10,6 +10,9 @@ use crate::text::{self, count, wal};
 /// How many times cheaper batching must be to get a hint.
 const MIN_SAVINGS_FACTOR_FOR_BATCH_HINT: u64 = 3;
 
+/// The part count above which the control plane uses larger parts (`Uploads::fit_part_size`).
+const PLANNED_PARTS: u64 = 1000;
+
 /// The versions that an upload had to pay for, each content once.
 #[derive(Debug)]
 pub(super) struct StoragePurchases<'a> {
@@ -75,8 +78,10 @@ impl<'a> StoragePurchases<'a> {
         for version in versions {
             let size = version.size;
             if version.split && terms.part_size > 0 {
-                blobs.extend((0..size / terms.part_size).map(|_| terms.part_size));
-                blobs.extend(Some(size % terms.part_size).filter(|rest| *rest > 0));
+                let smallest = size.div_ceil(PLANNED_PARTS).next_multiple_of(1 << 20);
+                let part_bytes = terms.part_size.max(smallest);
+                blobs.extend((0..size / part_bytes).map(|_| part_bytes));
+                blobs.extend(Some(size % part_bytes).filter(|rest| *rest > 0));
                 continue;
             }
             if !batch || size > terms.batch_bytes {
@@ -141,6 +146,10 @@ mod tests {
             purchases.estimate_cost(&[&split], terms, true),
             purchases.estimate_cost(&purchases.versions, terms, true)
         );
+        let huge = Version { size: 2_000 << 20, ..split };
+        let cost =
+            |part_size| purchases.estimate_cost(&[&huge], UploadTerms { part_size, ..terms }, true);
+        assert_eq!(cost(1 << 20), cost(2 << 20));
     }
 
     #[test]

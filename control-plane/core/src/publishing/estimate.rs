@@ -1,5 +1,7 @@
 //! The estimated cost of files that are not uploaded yet.
 
+use wcdn_config::Uploads;
+
 use super::{PriceModel, Publishing, plan::BatchingLimits};
 use crate::quilt_limits::quilt_length;
 
@@ -8,6 +10,8 @@ use crate::quilt_limits::quilt_length;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SplitEstimate {
     pub(super) parts: u64,
+    /// The length of a full part.
+    pub(super) part_bytes: u64,
     /// The cost of a full part, in FROST.
     pub(super) part_cost: u64,
     last_cost: u64,
@@ -16,10 +20,12 @@ pub(super) struct SplitEstimate {
 impl SplitEstimate {
     /// Returns `None` if a file of `size` stored bytes is not split. `cost` prices one blob by its length.
     pub(super) fn new(size: u64, part_size: u64, cost: impl Fn(u64) -> u64) -> Option<Self> {
+        let part_bytes = Uploads::fit_part_size(part_size, size);
         (part_size > 0 && size > part_size).then(|| Self {
-            parts: size.div_ceil(part_size),
-            part_cost: cost(part_size),
-            last_cost: cost((size - 1) % part_size + 1),
+            parts: size.div_ceil(part_bytes),
+            part_bytes,
+            part_cost: cost(part_bytes),
+            last_cost: cost((size - 1) % part_bytes + 1),
         })
     }
 

@@ -73,10 +73,15 @@ impl PurchaseLimits {
 
     /// Describes why a split file is stored late or never, as the rest of a sentence about the file.
     fn split_outcome(&self, split: SplitEstimate) -> Option<String> {
-        if exceeds(self.part_size, self.max_blob.bytes()) {
+        if exceeds(split.part_bytes, self.max_blob.bytes()) {
+            let remedy = if split.part_bytes > self.part_size {
+                "raise their limit and storing.max_blob"
+            } else {
+                "lower uploads.part_size"
+            };
             return Some(format!(
                 "cannot be stored on Walrus: the publishers accept at most {}; ask an operator to \
-                 lower uploads.part_size",
+                 {remedy}",
                 self.max_blob
             ));
         }
@@ -238,6 +243,17 @@ mod tests {
         assert!(warning(2 * part_cost, 201).contains("at least 1 day to store"));
         assert!(warning(2 * part_cost - 1, 500).contains("at least 4 days to store"));
         assert!(warning(part_cost - 1, 200).contains("has a part that cannot be stored"));
+    }
+
+    #[test]
+    fn a_file_with_too_many_parts_is_estimated_with_larger_ones() {
+        let split = SplitEstimate::new(2_001 << 20, 1 << 20, |length| length + 1).unwrap();
+        assert_eq!(split.cost(), (2_001 << 20) + 667);
+        let limits =
+            PurchaseLimits { part_size: 1 << 20, max_blob: ByteSize::mib(2), ..limits(0, 0) };
+        assert_eq!(limits.warning("a", 2_000 << 20), None);
+        let warning = limits.warning("a", 2_001 << 20).unwrap();
+        assert!(warning.ends_with("raise their limit and storing.max_blob"), "{warning}");
     }
 
     #[test]
