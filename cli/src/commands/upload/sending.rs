@@ -35,8 +35,11 @@ const READ_AHEAD_CHUNKS: usize = 4;
 /// Timeout for sending one chunk. After it, the connection counts as dropped.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
+/// Minimum timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Additional time for each GiB, because the control plane may read and encrypt the whole file before it responds.
+const RESPONSE_SECONDS_PER_GIB: u64 = 120;
 
 /// Delay between the end of standard input and the end of its upload. Ctrl-C also ends the program that writes to the
 /// pipe, and the runtime may report that before it reports the signal.
@@ -94,9 +97,17 @@ impl UploadWorker<'_> {
                 continue;
             }
             let since = *failing_since.get_or_insert_with(Instant::now);
+            // After a dropped connection, the control plane may still be finishing the earlier request.
+            let is_finishing = max_offset > 0
+                && max_offset >= local_file.size()
+                && failure.is_refused_for("UPLOAD_BUSY");
+            let retry_time = if is_finishing {
+                response_timeout(max_offset)
+            } else {
+                MAX_RETRY_TIME_WITHOUT_PROGRESS
+            };
             // Input from a pipe cannot be read again.
-            let gives_up =
-                local_file.stamp.is_none() || since.elapsed() > MAX_RETRY_TIME_WITHOUT_PROGRESS;
+            let gives_up = local_file.stamp.is_none() || since.elapsed() > retry_time;
             // The control plane has more or fewer bytes than expected.
             let can_resume =
                 ["UPLOAD_OFFSET", "UPLOAD_BROKEN"].iter().any(|it| failure.is_refused_for(it));
@@ -192,7 +203,8 @@ impl UploadWorker<'_> {
                 // Closing the stream marks the end of the file.
                 drop(parts);
                 drop(ManuallyDrop::into_inner(spare_sender));
-                timeout(RESPONSE_TIMEOUT, call).await.map_err(|_elapsed| timed_out(RESPONSE_TIMEOUT))??
+                let limit = response_timeout(self.sent_bytes.get());
+                timeout(limit, call).await.map_err(|_elapsed| timed_out(limit))??
             }
         };
         let file = response.file.ok_or(Failure::Nonsense {
@@ -203,6 +215,11 @@ impl UploadWorker<'_> {
         print_warning(&file.warning);
         Ok(AcceptedUpload { file, terms: response.terms, token: source.token.clone() })
     }
+}
+
+/// Returns the timeout for the response after the last chunk of a file of `size` bytes.
+fn response_timeout(size: u64) -> Duration {
+    RESPONSE_TIMEOUT + Duration::from_secs((size >> 30) * RESPONSE_SECONDS_PER_GIB)
 }
 
 /// Queries how much of the upload with this token the control plane has received.
@@ -282,4 +299,15 @@ async fn read_chunk(
     });
     let read = read.await.expect("reading a file does not panic, and is not aborted");
     read.map_err(|cause| local_file.to_upload_read_error(cause))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_response_timeout_grows_with_the_file() {
+        assert_eq!(response_timeout(100 << 20), RESPONSE_TIMEOUT);
+        assert_eq!(response_timeout(50 << 30).as_secs(), 110 * 60);
+    }
 }
