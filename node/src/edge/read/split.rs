@@ -37,6 +37,7 @@ use crate::{
         response::{About, Facts},
         selection::ByteSelection,
     },
+    entry::UNCHECKED_TTL,
     names::{FileVersion, PartRange, SplitFile},
 };
 
@@ -216,25 +217,31 @@ impl PartOpener {
         if !self.is_verified {
             return Ok(content.source);
         }
+        // A failed fill returns its own error. As `Unverifiable`, it would be downloaded again on every retry.
+        if !content.is_verified()
+            && let Some(mut fill) = content.source.cache_fill()
+        {
+            fill.done().await?;
+        }
         match content.into_verified().await {
             Some(content) => Ok(content.source),
             None => Err(ServeError::from(&FillError::Unverifiable { total: part.size })),
         }
     }
 
-    /// Waits while a miss budget or the edge's capacity is exhausted, so that a fast download is slowed down rather than cut.
+    /// Waits for a miss budget, the edge's capacity or a late verification, so that a download is slowed down rather than cut.
     async fn open_with_retry(
         &self,
         edge: &Edge,
         part: &PartRange,
     ) -> Result<ByteSource, FillError> {
-        let deadline = Instant::now() + edge.patience;
+        let started = Instant::now();
         loop {
             let code = match self.open(edge, part).await {
                 Ok(source) => return Ok(source),
                 Err(error) => error.code(),
             };
-            if !matches!(code, Code::RateLimited | Code::Overloaded) || Instant::now() >= deadline {
+            if started.elapsed() >= retry_period(code, edge.patience) {
                 return Err(body_error(code));
             }
             let delay = rand::rng().random_range(RETRY_JITTER);
@@ -269,6 +276,16 @@ impl PartOpener {
             }
         });
         Some(receiver)
+    }
+}
+
+/// Returns how long a part that fails with `code` is retried.
+fn retry_period(code: Code, timeout: Duration) -> Duration {
+    match code {
+        Code::RateLimited | Code::Overloaded => timeout,
+        // A late verification replaces the cached part. If the verifier's queue was full, the part must expire first.
+        Code::Unverifiable => UNCHECKED_TTL.saturating_add(timeout),
+        _ => Duration::ZERO,
     }
 }
 
@@ -313,4 +330,18 @@ fn body_error(code: Code) -> FillError {
         _ => Exhaustion::Broken,
     };
     FillError::Exhausted { tried: Tried::default(), kind }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unverified_part_is_retried_until_after_its_cached_copy_expires() {
+        let timeout = Duration::from_secs(1);
+        let code = ServeError::from(&FillError::Unverifiable { total: 1 }).code();
+        assert!(retry_period(code, timeout) > UNCHECKED_TTL);
+        assert_eq!(retry_period(Code::Overloaded, timeout), timeout);
+        assert_eq!(retry_period(Code::OriginsFailed, timeout), Duration::ZERO);
+    }
 }
