@@ -1,6 +1,7 @@
 //! The state of image resizing: cached variants, queues and worker processes. `read::image` runs the jobs.
 
 pub(super) mod jobs;
+pub(super) mod source_memory;
 pub(super) mod store;
 pub(super) mod variant;
 
@@ -12,10 +13,10 @@ use prometheus_client::{
 };
 use tokio::time::{Instant, timeout_at};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_daemon::fair::{Capacity, FairPermit, FairSemaphore, OwnerKey};
+use wcdn_daemon::fair::{Capacity, FairSemaphore};
 use wcdn_resize::{Limits, Pool};
 
-use self::{jobs::Jobs, store::VariantStore};
+use self::{jobs::Jobs, source_memory::SourceMemory, store::VariantStore};
 use super::error::{Code, ServeError};
 use crate::{
     cache::Cache,
@@ -40,6 +41,7 @@ pub(crate) struct Images {
     pub(super) local_jobs: Jobs,
     pub(super) peer_slots: FairSemaphore,
     pub(super) source_slots: FairSemaphore,
+    pub(super) source_memory: SourceMemory,
     pub(super) worker_slots: FairSemaphore,
     pub(super) pool: Pool,
     pub(super) peers: Option<Peers>,
@@ -74,6 +76,10 @@ impl Images {
             local_jobs: Jobs::new(images.max_queue, tasks.clone(), shutdown.clone()),
             peer_slots: slots(config.peer.max_requests.div_ceil(PEER_STREAMS_DIVISOR)),
             source_slots: slots(images.workers.saturating_mul(SOURCES_PER_WORKER)),
+            source_memory: SourceMemory::new(
+                config.cache.memory.bytes(),
+                images.max_source.bytes(),
+            ),
             // Tenants are charged for their time in a worker, so one may use every worker while no other waits.
             worker_slots: FairSemaphore::new(Capacity { shared: images.workers, reserved: 0 }),
             pool: if images.low_priority { pool } else { pool.at_normal_priority() },
@@ -101,15 +107,14 @@ impl Images {
         ServeError::new(Code::Overloaded, "the edge is resizing too many images; try again later")
     }
 
-    /// Waits for one of `slots`, and subtracts the wait from the job's `remaining` time in the queue.
-    pub(super) async fn wait_for(
+    /// Waits for a permit, and subtracts the wait from the job's `remaining` time in the queue.
+    pub(super) async fn wait_for<T>(
         &self,
-        slots: &FairSemaphore,
-        owner: OwnerKey,
+        acquiring: impl Future<Output = T>,
         remaining: &mut Duration,
-    ) -> Result<FairPermit, ServeError> {
+    ) -> Result<T, ServeError> {
         let deadline = Instant::now() + *remaining;
-        let permit = timeout_at(deadline, slots.acquire(owner)).await;
+        let permit = timeout_at(deadline, acquiring).await;
         *remaining = deadline.saturating_duration_since(Instant::now());
         permit.map_err(|_| self.overloaded())
     }

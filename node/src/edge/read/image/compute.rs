@@ -81,16 +81,28 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
         return Ok(Some((entry, ServedFrom::Memory)));
     }
     let mut queue_time = images.config.queue_timeout.duration();
-    let _source_slot = images.wait_for(&images.source_slots, image.owner, &mut queue_time).await?;
+    let _source_slot =
+        images.wait_for(images.source_slots.acquire(image.owner), &mut queue_time).await?;
     let token = edge.log.positions.known();
-    let loaded = Box::pin(original::load(&edge, &image)).await;
-    let original = match loaded.inspect_err(|_| images.count("source_failed"))? {
-        Original::Loaded(original) => original,
-        Original::Rejected(rejection) => return reject(images, &image, rejection, token),
-        Original::NoMemory => return Err(images.overloaded()),
-        Original::Gone => return Ok(None),
+    // The length of other files is known only once they are open.
+    let uploaded = image.file.upload().map(|upload| upload.size);
+    let mut length = uploaded.filter(|size| *size <= images.config.max_source.bytes());
+    let original = loop {
+        let mut permit = None;
+        if let Some(length) = length {
+            let acquiring = images.source_memory.acquire(image.owner, length);
+            permit = Some(images.wait_for(acquiring, &mut queue_time).await?);
+        }
+        let loaded = Box::pin(original::load(&edge, &image, permit)).await;
+        match loaded.inspect_err(|_| images.count("source_failed"))? {
+            Original::Loaded(original) => break original,
+            Original::NeedsPermit { bytes } => length = Some(bytes),
+            Original::Rejected(rejection) => return reject(images, &image, rejection, token),
+            Original::NoMemory => return Err(images.overloaded()),
+            Original::Gone => return Ok(None),
+        }
     };
-    let worker = images.wait_for(&images.worker_slots, image.owner, &mut queue_time).await?;
+    let worker = images.wait_for(images.worker_slots.acquire(image.owner), &mut queue_time).await?;
     let started = Instant::now();
     let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;
     // A worker has one thread and no I/O to wait for. Unlike a CPU time that it reports, this also covers crashes.

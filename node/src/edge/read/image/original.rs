@@ -11,7 +11,7 @@ use crate::{
     edge::{
         context::Edge,
         error::{Code, ServeError},
-        images::store::FileVariant,
+        images::{source_memory::SourcePermit, store::FileVariant},
         read::{
             open_vault_file,
             source::{ByteSource, Content, ReadRequest},
@@ -29,6 +29,10 @@ const RETRY_DELAYS: [Duration; 3] =
 pub(super) enum Original {
     Loaded(LoadedImage),
     Rejected(Rejection),
+    /// The caller must wait for a permit and load again. The file is closed, so the cache can evict it meanwhile.
+    NeedsPermit {
+        bytes: u64,
+    },
     NoMemory,
     /// The version is no longer pending.
     Gone,
@@ -39,6 +43,7 @@ pub(super) struct LoadedImage {
     pub(super) chunks: Vec<Bytes>,
     /// The cache entry or the reservation.
     _memory: Box<dyn Any + Send + Sync>,
+    _permit: SourcePermit,
 }
 
 /// Returns the timeout of [`load`]. A source's own timeout expires first, and gives a more precise error.
@@ -46,14 +51,22 @@ pub(super) fn load_timeout(edge: &Edge) -> Duration {
     edge.patience.saturating_mul(2)
 }
 
-pub(super) async fn load(edge: &Edge, image: &FileVariant) -> Result<Original, ServeError> {
-    let loaded = timeout(load_timeout(edge), Box::pin(load_verified(edge, image))).await;
+pub(super) async fn load(
+    edge: &Edge,
+    image: &FileVariant,
+    permit: Option<SourcePermit>,
+) -> Result<Original, ServeError> {
+    let loaded = timeout(load_timeout(edge), Box::pin(load_verified(edge, image, permit))).await;
     loaded.map_err(|_| {
         ServeError::new(Code::OriginsTimedOut, "reading the image timed out; try again later")
     })?
 }
 
-async fn load_verified(edge: &Edge, image: &FileVariant) -> Result<Original, ServeError> {
+async fn load_verified(
+    edge: &Edge,
+    image: &FileVariant,
+    mut permit: Option<SourcePermit>,
+) -> Result<Original, ServeError> {
     // Pending and encrypted files have their own integrity checks. For others, neither a download nor a retry would help.
     if !edge.fills.checks() && image.key.is_none() && image.file.pending.is_none() {
         let message = "the edge resizes only verified images, and its verify.mode is off; ask the \
@@ -71,9 +84,13 @@ async fn load_verified(edge: &Edge, image: &FileVariant) -> Result<Original, Ser
         if content.length > edge.images.config.max_source.bytes() {
             return reject_oversized(edge, content).await.map(Original::Rejected);
         }
+        let bytes = content.length;
+        let held = permit.or_else(|| edge.images.source_memory.try_acquire(image.owner, bytes));
+        let Some(held) = held else { return Ok(Original::NeedsPermit { bytes }) };
         if content.is_verified() {
-            return collect(edge, content).await;
+            return collect(edge, content, held).await;
         }
+        permit = Some(held);
         let delay = delays.next().filter(|_| edge.fills.checks()).ok_or_else(unverified)?;
         let mut payload = content.source.into_payload(0..content.length);
         while payload.next_part().await?.is_some() {}
@@ -97,17 +114,23 @@ async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, Se
     Ok(Rejection::TooLarge(format!("the image has {length} bytes, and the limit is {limit}")))
 }
 
-async fn collect(edge: &Edge, content: Content) -> Result<Original, ServeError> {
+async fn collect(
+    edge: &Edge,
+    content: Content,
+    permit: SourcePermit,
+) -> Result<Original, ServeError> {
     let loaded = match content.source {
-        ByteSource::Memory(entry) => {
-            LoadedImage { chunks: entry.slices().to_vec(), _memory: Box::new(entry) }
-        }
+        ByteSource::Memory(entry) => LoadedImage {
+            chunks: entry.slices().to_vec(),
+            _memory: Box::new(entry),
+            _permit: permit,
+        },
         source @ ByteSource::Stream(_) => {
             let Some(memory) = edge.cache.reserve_by_size(content.length) else {
                 return Ok(Original::NoMemory);
             };
             let chunks = copy(source.into_payload(0..content.length)).await?;
-            LoadedImage { chunks, _memory: Box::new(memory) }
+            LoadedImage { chunks, _memory: Box::new(memory), _permit: permit }
         }
     };
     Ok(Original::Loaded(loaded))
