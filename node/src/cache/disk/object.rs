@@ -1,6 +1,6 @@
 //! Names of the objects in the disk cache. The numbering is part of the on-disk format.
 
-use wcdn_types::BlobId;
+use wcdn_types::{BlobId, ContentId};
 
 use crate::content::coding::Coding;
 
@@ -20,7 +20,8 @@ const QUILT_INDEX: u32 = 1 << 21;
 /// Set for a variant that a better compression level may replace.
 const PROVISIONAL: u32 = 1 << 22;
 
-/// Set for a resized image, whose variant number is in the highest byte.
+/// Set for a resized image. This is the highest bit that the store accepts. The lowest byte is then the variant number,
+/// and the bits between identify the source: 0 for the blob, or the first column of a quilt file plus one.
 const RESIZED: u32 = 1 << 23;
 
 impl Object {
@@ -51,10 +52,15 @@ impl Object {
         Self(wcdn_disk::Key { object, ..self.0 })
     }
 
-    /// Returns the object of a resized image.
-    pub(crate) fn resized(self, variant: u8) -> Self {
-        let object = self.0.object | RESIZED | (u32::from(variant) << 24);
-        Self(wcdn_disk::Key { object, ..self.0 })
+    /// Returns the object of a resized image, unless its column is too large to encode.
+    pub(crate) fn resized(source: &ContentId, variant: u8) -> Option<Self> {
+        let file = match source {
+            ContentId::Blob(_) => 0,
+            ContentId::Patch(id) => u32::from(id.start()) + 1,
+        };
+        let number = (file << u8::BITS) | u32::from(variant);
+        let key = wcdn_disk::Key { id: source.blob(), object: RESIZED | number };
+        (number < RESIZED).then_some(Self(key))
     }
 
     pub(super) fn is_variant(self) -> bool {

@@ -85,12 +85,8 @@ impl FileVariant {
 
     /// Returns `None` if the variant must stay in memory.
     fn disk_object(&self) -> Option<Object> {
-        let source = match self.file.content {
-            ContentId::Blob(id) => Object::blob(id),
-            ContentId::Patch(id) => Object::quilt_file(self.file.content.blob(), id.start()),
-        };
         let may_store = source_kind(&self.file) == ImageSource::Stored;
-        may_store.then(|| source.resized(self.variant.number()))
+        Object::resized(&self.file.content, self.variant.number()).filter(|_| may_store)
     }
 }
 
