@@ -120,8 +120,8 @@ async fn a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk() {
     let operator = node.fleet.operator();
     operator.sees(1).await;
     // Either blob fits, but not both.
-    let stored = node.store(1, 7_000_000).await;
-    let waiting = node.store(2, 6_000_000).await;
+    let stored = node.store(1, 4_000_000).await;
+    let waiting = node.store(2, 3_000_000).await;
     operator.hold(&[stored.id]).await;
     operator.pin(&[waiting.id]).await;
     operator.settled_pins(&[waiting.id]).await;
