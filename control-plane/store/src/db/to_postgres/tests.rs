@@ -51,6 +51,7 @@ async fn every_column_of_every_table_is_copied() {
     // One row in each empty table, so that a future schema migration is covered too.
     let tables: Vec<(String, String)> = sqlx::query_as(
         "SELECT t.name, (SELECT group_concat(CASE WHEN name IN ('spool', 'retained') THEN '''''' \
+           WHEN name = 'is_split' THEN 0 \
            WHEN type GLOB 'BIG*' THEN cid + 1 WHEN type = 'TEXT' THEN quote('ü\\' || name) \
            ELSE 'x''00ff''' END) FROM pragma_table_info(t.name)) \
          FROM pragma_table_list t WHERE type = 'table' AND name NOT GLOB 'sqlite_*' \
