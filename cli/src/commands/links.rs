@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use tonic_types::FieldViolation;
 use wcdn_json::{
     signed_urls::{Link, LinkSecret},
     upload_urls::UploadUrl,
@@ -189,7 +190,8 @@ async fn create_upload_url(
     request: CreateUploadUrlRequest,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.upload_urls.create_upload_url(request).await;
-    let created = UploadUrl::from(client.call("the upload URL", request, rpc).await?);
+    let response = client.call("the upload URL", request, rpc).await;
+    let created = UploadUrl::from(response.map_err(|it| it.reword_violations(name_upload_flag))?);
     if output.is_json() {
         output.document(&created)?;
         return Ok(CommandOutcome::Done);
@@ -205,6 +207,17 @@ async fn create_upload_url(
         complain(&format!("the upload URL expires at {}", created.expires_at.unwrap_or_default()));
     }
     Ok(CommandOutcome::Done)
+}
+
+/// Replaces a request field with the flag of `links upload` that sets it.
+fn name_upload_flag(violation: &FieldViolation) -> Option<FieldViolation> {
+    let flag = match violation.field.as_str() {
+        "expires_in_ms" => "--expires",
+        "max_bytes" => "--max-bytes",
+        "types" => "--type",
+        _ => return None,
+    };
+    Some(FieldViolation::new(flag, violation.description.as_str()))
 }
 
 async fn rotate_signing_key(

@@ -293,6 +293,10 @@ refusals! {
     UploadUrlInvalid { cause: &'static str } => PermissionDenied, "UPLOAD_URL_INVALID",
     /// The upload URL has completed its upload.
     UploadUrlUsed => AlreadyExists, "UPLOAD_URL_USED",
+    /// The upload URL does not allow the file's type.
+    UploadUrlType { problem: String } => FailedPrecondition, "MEDIA_TYPE_REFUSED",
+    /// An upload URL received a multipart form instead of a file.
+    UploadUrlForm => FailedPrecondition, "MEDIA_TYPE_REFUSED",
     /// An edge claims more than the log holds, and has not proven it.
     Unproven { applied: Position, head: Position } => FailedPrecondition, "POSITION_UNPROVEN",
     /// A later start of a node of this name has a session.

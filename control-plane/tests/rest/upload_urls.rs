@@ -208,3 +208,21 @@ async fn creation_validates_each_field_and_uses_the_public_url() {
         assert_eq!(response.json()["error"]["fields"][0]["field"], field, "{response:?}");
     }
 }
+
+#[tokio::test]
+async fn a_form_is_rejected_with_advice_and_leaves_the_url_valid() {
+    const FORM: &str = "multipart/form-data; boundary=x";
+    let (stage, _spool) = with_vault(|_| {}).await;
+    let any_type = json!({"vault": "a", "name": "me", "maxBytes": MAX_BYTES});
+    let created = stage.ask("POST", "/upload-urls").json(&any_type).send().await.json();
+    let url = created["path"].as_str().unwrap();
+    let form = b"--x\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nhello\r\n--x--\r\n";
+    for (method, declared, status) in
+        [("PUT", FORM, 415), ("PUT", "image/png", 415), ("POST", FORM, 412)]
+    {
+        let response = stage.bare(method, url).body(form.to_vec(), declared).send().await;
+        assert_eq!(response.status.as_u16(), status, "{response:?}");
+        assert!(String::from_utf8_lossy(&response.body).contains("PUT the file"), "{response:?}");
+    }
+    assert_eq!(put(&stage, url, &png(100)).await.status, 201);
+}

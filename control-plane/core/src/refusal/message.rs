@@ -445,6 +445,10 @@ impl Refusal {
             Self::UploadUrlInvalid { cause } => {
                 format!("the upload URL {cause}; request a new one")
             }
+            Self::UploadUrlType { problem } => problem.clone(),
+            Self::UploadUrlForm => "an upload URL does not accept a multipart form (FormData); \
+                PUT the file itself as the body, for example with `curl -T FILE URL`"
+                .into(),
             Self::UploadUrlUsed => "the upload URL has already uploaded its file; \
                                     send GET to it for the result, or request a new one"
                 .into(),

@@ -10,8 +10,8 @@ use axum::{
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt as _};
 use http::{
-    HeaderValue, Method, StatusCode,
-    header::{CONTENT_LENGTH, LOCATION},
+    HeaderMap, HeaderValue, Method, StatusCode,
+    header::{CONTENT_LENGTH, CONTENT_TYPE, LOCATION},
 };
 use serde::Serialize;
 use wcdn_core::{
@@ -87,6 +87,9 @@ pub(crate) async fn status(call: ApiCall, token: Id) -> Result<Response, Problem
 /// Handles `PUT`: the body is the file.
 pub(crate) async fn put_file(call: ApiCall, token: Id, body: Body) -> Result<Response, Problem> {
     let mut holder = admit(&call, &token.read()?).await?;
+    if declares_form(&call.head.headers) {
+        return Err(Refusal::UploadUrlForm.into());
+    }
     let length = headers::parse_u64_header(&call.head.headers, &CONTENT_LENGTH)?;
     let length = length.ok_or_else(|| missing_length("Content-Length"))?;
     let work = Box::pin(async move {
@@ -129,7 +132,7 @@ async fn start_attempt(call: &ApiCall, token: Id, body: Body) -> Result<Response
     let token = token.read()?;
     let mut holder = admit(call, &token).await?;
     let request = &call.head.headers;
-    headers::check_version(request)?;
+    check_tus_version(request)?;
     if request.contains_key(headers::UPLOAD_CONCAT) {
         let problem = "is not supported by upload URLs; disable parallel uploads";
         return Err(Refusal::invalid("Upload-Concat", problem).into());
@@ -163,7 +166,7 @@ async fn continue_attempt(
     let (token, attempt) = path.read()?;
     let mut holder = admit(&call, &token).await?;
     let request = &call.head.headers;
-    headers::check_version(request)?;
+    check_tus_version(request)?;
     let method = match request.get("x-http-method-override") {
         Some(method) if call.head.method == Method::POST => method.to_str().unwrap_or_default(),
         _ => call.head.method.as_str(),
@@ -195,6 +198,19 @@ async fn admit(call: &ApiCall, token: &str) -> Result<Box<UrlHolder>, Refusal> {
     let Services { records, access, intake, .. } = &*call.services;
     let request_id = request_id(&call.head.headers);
     Box::pin(UrlHolder::admit(records, access, intake, token, call.address(), &request_id)).await
+}
+
+fn declares_form(request: &HeaderMap) -> bool {
+    let declared = request.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    declared.is_some_and(|it| it.to_ascii_lowercase().starts_with("multipart/form-data"))
+}
+
+/// Checks `Tus-Resumable`, with advice for a client that has no API key.
+fn check_tus_version(request: &HeaderMap) -> Result<(), Problem> {
+    let message = "tus requests require the header Tus-Resumable: 1.0.0; for a plain upload, \
+                   PUT the file to this upload URL, for example with `curl -T FILE URL`";
+    headers::check_version(request)
+        .map_err(|_| Problem::PreconditionFailed { message: message.to_owned() })
 }
 
 fn chunks(body: Body) -> impl Stream<Item = Result<Bytes, Refusal>> + Send {

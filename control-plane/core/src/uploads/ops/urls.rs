@@ -1,11 +1,12 @@
 //! Upload URLs, with which a client uploads one file without an API key.
 
+mod formats;
 mod holder;
 mod types;
 
 use serde_json::json;
 use tokio::time::Instant;
-use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_proto::{ByteSize, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::{AuditCategory, AuditDraft},
     now_ms,
@@ -48,8 +49,11 @@ pub async fn create(
     let max_bytes = request.max_bytes;
     let limit = intake.size_limit(caller.key.settings.max_file);
     if !(1..=limit).contains(&max_bytes) {
-        let problem =
-            format!("is {max_bytes}; it must be between 1 and the file size limit, {limit} bytes");
+        let problem = format!(
+            "is {}; it must be above zero and at most the file size limit, {}",
+            ByteSize::new(max_bytes),
+            ByteSize::new(limit)
+        );
         return Err(Refusal::invalid("max_bytes", problem));
     }
     let ttl_ms = request.expires_in_ms.unwrap_or(DEFAULT_TTL_MS);

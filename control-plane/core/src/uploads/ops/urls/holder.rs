@@ -207,7 +207,8 @@ impl UrlHolder {
                 let upload = writer.release().await?;
                 if matches!(
                     refusal,
-                    Refusal::MediaRefused { .. }
+                    Refusal::UploadUrlType { .. }
+                        | Refusal::UploadUrlForm
                         | Refusal::UploadUrlInvalid { .. }
                         | Refusal::UploadUrlUsed
                 ) {
