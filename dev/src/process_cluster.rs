@@ -132,6 +132,9 @@ impl ProcessCluster {
         let key = files.prepare(&mut config)?;
         (config.listen.grpc, config.listen.http, config.listen.admin) = (grpc, http, admin);
         config.listen.gossip = Some(grpc);
+        if config.uploads.public_url.is_none() {
+            config.uploads.public_url = Some(format!("http://{http}").parse()?);
+        }
         config.gossip.seeds = self
             .control_planes
             .iter()
