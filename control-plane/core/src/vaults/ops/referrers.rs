@@ -25,6 +25,13 @@ pub(super) fn parse(entries: &[String]) -> Result<Vec<String>, Refusal> {
             );
             return Err(Refusal::invalid(FIELD, problem));
         };
+        if matches!(host.as_str(), "any" | "none") {
+            let problem = format!(
+                "contains {entry:?}, which is not a host; remove it, or clear the list to allow \
+                 every referrer"
+            );
+            return Err(Refusal::invalid(FIELD, problem));
+        }
         if !hosts.contains(&host) {
             hosts.push(host);
         }
@@ -66,6 +73,13 @@ mod tests {
         let entries = [" Shop.Example. ", "shop.example", "*.bücher.example", "127.0.0.1"];
         let hosts = parse(&entries.map(str::to_owned)).unwrap();
         assert_eq!(hosts, ["shop.example", "*.xn--bcher-kva.example", "127.0.0.1"]);
+    }
+
+    #[test]
+    fn keywords_are_not_hosts() {
+        for keyword in ["any", "None"] {
+            assert!(parse(&["a.test", keyword].map(str::to_owned)).is_err(), "{keyword}");
+        }
     }
 
     #[test]
