@@ -2,6 +2,7 @@
 
 mod batch;
 mod delete_version;
+mod export_key;
 pub(super) mod print;
 mod retry;
 pub(super) mod signed;
@@ -11,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{
     Tags, UpdateFileRequest, UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, propagation, server_side_encryption, site_option, vaults};
+use super::{blocks, propagation, site_option, vaults};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
@@ -61,9 +62,7 @@ pub(super) async fn run(
             let request = DeleteVersionRequest { file, number: version, force };
             delete_version::run(client, output, request, yes, &wait).await
         }
-        C::ExportKey { file, version } => {
-            server_side_encryption::export_key(client, output, file, version).await
-        }
+        C::ExportKey { file, version } => export_key::run(client, output, file, version).await,
         C::Mv { file, to: Destination { vault, name }, force, wait } => {
             let vault = Some(vault);
             let req =

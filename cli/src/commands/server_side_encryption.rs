@@ -1,48 +1,14 @@
-//! `wcdn files export-key`, and the notices that other commands print about server-side encryption.
+//! The notices that commands print about server-side encryption.
 
 use std::io;
 
-use wcdn_json::file_keys::FileKey;
-use wcdn_proto::{
-    ContentId,
-    pb::admin::v1::{ExportFileKeyRequest, Vault, VaultAccess},
-};
+use wcdn_proto::pb::admin::v1::{Vault, VaultAccess};
 
 use crate::{
-    client::{Admin, Client},
     failure::{EncryptionError, Failure},
-    outcome::CommandOutcome,
     output::{Output, complain, print_warning},
-    text::{count, plain, quoted},
+    text::{count, quoted},
 };
-
-/// Prints a version's key as an age identity file.
-pub(super) async fn export_key(
-    client: &mut Client,
-    output: &Output,
-    file: String,
-    version: Option<u32>,
-) -> Result<CommandOutcome, Failure> {
-    let request = ExportFileKeyRequest { file: file.clone(), version: version.unwrap_or(0) };
-    let rpc = async |admin: &mut Admin, request| admin.files.export_file_key(request).await;
-    let key = FileKey::from(client.call("the file's key", request, rpc).await?);
-    if output.is_json() {
-        output.document(&key)?;
-        return Ok(CommandOutcome::Done);
-    }
-    output.remark(&format!("# file: {file}, version {}", key.version))?;
-    if let Some(id) = &key.content {
-        output.remark(&format!("# blob ID: {id}"))?;
-        let is_patch = matches!(id.parse::<ContentId>(), Ok(ContentId::Patch(_)));
-        let route = if is_patch { "by-quilt-patch-id/" } else { "" };
-        output.remark(&format!("# aggregator path: /v1/blobs/{route}{id}"))?;
-    } else {
-        output.remark("# no aggregator path: the version is not on Walrus yet, or is split")?;
-        output.remark("# `wcdn files show` prints its state and its parts")?;
-    }
-    output.line(&plain(&key.identity))?;
-    Ok(CommandOutcome::Done)
-}
 
 /// Confirms that a vault has the setting, and warns about files that it does not protect.
 ///

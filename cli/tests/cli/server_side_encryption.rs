@@ -1,6 +1,6 @@
 //! Server-side encryption: the vault flag, key export and notices.
 
-use wcdn_proto::pb::admin::v1::VaultAccess;
+use wcdn_proto::pb::admin::v1::{VaultAccess, Version, VersionPart, VersionState};
 
 use super::{
     control_plane::{ControlPlane, file},
@@ -58,4 +58,20 @@ async fn exported_key_is_an_age_identity_file() {
         )
     );
     assert_eq!(shell.run("files export-key fil_1 --json").await.json()["version"], 1);
+}
+
+#[tokio::test]
+async fn exported_key_lists_the_parts_of_a_certified_split_file() {
+    let (control_plane, shell) = start().await;
+    let part = |n| VersionPart { blob_id: id(n), ..Default::default() };
+    let paths = [2, 3].map(|n| format!("# aggregator path: /v1/blobs/{}\n", id(n))).concat();
+    for (state, expected) in
+        [(VersionState::Storing, "not on Walrus yet"), (VersionState::Certified, paths.as_str())]
+    {
+        let parts = vec![part(2), part(3)];
+        let version = Version { split: true, parts, state: state.into(), ..Default::default() };
+        control_plane.state().shelf.files[0].current = Some(version);
+        let key = shell.run("files export-key fil_1").await.done();
+        assert!(key.contains(expected), "{key}");
+    }
 }

@@ -246,7 +246,10 @@ impl FileService for Service {
         self.note(&request)?;
         let (identity, version) =
             ("AGE-SECRET-KEY-1X".to_owned(), request.get_ref().version.max(1));
-        Ok(Response::new(ExportFileKeyResponse { identity, version, content_id: id(1) }))
+        let file = self.changed(&request.get_ref().file, |_| ()).ok().flatten();
+        let is_split = file.and_then(|file| file.current).is_some_and(|current| current.split);
+        let content_id = if is_split { String::new() } else { id(1) };
+        Ok(Response::new(ExportFileKeyResponse { identity, version, content_id }))
     }
 
     async fn trash_files(

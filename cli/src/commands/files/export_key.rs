@@ -1,0 +1,67 @@
+//! `wcdn files export-key`.
+
+use std::io;
+
+use wcdn_json::file_keys::FileKey;
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{ExportFileKeyRequest, Version, VersionState},
+};
+
+use super::fetch_versions;
+use crate::{
+    client::{Admin, Client},
+    failure::Failure,
+    outcome::CommandOutcome,
+    output::{Output, print_warning},
+    text::plain,
+};
+
+/// Prints a version's key as an age identity file.
+pub(super) async fn run(
+    client: &mut Client,
+    output: &Output,
+    file: String,
+    version: Option<u32>,
+) -> Result<CommandOutcome, Failure> {
+    let request = ExportFileKeyRequest { file: file.clone(), version: version.unwrap_or(0) };
+    let rpc = async |admin: &mut Admin, request| admin.files.export_file_key(request).await;
+    let key = FileKey::from(client.call("the file's key", request, rpc).await?);
+    if output.is_json() {
+        output.document(&key)?;
+        return Ok(CommandOutcome::Done);
+    }
+    output.remark(&format!("# file: {file}, version {}", key.version))?;
+    if let Some(id) = &key.content {
+        output.remark(&format!("# blob ID: {id}"))?;
+        let is_patch = matches!(id.parse::<ContentId>(), Ok(ContentId::Patch(_)));
+        let route = if is_patch { "by-quilt-patch-id/" } else { "" };
+        output.remark(&format!("# aggregator path: /v1/blobs/{route}{id}"))?;
+    } else {
+        // The key is useful without the paths, so a failed lookup does not fail the export.
+        let versions = fetch_versions(client, &file).await;
+        match versions.map(|all| all.into_iter().find(|it| it.number == key.version)) {
+            Ok(Some(version)) => print_part_paths(output, &version)?,
+            Ok(None) => output.remark("# no aggregator path: the version was deleted")?,
+            Err(failure) => print_warning(&format!("no aggregator path: {}", failure.line())),
+        }
+    }
+    output.line(&plain(&key.identity))?;
+    Ok(CommandOutcome::Done)
+}
+
+/// Prints the aggregator path of each part, once the list of parts is complete.
+fn print_part_paths(output: &Output, version: &Version) -> io::Result<()> {
+    let is_incomplete = matches!(
+        version.state(),
+        VersionState::Received | VersionState::Storing | VersionState::Failed
+    );
+    if is_incomplete || version.parts.is_empty() {
+        return output.remark("# no aggregator path: the version is not on Walrus yet");
+    }
+    output.remark("# the version is split; join its parts in this order, then decrypt")?;
+    for part in &version.parts {
+        output.remark(&format!("# aggregator path: /v1/blobs/{}", part.blob_id))?;
+    }
+    Ok(())
+}
