@@ -168,6 +168,9 @@ async fn truncated_images_are_rejected_and_trailing_data_is_ignored() {
         let result = pool.resize(THUMBNAIL, &[source, Bytes::from("a motion photo's video")]).await;
         assert!(matches!(result, Ok(Outcome::Resized { .. })), "{name}: {result:?}");
     }
+    let photo = image("photo.jpg");
+    let error = pool.resize(THUMBNAIL, &[photo.slice(..photo.len() - 2)]).await.unwrap_err();
+    assert!(error.to_string().contains("truncated"), "{error}");
 }
 
 #[tokio::test]

@@ -38,7 +38,9 @@ pub(super) fn decode(
     // An end marker before the scan belongs to the EXIF thumbnail.
     let scan_start = decoder.inner_reader().position().unwrap_or(0);
     let end = memchr::memmem::rfind(source, &END_OF_IMAGE);
-    let may_be_truncated = end.is_none_or(|end| scan_start > end as u64);
+    if end.is_none_or(|end| scan_start > end as u64) {
+        return Err(damaged("the file is truncated before the JPEG end marker"));
+    }
 
     let color_space = match decoder.input_colorspace() {
         Some(ColorSpace::CMYK | ColorSpace::YCCK) => ColorSpace::CMYK,
@@ -47,12 +49,7 @@ pub(super) fn decode(
         _ => ColorSpace::RGBA,
     };
     let scale = reduction(stored_size, orientation.fit(stored_size, output_width));
-    decoder.set_options(
-        options
-            .set_strict_mode(may_be_truncated)
-            .jpeg_set_out_colorspace(color_space)
-            .jpeg_set_scale(scale),
-    );
+    decoder.set_options(options.jpeg_set_out_colorspace(color_space).jpeg_set_scale(scale));
     let bytes = decoder.decode().map_err(codec_error)?;
 
     let divisor = scale.map_or(1, JpegScale::denominator);
