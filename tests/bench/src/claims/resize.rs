@@ -203,10 +203,29 @@ fn score(folder: &Path, sources: &[PathBuf], output: &Output) -> anyhow::Result<
         let decoded = fs::read(folder.join("decoded.rgb"))?;
         let reference = fs::read(source.with_extension("rgb"))?;
         ensure!(decoded.len() == reference.len(), "{} has the wrong size", file.display());
-        total.bytes += fs::metadata(&file)?.len() as f64;
+        total.bytes += size_without_metadata(&fs::read(&file)?) as f64;
         total.ssim += ssim::ssim(&reference, &decoded, WIDTH as usize) / sources.len() as f64;
     }
     Ok(total)
+}
+
+/// Returns a file's size, counting only the picture of a WebP. libvips 8.14 writes EXIF there despite `strip`.
+fn size_without_metadata(file: &[u8]) -> usize {
+    const FILE_HEADER: usize = 12;
+    const CHUNK_HEADER: usize = 8;
+    if !file.starts_with(b"RIFF") {
+        return file.len();
+    }
+    let mut offset = FILE_HEADER;
+    while let Some([name @ .., a, b, c, d]) = file.get(offset..offset + CHUNK_HEADER) {
+        let length = u32::from_le_bytes([*a, *b, *c, *d]) as usize;
+        let chunk = CHUNK_HEADER + length.next_multiple_of(2);
+        if name == b"VP8 " {
+            return FILE_HEADER + chunk;
+        }
+        offset += chunk;
+    }
+    file.len()
 }
 
 fn thumbnail(source: &Path, output: &Output) -> PathBuf {
