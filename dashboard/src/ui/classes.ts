@@ -19,6 +19,7 @@ const CSS_PROPERTIES_BY_CLASS: readonly (readonly [name: RegExp, properties: str
   [/^truncate$/, "truncate overflow* whitespace-"],
   [/^line-clamp-/, "clamp display overflow*"],
   [/^place-items-/, "items justify-items"],
+  [/^object-(?:contain|cover|fill|none|scale-down)$/, "object-fit"],
   [/^size-/, "w h"],
   [/^-?p([xytrbl]?)-/, "p*"],
   [/^-?m([xytrbl]?)-/, "m*"],
