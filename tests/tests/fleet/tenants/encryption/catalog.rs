@@ -256,9 +256,9 @@ async fn a_list_does_not_import_ciphertext_as_the_file(ann: &Account) {
     ann.rest.has_vault(json!({"name": "listed"})).await;
     ann.run("vaults export safe --list list.csv").await;
     ann.assert_fails(import, "the file is encrypted").await;
-    // Earlier releases did not write the last column.
+    // Earlier releases did not write the last two columns, `encryption` and `parts`.
     let list = fs::read_to_string(ann.cli.home.path().join("list.csv")).unwrap();
-    let rows = Vec::from_iter(list.lines().map(|row| row.rsplit_once(',').unwrap().0));
+    let rows = Vec::from_iter(list.lines().map(|row| row.rsplitn(3, ',').nth(2).unwrap()));
     ann.cli.write("list.csv", rows.join("\n"));
     ann.assert_fails(import, "2 of 4 files could not be imported").await;
 
