@@ -175,9 +175,19 @@ fn serve(
     match failure {
         Failure::Corrupt if was_indexed => shared.report_corruption(found.entry),
         Failure::Io(error) => shared.fail(&error),
+        // A miss would send a reader of pinned or warm content to an origin.
+        _ if has_moved(shared, key, range, found) => {
+            return serve(shared, scratch, Destination::Copy(Vec::new()), key, range);
+        }
         _ => {}
     }
     None
+}
+
+/// Returns whether eviction has copied a record to a newer segment, which happens once per pass over the disk.
+fn has_moved(shared: &Shared, key: Key, range: &Range<u64>, found: Found) -> bool {
+    let current = shared.catalog.lock().find(key, range);
+    current.is_some_and(|current| current.generation > found.generation)
 }
 
 fn read(

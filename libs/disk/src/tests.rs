@@ -18,6 +18,7 @@ use std::{
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tempfile::TempDir;
+use tokio::sync::oneshot;
 use wcdn_types::{BlobId, Position};
 
 use crate::{
@@ -37,6 +38,8 @@ struct Edge {
     lost: Mutex<HashSet<BlobId>>,
     /// Held by a test to stall the writer.
     gate: tokio::sync::Mutex<()>,
+    /// Stalls the next read between its index lookup and its I/O, until the sender is dropped.
+    read_gate: Mutex<Option<oneshot::Receiver<()>>>,
 }
 
 impl Policy for Edge {
@@ -46,6 +49,11 @@ impl Policy for Edge {
     }
 
     fn applied(&self) -> Option<Position> {
+        let is_reader = std::thread::current().name() == Some("disk-read");
+        let gate = self.read_gate.lock().take_if(|_| is_reader);
+        if let Some(gate) = gate {
+            gate.blocking_recv().unwrap_err();
+        }
         *self.applied.lock()
     }
 

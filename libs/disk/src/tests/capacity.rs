@@ -45,6 +45,23 @@ async fn pins_survive_eviction_and_are_limited_to_their_share() {
 }
 
 #[tokio::test]
+async fn a_read_follows_a_pin_that_eviction_moves() {
+    let disk = Disk::new();
+    let store = disk.open().await;
+    disk.edge.pinned.lock().insert(key(0).id);
+    store.write_pinned(write(0, 3000)).await.unwrap();
+    let (resume, gate) = oneshot::channel();
+    *disk.edge.read_gate.lock() = Some(gate);
+    let read = store.read(key(0), 0..3000);
+    until(|| disk.edge.read_gate.lock().is_none()).await;
+
+    put(&store, 1..20, MIB).await;
+    drop(resume);
+    assert_eq!(read.await.expect("the pin is still stored").bytes, content(0, 3000));
+    assert_eq!(store.stats().corrupt_records, 0);
+}
+
+#[tokio::test]
 async fn pins_beyond_their_share_are_reported_as_lost() {
     let disk = Disk::new();
     let store = disk.open().await;
