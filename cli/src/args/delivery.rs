@@ -14,9 +14,9 @@ pub(crate) struct DeliveryArgs {
 }
 
 impl DeliveryArgs {
-    /// Returns the new list of referrers, which is empty for `any` and `none`.
+    /// Returns the new list of referrers, which is empty for `any`.
     pub(crate) fn referrers(&self) -> Option<Vec<String>> {
         let hosts = self.allowed_referrers.clone()?;
-        Some(if hosts == ["any"] || hosts == ["none"] { Vec::new() } else { hosts })
+        Some(if hosts == ["any"] { Vec::new() } else { hosts })
     }
 }

@@ -49,8 +49,6 @@ async fn referrers_are_set_shown_and_cleared() {
     assert!(shown.contains("\nimage resizing  yes\nreferrers       a.test, b.test\n"), "{shown}");
     let cleared = shell.run("vaults update art --allowed-referrers any --json").await.json();
     assert_eq!(cleared["allowedReferrers"], json!([]));
-    let cleared = shell.run("vaults update art --allowed-referrers none --json").await.json();
-    assert_eq!(cleared["allowedReferrers"], json!([]));
 }
 
 #[tokio::test]
