@@ -16,8 +16,8 @@ use super::CommitteeTracker;
 pub(crate) enum EpochReport {
     /// The state of the chain. The end is unknown during an epoch change.
     FullNode { epoch: u32, ends_at_ms: Option<u64>, epoch_ms: u64 },
-    /// The epoch that storage nodes with more than half of the shards have reached.
-    StorageNodes(u32),
+    /// The epoch that storage nodes with more than half of the shards have reached, and the start of that query.
+    StorageNodes { epoch: u32, queried_at_ms: u64 },
     /// The epoch from which a publisher has just bought storage.
     Purchase(u32),
     /// An upper bound: a publisher found that existing storage covers a term from this epoch.
@@ -87,8 +87,9 @@ impl CommitteeTracker {
         if let Err(error) = self.adopt_saved_clock(store).await {
             tracing::warn!(%error, "cannot read the saved Walrus epoch");
         }
+        let queried_at_ms = now_ms();
         if let Some(epoch) = self.shared.status_client.epoch().await {
-            self.report_epoch(EpochReport::StorageNodes(epoch));
+            self.report_epoch(EpochReport::StorageNodes { epoch, queried_at_ms });
         }
     }
 
@@ -171,7 +172,7 @@ fn apply_report(
     };
     match report {
         EpochReport::FullNode { epoch: 0, .. }
-        | EpochReport::StorageNodes(0)
+        | EpochReport::StorageNodes { epoch: 0, .. }
         | EpochReport::Purchase(0) => None,
         EpochReport::FullNode { epoch, ends_at_ms, epoch_ms } => {
             // An epoch whose change is in progress has only just begun. Keeping its first end exposes a full node that is stuck there.
@@ -185,8 +186,12 @@ fn apply_report(
             let is_stale = reported.is_overdue(now_ms) && clock.is_some_and(|it| it.epoch >= epoch);
             (!is_stale).then_some(reported)
         }
-        EpochReport::StorageNodes(epoch) => {
+        EpochReport::StorageNodes { epoch, queried_at_ms } => {
             let clock = or_started_at(epoch)?;
+            // A response from before an epoch change says nothing about that change. It would set the schedule back.
+            if (clock.estimate(queried_at_ms)..clock.estimate(now_ms)).contains(&epoch) {
+                return None;
+            }
             // Nodes that are more than one epoch behind the schedule must not postpone renewals.
             let is_stale =
                 epoch < clock.confirmed_epoch || epoch.saturating_add(1) < clock.estimate(now_ms);
@@ -233,17 +238,29 @@ mod tests {
         (clock.estimate(now_ms), clock.confirmed_epoch, clock.confirmed_at_ms / DAY_MS)
     }
 
+    fn nodes_on(day: u64, epoch: u32) -> EpochReport {
+        EpochReport::StorageNodes { epoch, queried_at_ms: day * DAY_MS }
+    }
+
+    #[test]
+    fn a_response_that_was_delayed_past_an_epoch_change_does_not_undo_it() {
+        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(99, 34))]), (35, 34, 90));
+        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(99, 35))]), (35, 35, 101));
+        // A later query shows that the change really is late.
+        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(101, 34))]), (34, 34, 101));
+    }
+
     #[test]
     fn a_frozen_full_node_neither_stops_the_clock_nor_confirms_it() {
         assert_eq!(after(&[(90, CHAIN), (130, CHAIN)]), (37, 34, 90));
         assert_eq!(after(&[(130, CHAIN)]), (37, 34, 100));
-        let corrected = [(90, CHAIN), (130, EpochReport::StorageNodes(37)), (131, CHAIN)];
+        let corrected = [(90, CHAIN), (130, nodes_on(130, 37)), (131, CHAIN)];
         assert_eq!(after(&corrected), (37, 37, 130));
     }
 
     #[test]
     fn storage_nodes_confirm_the_epoch_unless_they_are_far_behind() {
-        let nodes = |epoch| after(&[(90, CHAIN), (130, EpochReport::StorageNodes(epoch))]);
+        let nodes = |epoch| after(&[(90, CHAIN), (130, nodes_on(130, epoch))]);
         assert_eq!([34, 36, 39].map(nodes), [(37, 34, 90), (36, 36, 130), (39, 39, 130)]);
     }
 
