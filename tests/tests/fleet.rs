@@ -7,6 +7,11 @@
     reason = "helpers of tests are tests, and a panic there is a failure with a place"
 )]
 
+// Declared first, because a macro is visible only to the modules that follow it.
+#[macro_use]
+#[path = "fleet/support.rs"]
+mod support;
+
 #[path = "fleet/acme.rs"]
 mod acme;
 #[path = "fleet/alerts.rs"]
@@ -67,8 +72,6 @@ mod domains;
 mod draining;
 #[path = "fleet/fills.rs"]
 mod fills;
-#[path = "fleet/frozen_clock.rs"]
-mod frozen_clock;
 #[path = "fleet/healing.rs"]
 mod healing;
 #[path = "fleet/health.rs"]

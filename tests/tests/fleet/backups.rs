@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_tests::backups::Deployment;
 
-use crate::tenants::account::text;
+use crate::support::account::text;
 
 /// Starts a deployment with four vaults and no recovery file. Files in the vault `pending` stay in the spool.
 async fn start(change: impl FnOnce(&mut Topology)) -> Deployment {

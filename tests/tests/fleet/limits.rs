@@ -24,7 +24,7 @@ use wcdn_tests::{
     timed,
 };
 
-use crate::frozen_clock::with_frozen_clock;
+use crate::support::frozen_clock::with_frozen_clock;
 
 /// Another address of this machine.
 fn neighbour(n: u8) -> IpAddr {

@@ -10,7 +10,7 @@ use wcdn_node::config::Only;
 use wcdn_proto::Span;
 use wcdn_tests::{Fleet, eventually, sites, uploader};
 
-use crate::tenants::account::{Account, success, text};
+use crate::support::account::{Account, success, text};
 
 const PAGE: &str = "<h1>Shop</h1>";
 

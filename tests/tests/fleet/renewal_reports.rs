@@ -6,7 +6,7 @@ use wcdn_dev::standin::{faults::Faults, full_node::FullNodeFaults};
 use wcdn_proto::Span;
 use wcdn_tests::{Fleet, bytes, eventually, sites, uploader};
 
-use crate::tenants::account::{Account, text};
+use crate::support::account::{Account, text};
 
 const ONE_WAL: u64 = 1_000_000_000;
 

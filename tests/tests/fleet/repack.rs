@@ -10,7 +10,7 @@ use wcdn_node::config::Only;
 use wcdn_proto::{QuiltPatchId, Span};
 use wcdn_tests::{Fleet, bytes, eventually, sites, uploader};
 
-use crate::tenants::account::{Account, success, text};
+use crate::support::account::{Account, success, text};
 
 /// The term of every vault, in epochs. A renewal starts in the last one.
 const TERM: u32 = 4;

@@ -1,26 +1,5 @@
 //! Takedowns, suspensions, limits, fair shares and encryption on a network with several tenants.
 
-/// Runs each test on SQLite and on PostgreSQL.
-macro_rules! on_both_databases {
-    ($($test:ident),+ $(,)?) => {$(
-        mod $test {
-            use crate::tenants::network::Database;
-
-            #[tokio::test]
-            async fn sqlite() {
-                Box::pin(super::$test(Database::Sqlite)).await;
-            }
-
-            #[tokio::test]
-            async fn postgres() {
-                Box::pin(super::$test(Database::Postgres)).await;
-            }
-        }
-    )+};
-}
-
-#[path = "tenants/account.rs"]
-pub(crate) mod account;
 #[path = "tenants/batches.rs"]
 mod batches;
 #[path = "tenants/downloads.rs"]
@@ -37,8 +16,6 @@ mod limits;
 mod matrix;
 #[path = "tenants/moved_sites.rs"]
 mod moved_sites;
-#[path = "tenants/network.rs"]
-mod network;
 #[path = "tenants/pending.rs"]
 mod pending;
 #[path = "tenants/rankings.rs"]

@@ -13,7 +13,7 @@ use wcdn_tests::{
     script::{self, ScriptedOrigin},
 };
 
-use crate::frozen_clock::with_frozen_clock;
+use crate::support::frozen_clock::with_frozen_clock;
 
 /// What the first edge tells of its origins.
 async fn origins(fleet: &Fleet) -> Value {

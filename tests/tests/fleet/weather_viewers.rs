@@ -20,7 +20,7 @@ use wcdn_tests::{
     relay::Relay,
 };
 
-use crate::frozen_clock::with_frozen_clock;
+use crate::support::frozen_clock::with_frozen_clock;
 
 /// Serves a request while a connection is flooded, and sees that connection end.
 async fn flood(name: &str, bytes: impl Fn(u32) -> Vec<u8>) {

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     names::changed,
-    tenants::account::{Account, success, text},
+    support::account::{Account, success, text},
 };
 
 const REGION: &str = "us-west";

@@ -8,7 +8,7 @@ use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{Fleet, bytes, eventually, uploader};
 
 use super::support::{disable_disk, enable_disk, wait_for_cold_reasons, wait_until_warm};
-use crate::tenants::account::{Account, text};
+use crate::support::account::{Account, text};
 
 const FILE_BYTES: usize = 100_000;
 

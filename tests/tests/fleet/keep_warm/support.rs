@@ -10,7 +10,7 @@ use wcdn_node::Config;
 use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{eventually, uploader::Uploader};
 
-use crate::tenants::account::success;
+use crate::support::account::success;
 
 pub(crate) fn enable_disk(config: &mut Config, directory: &Path) {
     config.cache.disk.path = directory.to_owned();

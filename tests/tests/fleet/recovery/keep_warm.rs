@@ -6,7 +6,7 @@ use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{Fleet, eventually};
 
 use super::{configure, expire, operator_of, recover};
-use crate::tenants::account::{Account, text};
+use crate::support::account::{Account, text};
 
 /// The storage term, in epochs.
 const TERM: u32 = 4;

@@ -8,7 +8,7 @@ use wcdn_proto::ByteSize;
 use wcdn_tests::{Fleet, bytes, client::Client, sites, uploader::fault};
 
 use super::support::{PART, PATH, assert_body, part_ids, start, store};
-use crate::tenants::account::Account;
+use crate::support::account::Account;
 
 const S3_PATH: &str = "/films/a.bin";
 

@@ -9,7 +9,7 @@ use super::support::{PART, PATH, assert_body, part_ids, start, store};
 use crate::{
     keep_warm::support::{enable_disk, keep_warm_in},
     purchases::paid_frost,
-    tenants::account::success,
+    support::account::success,
     uploads::purchases,
 };
 

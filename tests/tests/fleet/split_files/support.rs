@@ -5,7 +5,7 @@ use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{Fleet, client::Reply, sites, uploader};
 
-use crate::{tenants::account::Account, uploads::id_of};
+use crate::{support::account::Account, uploads::id_of};
 
 /// The part size.
 pub(super) const PART: usize = 1 << 20;

@@ -5,7 +5,7 @@ use serde_json::json;
 use wcdn_tests::{Fleet, bytes};
 
 use super::support::{PART, PATH, assert_body, start, store};
-use crate::tenants::account::{Account, text};
+use crate::support::account::{Account, text};
 
 const FILE: &str = "/files/films%2Fa.bin";
 

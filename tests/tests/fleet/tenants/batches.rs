@@ -5,7 +5,7 @@ use serde_json::json;
 use wcdn_proto::Span;
 use wcdn_tests::{bytes, eventually, sites, uploader};
 
-use super::{
+use crate::support::{
     account::{Account, success},
     network::{Database, Network},
 };

@@ -7,7 +7,7 @@ use http_body_util::BodyExt as _;
 use serde_json::json;
 use wcdn_tests::{bytes, eventually, region, sites};
 
-use crate::tenants::{
+use crate::support::{
     account::success,
     network::{Database, Network},
 };

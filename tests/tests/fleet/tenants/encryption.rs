@@ -10,8 +10,6 @@ mod files;
 mod keys;
 #[path = "encryption/routes.rs"]
 mod routes;
-#[path = "encryption/scanner.rs"]
-pub(super) mod scanner;
 #[path = "encryption/unsent.rs"]
 mod unsent;
 

@@ -6,7 +6,7 @@ use wcdn_node::config::Only;
 use wcdn_proto::{BlobId, Span};
 use wcdn_tests::{bytes, eventually, uploader};
 
-use super::{
+use crate::support::{
     account::{Account, success, text},
     network::{Database, Network},
 };

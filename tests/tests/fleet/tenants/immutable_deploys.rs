@@ -4,7 +4,7 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_tests::eventually;
 
-use super::{
+use crate::support::{
     account::{success, text, xml_text},
     network::{Database, Network},
 };

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use wcdn_proto::Span;
 use wcdn_tests::{bytes, eventually, timed::assert_within};
 
-use super::{
+use crate::support::{
     account::{success, text},
     network::{Database, Network},
 };

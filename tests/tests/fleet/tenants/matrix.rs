@@ -15,14 +15,14 @@ use wcdn_proto::{BlobId, ByteSize, ObjectId};
 use wcdn_tests::{client::Reply, eventually, sites, walrus_sites};
 
 use self::table::{Column, Column::*, ROWS, Row, Row::*, exemption};
-use super::{
-    account::{Account, success, text, xml_text},
-    network::{Database, Network},
-};
 use crate::{
     images::{PHOTO, png_size},
     keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in},
     links::link,
+    support::{
+        account::{Account, success, text, xml_text},
+        network::{Database, Network},
+    },
 };
 
 const SITE_PASSWORD: &str = "correct-horse-battery";

@@ -6,7 +6,7 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_tests::{client::Reply, eventually, sites};
 
-use super::{
+use crate::support::{
     account::text,
     network::{Database, Network},
 };

@@ -7,11 +7,13 @@ use http::Method;
 use serde_json::json;
 use wcdn_tests::{bytes, eventually, region, uploader};
 
-use super::{
-    account::{Account, success},
-    network::{Database, Network},
+use crate::{
+    links::link,
+    support::{
+        account::{Account, success},
+        network::{Database, Network},
+    },
 };
-use crate::links::link;
 
 on_both_databases!(
     every_upload_route_is_served_with_the_publisher_down,

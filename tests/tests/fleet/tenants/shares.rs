@@ -14,10 +14,10 @@ use wcdn_tests::{
     uploader::fault,
 };
 
-use super::{
+use crate::support::{
     account::{Account, success, text, xml_text},
-    encryption::scanner::{INFECTED, Scanner},
     network::{Database, Network},
+    scanner::{INFECTED, Scanner},
 };
 
 on_both_databases!(

@@ -10,7 +10,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_proto::Span;
 use wcdn_tests::bytes;
 
-use super::network::{Database, Network};
+use crate::support::network::{Database, Network};
 
 /// Response bytes after which a connection stalls: a part of one chunk.
 const STALL_AFTER_BYTES: u64 = 512 << 10;

@@ -4,7 +4,7 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_tests::{bytes, eventually};
 
-use super::{
+use crate::support::{
     account::{success, text},
     network::{Database, Network},
 };

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     links::link,
-    tenants::{
+    support::{
         account::{Account, success, text},
         network::Database,
     },

@@ -29,7 +29,7 @@ use wcdn_walrus::Encoding;
 use super::VAULT;
 use crate::{
     links::link,
-    tenants::{
+    support::{
         account::{Account, text},
         network::Database,
     },

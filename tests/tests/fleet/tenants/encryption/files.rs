@@ -14,14 +14,14 @@ use super::{
     deployment::{Deployment, SHARDS, assert_body},
     marked,
     routes::{self, Multipart, Tus},
-    scanner::Scanner,
     secret,
 };
 use crate::{
     compression::{compressed, get},
-    tenants::{
+    support::{
         account::{Account, success, text},
         network::Database,
+        scanner::Scanner,
     },
 };
 

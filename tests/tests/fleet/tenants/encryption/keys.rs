@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     compression::{compressed, get},
-    tenants::{
+    support::{
         account::{Account, success, text},
         network::Database,
     },

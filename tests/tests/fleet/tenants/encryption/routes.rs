@@ -7,7 +7,7 @@ use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 use wcdn_tests::client::{Asking, Reply};
 
 use super::VAULT;
-use crate::tenants::account::{Account, success, xml_text};
+use crate::support::account::{Account, success, xml_text};
 
 const TUS_BODY: &str = "application/offset+octet-stream";
 

@@ -14,7 +14,7 @@ use super::{
     routes::{self, Multipart, Tus},
     secret,
 };
-use crate::tenants::{
+use crate::support::{
     account::{success, text},
     network::Database,
 };

@@ -19,7 +19,7 @@ use crate::cli_transfers::User;
 pub(crate) struct Account {
     pub(crate) cli: User,
     pub(crate) rest: Uploader,
-    pub(super) sites: Deployer,
+    pub(crate) sites: Deployer,
     s3_host: String,
 }
 
@@ -29,7 +29,7 @@ impl Account {
         Self::at(control_plane.grpc, control_plane.http, control_plane.s3_addr().unwrap(), key)
     }
 
-    pub(super) fn at(grpc: SocketAddr, http: SocketAddr, s3: SocketAddr, key: &str) -> Self {
+    pub(crate) fn at(grpc: SocketAddr, http: SocketAddr, s3: SocketAddr, key: &str) -> Self {
         let api = format!("http://{http}/api/v1");
         Self {
             cli: User::at(grpc, key),
@@ -45,7 +45,7 @@ impl Account {
         stdout + &stderr
     }
 
-    pub(super) async fn run_json(&self, line: &str) -> Value {
+    pub(crate) async fn run_json(&self, line: &str) -> Value {
         serde_json::from_str(&self.cli.succeed(&format!("{line} --json")).await.0).unwrap()
     }
 
@@ -99,7 +99,7 @@ impl Account {
     }
 
     /// Returns a presigned S3 URL. The target's path and query must be in canonical form.
-    pub(super) async fn presign(&self, method: &Method, target: &str) -> String {
+    pub(crate) async fn presign(&self, method: &Method, target: &str) -> String {
         self.presign_with(method, target, None).await
     }
 
@@ -151,7 +151,7 @@ pub(crate) fn text(value: &Value) -> String {
 }
 
 /// Returns the text of an element in an S3 response, which is empty if there is none.
-pub(super) fn xml_text<'a>(reply: &'a Reply, element: &str) -> &'a str {
+pub(crate) fn xml_text<'a>(reply: &'a Reply, element: &str) -> &'a str {
     let found = str::from_utf8(&reply.body).unwrap().split_once(&format!("<{element}>"));
     found.and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default()
 }

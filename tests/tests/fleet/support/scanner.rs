@@ -36,7 +36,7 @@ impl Scanner {
         Self { url, scanned, _server: server }
     }
 
-    pub(super) fn has_scanned(&self, content: &[u8]) -> bool {
+    pub(crate) fn has_scanned(&self, content: &[u8]) -> bool {
         self.scanned.lock().contains(&blake3::hash(content))
     }
 }

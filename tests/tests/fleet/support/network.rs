@@ -10,21 +10,21 @@ use wcdn_tests::{Fleet, client::Reply, dns::NameServer, sites, uploader};
 use super::account::{Account, text};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Database {
+pub(crate) enum Database {
     Sqlite,
     Postgres,
 }
 
-pub(super) struct Network {
-    pub(super) fleet: Fleet,
-    pub(super) operator: Account,
-    pub(super) dns: NameServer,
+pub(crate) struct Network {
+    pub(crate) fleet: Fleet,
+    pub(crate) operator: Account,
+    pub(crate) dns: NameServer,
     _postgres: Option<Postgres>,
     _data: TempDir,
 }
 
 impl Network {
-    pub(super) async fn start(database: Database, change: impl FnOnce(&mut Topology)) -> Self {
+    pub(crate) async fn start(database: Database, change: impl FnOnce(&mut Topology)) -> Self {
         let (dns, data, mut postgres) =
             (NameServer::start().await, tempfile::tempdir().unwrap(), None);
         if database == Database::Postgres {
@@ -48,18 +48,18 @@ impl Network {
     }
 
     /// Creates an owner with a key and a vault that have its name.
-    pub(super) async fn tenant(&self, name: &str) -> Account {
+    pub(crate) async fn tenant(&self, name: &str) -> Account {
         let tenant = self.key(json!({"name": name, "scopes": ["*"], "owners": [name]})).await;
         tenant.rest.has_vault(json!({"name": name})).await;
         tenant
     }
 
-    pub(super) async fn key(&self, settings: Value) -> Account {
+    pub(crate) async fn key(&self, settings: Value) -> Account {
         Account::new(&self.fleet, &text(&self.operator.post("/keys", settings).await["key"]))
     }
 
     /// Adds a custom domain to a site, and verifies it.
-    pub(super) async fn add_domain(&self, site: &str, host: &str) {
+    pub(crate) async fn add_domain(&self, site: &str, host: &str) {
         let path = format!("/sites/{site}/domains");
         let claim = self.operator.post(&path, json!({"host": host})).await;
         self.dns.name(host, &["127.0.0.1"]);
@@ -68,13 +68,13 @@ impl Network {
     }
 
     /// Returns the number of blobs that the publisher has bought, and their cost in FROST.
-    pub(super) async fn purchases(&self) -> (usize, u64) {
+    pub(crate) async fn purchases(&self) -> (usize, u64) {
         let stats =
             self.fleet.client.get(&format!("{}/_stats", self.fleet.publisher())).await.json();
         (stats["purchases"].as_object().unwrap().len(), stats["paid_frost"].as_u64().unwrap())
     }
 
-    pub(super) async fn set_publisher_down(&self, is_down: bool) {
+    pub(crate) async fn set_publisher_down(&self, is_down: bool) {
         uploader::fault(
             &self.fleet.publisher(),
             if is_down { json!({"status": 503}) } else { json!({}) },
@@ -83,7 +83,7 @@ impl Network {
     }
 
     /// Requests a URL as a viewer. Every URL without a port goes to the edge.
-    pub(super) async fn visit(&self, url: &str) -> Reply {
+    pub(crate) async fn visit(&self, url: &str) -> Reply {
         let uri: Uri = url.parse().unwrap();
         match uri.port() {
             Some(_) => self.fleet.client.get(url).await,
@@ -99,7 +99,7 @@ impl Network {
         }
     }
 
-    pub(super) async fn assert_status(&self, url: &str, status: u16) -> Reply {
+    pub(crate) async fn assert_status(&self, url: &str, status: u16) -> Reply {
         let reply = self.visit(url).await;
         assert_eq!(reply.status, status, "{url}: {reply:?}");
         reply
