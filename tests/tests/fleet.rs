@@ -34,14 +34,8 @@ mod bad_input;
 mod block;
 #[path = "fleet/cached_aggregators.rs"]
 mod cached_aggregators;
-#[path = "fleet/cli_grammar.rs"]
-mod cli_grammar;
-#[path = "fleet/cli_sites.rs"]
-mod cli_sites;
-#[path = "fleet/cli_storage_limits.rs"]
-mod cli_storage_limits;
-#[path = "fleet/cli_transfers.rs"]
-mod cli_transfers;
+#[path = "fleet/cli.rs"]
+mod cli;
 #[path = "fleet/cold_reads.rs"]
 mod cold_reads;
 #[path = "fleet/columns.rs"]
@@ -94,24 +88,18 @@ mod limits;
 mod linked_renewals;
 #[path = "fleet/links.rs"]
 mod links;
-#[path = "fleet/login.rs"]
-mod login;
 #[path = "fleet/manual.rs"]
 mod manual;
 #[path = "fleet/moving.rs"]
 mod moving;
 #[path = "fleet/names.rs"]
 mod names;
-#[path = "fleet/names_only.rs"]
-mod names_only;
 #[path = "fleet/operations.rs"]
 mod operations;
 #[path = "fleet/origins.rs"]
 mod origins;
 #[path = "fleet/ours.rs"]
 mod ours;
-#[path = "fleet/pages.rs"]
-mod pages;
 #[path = "fleet/pins.rs"]
 mod pins;
 #[path = "fleet/postgres_moves.rs"]

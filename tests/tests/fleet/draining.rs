@@ -9,7 +9,7 @@ use wcdn_tests::{
     uploader::Uploader,
 };
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 async fn until_health(fleet: &Fleet, edge: usize, status: u16, body: &str) {
     eventually(&format!("/health of edge {edge} returns {body}"), async || {

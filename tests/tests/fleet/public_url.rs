@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use wcdn_node::config::Only;
 use wcdn_tests::{Fleet, bytes, eventually, relay::Relay, sites, uploader};
 
-use crate::{cli_transfers::User, support::account::Account};
+use crate::{cli::transfers::User, support::account::Account};
 
 /// Runs a command with `--json`, whatever its exit status.
 async fn json_of(user: &User, line: &str) -> Value {

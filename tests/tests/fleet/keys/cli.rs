@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wcdn_tests::Fleet;
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 #[tokio::test]
 async fn a_role_and_a_site_become_scopes_and_a_listed_restriction() {

@@ -7,7 +7,7 @@ use http::Method;
 use wcdn_tests::{Fleet, sites, uploader::Uploader};
 
 use super::{FIRST, HOST, SECOND, assert_serves, assert_status};
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 /// Asserts that every edge serves `content` only with this `USER:PASSWORD`.
 async fn assert_requires(fleet: &Fleet, host: &str, path: &str, login: &str, content: &str) {

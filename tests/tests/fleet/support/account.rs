@@ -14,7 +14,7 @@ use wcdn_tests::{
     uploader::Uploader,
 };
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 pub(crate) struct Account {
     pub(crate) cli: User,

@@ -16,7 +16,7 @@ use super::{
     assert_error_page, assert_serves, get_from_each_edge, object, one_page, text,
     wait_for_home_page,
 };
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 const SITE: ObjectId = object(1);
 

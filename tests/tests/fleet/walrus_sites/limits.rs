@@ -9,7 +9,7 @@ use wcdn_tests::{
 };
 
 use super::{assert_error_page, assert_serves, object, one_page, wait_for_home_page};
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_site_with_too_many_files_is_rejected_or_stays_at_its_last_version() {

@@ -13,7 +13,7 @@ use super::{
     APP_HOST, DOCS_HOST, assert_error_page, assert_serves, full_node, get_from_each_edge, object,
     one_page, text, wait_for_home_page,
 };
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 const NOT_ALLOWED: &str = "does not allow";
 

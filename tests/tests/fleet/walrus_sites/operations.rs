@@ -15,7 +15,7 @@ use wcdn_tests::{
 };
 
 use super::{DOCS_HOST, assert_serves, failing_with, full_node, object, one_page};
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 const JSON: &str = "application/json";
 

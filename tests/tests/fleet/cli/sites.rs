@@ -1,6 +1,6 @@
 //! The website hosting commands against a real control plane and real edges.
 
-#[path = "cli_sites/review.rs"]
+#[path = "sites/review.rs"]
 mod review;
 
 use std::{
@@ -25,7 +25,7 @@ use wcdn_tests::{
     uploader::{Uploader, fault},
 };
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 async fn run_json(user: &User, line: &str) -> Value {
     serde_json::from_str(&user.succeed(&format!("{line} --json")).await.0).unwrap()

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use wcdn_proto::ByteSize;
 use wcdn_tests::{bytes, uploader::fleet};
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 /// Creates an API key with these options, and returns its user.
 async fn user_with_key(fleet: &wcdn_tests::Fleet, options: &str) -> User {

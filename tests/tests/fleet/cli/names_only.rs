@@ -8,7 +8,7 @@ use wcdn_node::config::{Mode, Only};
 use wcdn_tests::{Fleet, bytes, eventually};
 
 use crate::{
-    cli_transfers::User,
+    cli::transfers::User,
     uploads::{Uploader, fleet, id_of},
 };
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use wcdn_tests::{Fleet, dns::NameServer, program::program, sites};
 
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 async fn run_json(user: &User, line: &str) -> Value {
     serde_json::from_str(&user.succeed(&format!("{line} --json")).await.0).unwrap()

@@ -7,7 +7,7 @@ use tokio::process::Command;
 use wcdn_tests::{Fleet, program::program, sites};
 
 use super::{fail, run_json};
-use crate::cli_transfers::User;
+use crate::cli::transfers::User;
 
 async fn user_with_key(fleet: &Fleet, arguments: &str) -> User {
     let (key, _) = User::of(fleet).succeed(&format!("keys create {arguments} -q")).await;
