@@ -64,6 +64,8 @@ mod doctor;
 mod domains;
 #[path = "fleet/draining.rs"]
 mod draining;
+#[path = "fleet/encryption.rs"]
+mod encryption;
 #[path = "fleet/fills.rs"]
 mod fills;
 #[path = "fleet/healing.rs"]

@@ -1,11 +1,9 @@
-//! Takedowns, suspensions, limits, fair shares and encryption on a network with several tenants.
+//! Takedowns, suspensions, limits and fair shares on a network with several tenants.
 
 #[path = "tenants/batches.rs"]
 mod batches;
 #[path = "tenants/downloads.rs"]
 mod downloads;
-#[path = "tenants/encryption.rs"]
-mod encryption;
 #[path = "tenants/explain.rs"]
 mod explain;
 #[path = "tenants/immutable_deploys.rs"]
