@@ -1,7 +1,11 @@
 //! Sites on their own host names: serving, atomic deploys, takedowns and control plane failures.
 
+#[path = "sites/immutable_deploys.rs"]
+mod immutable_deploys;
 #[path = "sites/manifest_transfer.rs"]
 mod manifest_transfer;
+#[path = "sites/migration.rs"]
+mod migration;
 #[path = "sites/passwords.rs"]
 mod passwords;
 #[path = "sites/protection_model.rs"]

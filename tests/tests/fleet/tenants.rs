@@ -6,14 +6,10 @@ mod batches;
 mod downloads;
 #[path = "tenants/explain.rs"]
 mod explain;
-#[path = "tenants/immutable_deploys.rs"]
-mod immutable_deploys;
 #[path = "tenants/limits.rs"]
 mod limits;
 #[path = "tenants/matrix.rs"]
 mod matrix;
-#[path = "tenants/moved_sites.rs"]
-mod moved_sites;
 #[path = "tenants/pending.rs"]
 mod pending;
 #[path = "tenants/rankings.rs"]
