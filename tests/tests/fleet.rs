@@ -114,8 +114,6 @@ mod proofs;
 mod protocols;
 #[path = "fleet/public_url.rs"]
 mod public_url;
-#[path = "fleet/purchases.rs"]
-mod purchases;
 #[path = "fleet/purge.rs"]
 mod purge;
 #[path = "fleet/purge_tenants.rs"]
@@ -160,8 +158,6 @@ mod storage_nodes;
 mod tenants;
 #[path = "fleet/tusky.rs"]
 mod tusky;
-#[path = "fleet/upload_wait.rs"]
-mod upload_wait;
 #[path = "fleet/uploads.rs"]
 mod uploads;
 #[path = "fleet/verification.rs"]

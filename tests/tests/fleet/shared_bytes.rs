@@ -7,10 +7,7 @@ use serde_json::{Value, json};
 use wcdn_proto::{ByteSize, ContentId, Span};
 use wcdn_tests::{bytes, eventually};
 
-use crate::{
-    purchases::paid_frost,
-    uploads::{Uploader, fault, fleet},
-};
+use crate::uploads::{Uploader, fault, fleet, payments::paid_frost};
 
 fn quilt(file: &Value) -> wcdn_proto::BlobId {
     match file["blobId"].as_str().unwrap().parse().unwrap() {

@@ -1,7 +1,5 @@
 //! Takedowns, suspensions, limits and fair shares on a network with several tenants.
 
-#[path = "tenants/batches.rs"]
-mod batches;
 #[path = "tenants/downloads.rs"]
 mod downloads;
 #[path = "tenants/explain.rs"]
@@ -10,13 +8,9 @@ mod explain;
 mod limits;
 #[path = "tenants/matrix.rs"]
 mod matrix;
-#[path = "tenants/pending.rs"]
-mod pending;
 #[path = "tenants/rankings.rs"]
 mod rankings;
 #[path = "tenants/shares.rs"]
 mod shares;
-#[path = "tenants/stalled_transfers.rs"]
-mod stalled_transfers;
 #[path = "tenants/takedowns.rs"]
 mod takedowns;

@@ -1,8 +1,18 @@
 //! What is uploaded is on Walrus and in every region a moment later, whatever the weather at publishers, and paid for
 //! once.
 
+#[path = "uploads/batches.rs"]
+mod batches;
 #[path = "uploads/lost.rs"]
 mod lost;
+#[path = "uploads/payments.rs"]
+pub(crate) mod payments;
+#[path = "uploads/pending.rs"]
+mod pending;
+#[path = "uploads/stalled_transfers.rs"]
+mod stalled_transfers;
+#[path = "uploads/wait.rs"]
+mod wait;
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
@@ -15,7 +25,7 @@ use wcdn_walrus::{Encoding, blob_id};
 
 use crate::{
     apart::{again, kill},
-    purchases::paid_frost,
+    uploads::payments::paid_frost,
 };
 
 pub(crate) fn id_of(encoding: Encoding, content: &Bytes) -> BlobId {

@@ -8,9 +8,8 @@ use wcdn_tests::{bytes, control_plane::Seat, eventually, uploader::fault};
 use super::support::{PART, PATH, assert_body, part_ids, start, store};
 use crate::{
     keep_warm::support::{enable_disk, keep_warm_in},
-    purchases::paid_frost,
     support::account::success,
-    uploads::purchases,
+    uploads::{payments::paid_frost, purchases},
 };
 
 #[tokio::test]
