@@ -88,8 +88,6 @@ mod large;
 mod limits;
 #[path = "fleet/linked_renewals.rs"]
 mod linked_renewals;
-#[path = "fleet/links.rs"]
-mod links;
 #[path = "fleet/manual.rs"]
 mod manual;
 #[path = "fleet/moving.rs"]
@@ -112,8 +110,6 @@ mod preload;
 mod proofs;
 #[path = "fleet/protocols.rs"]
 mod protocols;
-#[path = "fleet/public_url.rs"]
-mod public_url;
 #[path = "fleet/purge.rs"]
 mod purge;
 #[path = "fleet/purge_tenants.rs"]
@@ -176,8 +172,6 @@ mod weather_health;
 mod weather_herd;
 #[path = "fleet/weather_ipfs.rs"]
 mod weather_ipfs;
-#[path = "fleet/weather_names.rs"]
-mod weather_names;
 #[path = "fleet/weather_network.rs"]
 mod weather_network;
 #[path = "fleet/weather_origins.rs"]

@@ -16,8 +16,7 @@ use wcdn_tests::{bytes, client::Client, eventually, operator::Operator};
 
 use crate::{
     apart::{again, kill, store},
-    links::link,
-    names::{assert_leads, assert_refused, changed, filled},
+    names::{assert_leads, assert_refused, changed, filled, signed_urls::link},
     uploads::{self, Uploader},
 };
 

@@ -12,8 +12,7 @@ use wcdn_tests::{
 };
 
 use crate::{
-    links::link,
-    names::{changed, filled},
+    names::{changed, filled, signed_urls::link},
     uploads,
 };
 

@@ -1,7 +1,15 @@
 //! A name in a vault leads every region to the newest version that Walrus has, and nowhere once a receipt says so.
 
+#[path = "names/downloads.rs"]
+mod downloads;
+#[path = "names/faults.rs"]
+mod faults;
 #[path = "names/outage.rs"]
 mod outage;
+#[path = "names/public_url.rs"]
+mod public_url;
+#[path = "names/signed_urls.rs"]
+pub(crate) mod signed_urls;
 #[path = "names/tenants.rs"]
 mod tenants;
 #[path = "names/version_deletion.rs"]

@@ -15,8 +15,7 @@ use wcdn_tests::{
 };
 
 use crate::{
-    links::link,
-    names::{assert_leads, filled},
+    names::{assert_leads, filled, signed_urls::link},
     uploads::{self, Uploader, fault},
     weather_control_plane::{assert_fetched_again, assert_held},
 };

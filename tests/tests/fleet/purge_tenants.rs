@@ -5,8 +5,7 @@ use serde_json::{Value, json};
 use wcdn_tests::{Fleet, client::Client};
 
 use crate::{
-    links::link,
-    names::{assert_leads, changed, filled, from_each},
+    names::{assert_leads, changed, filled, from_each, signed_urls::link},
     uploads::{self, Uploader},
 };
 

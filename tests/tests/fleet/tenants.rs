@@ -1,7 +1,5 @@
 //! Takedowns, suspensions, limits and fair shares on a network with several tenants.
 
-#[path = "tenants/downloads.rs"]
-mod downloads;
 #[path = "tenants/explain.rs"]
 mod explain;
 #[path = "tenants/limits.rs"]

@@ -10,8 +10,7 @@ use serde_json::json;
 use wcdn_tests::client::Reply;
 
 use crate::{
-    links::link,
-    names::{assert_leads, assert_refused, changed, filled, from_each},
+    names::{assert_leads, assert_refused, changed, filled, from_each, signed_urls::link},
     uploads,
 };
 

@@ -13,7 +13,7 @@ use wcdn_tests::{bytes, client::Reply, eventually, sites, walrus_sites};
 
 use self::{Kind::*, Property::*};
 use super::network::{LARGE, Network};
-use crate::links::link;
+use crate::names::signed_urls::link;
 
 /// Approximate size of a file that is not [`Sliced`]. It spans two encryption chunks.
 const SMALL: usize = 70_000;

@@ -6,8 +6,7 @@ use wcdn_tests::{sites, uploader::Uploader};
 
 use crate::{
     compression::get,
-    links::link,
-    names::{changed, filled},
+    names::{changed, filled, signed_urls::link},
     uploads,
 };
 

@@ -18,7 +18,7 @@ use super::{
     secret,
 };
 use crate::{
-    links::link,
+    names::signed_urls::link,
     support::{
         account::{Account, success, text},
         network::Database,

@@ -28,7 +28,7 @@ use wcdn_walrus::Encoding;
 
 use super::VAULT;
 use crate::{
-    links::link,
+    names::signed_urls::link,
     support::{
         account::{Account, text},
         network::Database,

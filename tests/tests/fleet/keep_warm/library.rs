@@ -14,7 +14,7 @@ use wcdn_tests::{
 use wcdn_walrus::Encoding;
 
 use super::support::wait_until_warm;
-use crate::{links::link, support::account::Account};
+use crate::{names::signed_urls::link, support::account::Account};
 
 /// A size above the 2 MiB that the edges cache whole.
 const SLICED_BYTES: usize = 2_200_000;

@@ -6,7 +6,7 @@ use wcdn_proto::Span;
 use wcdn_tests::{Fleet, client::Client, eventually};
 
 use super::{assert_leads, assert_refused, changed};
-use crate::{links::link, uploads::Uploader};
+use crate::{names::signed_urls::link, uploads::Uploader};
 
 const JSON: &str = "application/json";
 

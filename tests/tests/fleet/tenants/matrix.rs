@@ -18,7 +18,7 @@ use self::table::{Column, Column::*, ROWS, Row, Row::*, exemption};
 use crate::{
     images::{PHOTO, png_size},
     keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in},
-    links::link,
+    names::signed_urls::link,
     support::{
         account::{Account, success, text, xml_text},
         network::{Database, Network},

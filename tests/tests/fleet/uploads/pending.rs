@@ -8,7 +8,7 @@ use serde_json::json;
 use wcdn_tests::{bytes, eventually, region, uploader};
 
 use crate::{
-    links::link,
+    names::signed_urls::link,
     support::{
         account::{Account, success},
         network::{Database, Network},

@@ -6,8 +6,7 @@ use serde_json::{Value, json};
 use wcdn_tests::{Fleet, eventually};
 
 use crate::{
-    links::link,
-    names::from_each,
+    names::{from_each, signed_urls::link},
     uploads::{self, Uploader},
 };
 

@@ -4,8 +4,7 @@ use http::{Method, StatusCode};
 use serde_json::json;
 
 use crate::{
-    links::link,
-    names::{assert_leads, assert_refused, filled},
+    names::{assert_leads, assert_refused, filled, signed_urls::link},
     uploads,
 };
 

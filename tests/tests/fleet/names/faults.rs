@@ -11,8 +11,7 @@ use wcdn_tests::{
 };
 
 use crate::{
-    links::link,
-    names::{assert_leads, assert_refused, changed, filled},
+    names::{assert_leads, assert_refused, changed, filled, signed_urls::link},
     uploads,
 };
 
