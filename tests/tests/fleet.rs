@@ -14,10 +14,6 @@ mod support;
 
 #[path = "fleet/acme.rs"]
 mod acme;
-#[path = "fleet/alerts.rs"]
-mod alerts;
-#[path = "fleet/analytics.rs"]
-mod analytics;
 #[path = "fleet/apart.rs"]
 mod apart;
 // Other systems have no 127.0.0.2.
@@ -90,6 +86,8 @@ mod limits;
 mod linked_renewals;
 #[path = "fleet/manual.rs"]
 mod manual;
+#[path = "fleet/monitoring.rs"]
+mod monitoring;
 #[path = "fleet/moving.rs"]
 mod moving;
 #[path = "fleet/names.rs"]
@@ -192,7 +190,5 @@ mod weather_redis_cluster;
 mod weather_strangers;
 #[path = "fleet/weather_viewers.rs"]
 mod weather_viewers;
-#[path = "fleet/weather_webhooks.rs"]
-mod weather_webhooks;
 #[path = "fleet/websites.rs"]
 mod websites;

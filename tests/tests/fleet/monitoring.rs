@@ -1,0 +1,12 @@
+//! Alerts, analytics, webhooks and `wcdn cache explain`.
+
+#[path = "monitoring/alerts.rs"]
+mod alerts;
+#[path = "monitoring/analytics.rs"]
+mod analytics;
+#[path = "monitoring/explain.rs"]
+mod explain;
+#[path = "monitoring/rankings.rs"]
+mod rankings;
+#[path = "monitoring/webhooks.rs"]
+mod webhooks;
