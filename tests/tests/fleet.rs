@@ -134,8 +134,6 @@ mod replicas;
 mod rotation;
 #[path = "fleet/serving.rs"]
 mod serving;
-#[path = "fleet/shared_bytes.rs"]
-mod shared_bytes;
 #[path = "fleet/sites.rs"]
 mod sites;
 #[path = "fleet/smuggling.rs"]

@@ -4,6 +4,8 @@
 mod limits;
 #[path = "tenants/matrix.rs"]
 mod matrix;
+#[path = "tenants/shared_bytes.rs"]
+mod shared_bytes;
 #[path = "tenants/shares.rs"]
 mod shares;
 #[path = "tenants/takedowns.rs"]
