@@ -82,8 +82,6 @@ mod keys;
 mod large;
 #[path = "fleet/limits.rs"]
 mod limits;
-#[path = "fleet/linked_renewals.rs"]
-mod linked_renewals;
 #[path = "fleet/manual.rs"]
 mod manual;
 #[path = "fleet/monitoring.rs"]
@@ -116,18 +114,14 @@ mod purge_tenants;
 mod quilts;
 #[path = "fleet/read_through.rs"]
 mod read_through;
-#[path = "fleet/recovery.rs"]
-mod recovery;
 #[path = "fleet/region.rs"]
 mod region;
 #[path = "fleet/region_fills/reads.rs"]
 mod region_fills;
+#[path = "fleet/renewal.rs"]
+mod renewal;
 #[path = "fleet/renewal_model.rs"]
 mod renewal_model;
-#[path = "fleet/renewal_reports.rs"]
-mod renewal_reports;
-#[path = "fleet/repack.rs"]
-mod repack;
 #[path = "fleet/replicas.rs"]
 mod replicas;
 #[path = "fleet/rotation.rs"]

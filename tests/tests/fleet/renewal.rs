@@ -1,0 +1,10 @@
+//! Storage renewal. The five-year simulation is in `renewal_model.rs`.
+
+#[path = "renewal/linked_blobs.rs"]
+mod linked_blobs;
+#[path = "renewal/recovery.rs"]
+mod recovery;
+#[path = "renewal/repack.rs"]
+mod repack;
+#[path = "renewal/reports.rs"]
+mod reports;
