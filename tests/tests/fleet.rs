@@ -72,8 +72,6 @@ mod health;
 mod images;
 #[path = "fleet/ipfs.rs"]
 mod ipfs;
-#[path = "fleet/ipfs_removal.rs"]
-mod ipfs_removal;
 #[path = "fleet/keep_warm.rs"]
 mod keep_warm;
 #[path = "fleet/keys.rs"]
@@ -160,8 +158,6 @@ mod weather_dns;
 mod weather_health;
 #[path = "fleet/weather_herd.rs"]
 mod weather_herd;
-#[path = "fleet/weather_ipfs.rs"]
-mod weather_ipfs;
 #[path = "fleet/weather_network.rs"]
 mod weather_network;
 #[path = "fleet/weather_origins.rs"]

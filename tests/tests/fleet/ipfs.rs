@@ -1,5 +1,10 @@
 //! Content of IPFS: files and folders by their CIDs, as gateways of IPFS serve them, out of blocks that are each checked.
 
+#[path = "ipfs/faults.rs"]
+mod faults;
+#[path = "ipfs/removal.rs"]
+mod removal;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::json;
