@@ -84,8 +84,6 @@ mod limits;
 mod manual;
 #[path = "fleet/monitoring.rs"]
 mod monitoring;
-#[path = "fleet/moving.rs"]
-mod moving;
 #[path = "fleet/names.rs"]
 mod names;
 #[path = "fleet/operations.rs"]

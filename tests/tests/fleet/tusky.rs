@@ -1,5 +1,8 @@
 //! Vaults whose files Tusky stores, whatever the weather there, and programs of Tusky that go through us.
 
+#[path = "tusky/migration.rs"]
+mod migration;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
