@@ -28,12 +28,8 @@ mod backups;
 mod bad_input;
 #[path = "fleet/block.rs"]
 mod block;
-#[path = "fleet/cached_aggregators.rs"]
-mod cached_aggregators;
 #[path = "fleet/cli.rs"]
 mod cli;
-#[path = "fleet/cold_reads.rs"]
-mod cold_reads;
 #[path = "fleet/columns.rs"]
 mod columns;
 #[path = "fleet/committee.rs"]
@@ -134,8 +130,6 @@ mod smuggling_elsewhere;
 mod split_files;
 #[path = "fleet/standin.rs"]
 mod standin;
-#[path = "fleet/storage_nodes.rs"]
-mod storage_nodes;
 #[path = "fleet/tenants.rs"]
 mod tenants;
 #[path = "fleet/tusky.rs"]

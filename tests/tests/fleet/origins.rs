@@ -1,5 +1,12 @@
 //! Origins in bad weather: as long as one is honest, viewers get what they asked for.
 
+#[path = "origins/cached_aggregators.rs"]
+mod cached_aggregators;
+#[path = "origins/cold_reads.rs"]
+mod cold_reads;
+#[path = "origins/storage_nodes.rs"]
+mod storage_nodes;
+
 use std::time::Duration;
 
 use http::StatusCode;
