@@ -32,8 +32,6 @@ mod block;
 mod cli;
 #[path = "fleet/columns.rs"]
 mod columns;
-#[path = "fleet/committee.rs"]
-mod committee;
 #[path = "fleet/compression.rs"]
 mod compression;
 #[path = "fleet/conformance.rs"]
@@ -94,8 +92,6 @@ mod pins;
 mod postgres_moves;
 #[path = "fleet/preload.rs"]
 mod preload;
-#[path = "fleet/proofs.rs"]
-mod proofs;
 #[path = "fleet/protocols.rs"]
 mod protocols;
 #[path = "fleet/purge.rs"]

@@ -1,5 +1,10 @@
 //! What is checked, when, and what is said of it.
 
+#[path = "verification/committee.rs"]
+mod committee;
+#[path = "verification/proofs.rs"]
+mod proofs;
+
 use http::StatusCode;
 use http_body_util::BodyExt as _;
 use serde_json::json;
