@@ -30,8 +30,6 @@ mod bad_input;
 mod block;
 #[path = "fleet/cli.rs"]
 mod cli;
-#[path = "fleet/columns.rs"]
-mod columns;
 #[path = "fleet/compression.rs"]
 mod compression;
 #[path = "fleet/conformance.rs"]

@@ -1,5 +1,7 @@
 //! Files of quilts, served from the verified quilt.
 
+#[path = "quilts/columns.rs"]
+mod columns;
 #[path = "quilts/sources.rs"]
 mod sources;
 
