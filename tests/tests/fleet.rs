@@ -94,8 +94,6 @@ mod preload;
 mod protocols;
 #[path = "fleet/purge.rs"]
 mod purge;
-#[path = "fleet/purge_tenants.rs"]
-mod purge_tenants;
 #[path = "fleet/quilts.rs"]
 mod quilts;
 #[path = "fleet/read_through.rs"]

@@ -1,5 +1,8 @@
 //! A purge is true everywhere once its receipt says so.
 
+#[path = "purge/tenants.rs"]
+mod tenants;
+
 use std::{collections::BTreeMap, process::Stdio};
 
 use http::StatusCode;
