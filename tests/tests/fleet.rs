@@ -20,8 +20,6 @@ mod apart;
 #[cfg(target_os = "linux")]
 #[path = "fleet/api_proxy.rs"]
 mod api_proxy;
-#[path = "fleet/attributes.rs"]
-mod attributes;
 #[path = "fleet/backups.rs"]
 mod backups;
 #[path = "fleet/bad_input.rs"]
@@ -30,8 +28,6 @@ mod bad_input;
 mod block;
 #[path = "fleet/cli.rs"]
 mod cli;
-#[path = "fleet/compression.rs"]
-mod compression;
 #[path = "fleet/conformance.rs"]
 mod conformance;
 #[path = "fleet/control_planes.rs"]

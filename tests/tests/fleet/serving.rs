@@ -1,5 +1,10 @@
 //! Blobs, through both families of paths, in every region.
 
+#[path = "serving/attributes.rs"]
+mod attributes;
+#[path = "serving/compression.rs"]
+pub(crate) mod compression;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::json;

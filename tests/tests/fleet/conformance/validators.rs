@@ -6,7 +6,7 @@ use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, client::Reply};
 
 use super::{network::Network, resources::Url};
-use crate::compression::get;
+use crate::serving::compression::get;
 
 /// The responses that viewers have cached from one URL.
 struct History<'a> {

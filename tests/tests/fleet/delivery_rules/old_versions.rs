@@ -4,8 +4,8 @@ use http::Method;
 use serde_json::json;
 
 use crate::{
-    compression::get,
     names::{assert_leads, assert_refused, changed, filled},
+    serving::compression::get,
     uploads,
 };
 

@@ -5,8 +5,8 @@ use serde_json::json;
 use wcdn_tests::{sites, uploader::Uploader};
 
 use crate::{
-    compression::get,
     names::{changed, filled, signed_urls::link},
+    serving::compression::get,
     uploads,
 };
 

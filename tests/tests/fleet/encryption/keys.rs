@@ -17,7 +17,7 @@ use super::{
     secret,
 };
 use crate::{
-    compression::{compressed, get},
+    serving::compression::{compressed, get},
     support::{
         account::{Account, success, text},
         network::Database,
