@@ -16,10 +16,6 @@ mod support;
 mod acme;
 #[path = "fleet/apart.rs"]
 mod apart;
-// Other systems have no 127.0.0.2.
-#[cfg(target_os = "linux")]
-#[path = "fleet/api_proxy.rs"]
-mod api_proxy;
 #[path = "fleet/backups.rs"]
 mod backups;
 #[path = "fleet/bad_input.rs"]
@@ -82,8 +78,6 @@ mod origins;
 mod ours;
 #[path = "fleet/pins.rs"]
 mod pins;
-#[path = "fleet/postgres_moves.rs"]
-mod postgres_moves;
 #[path = "fleet/preload.rs"]
 mod preload;
 #[path = "fleet/protocols.rs"]

@@ -1,5 +1,12 @@
 //! Edges keep a session with every way to a control plane, and what they tell is told once.
 
+// Other systems have no 127.0.0.2.
+#[cfg(target_os = "linux")]
+#[path = "control_planes/api_proxy.rs"]
+mod api_proxy;
+#[path = "control_planes/postgres_moves.rs"]
+mod postgres_moves;
+
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     time::Duration,
