@@ -34,22 +34,16 @@ mod cors;
 mod delivery_rules;
 #[path = "fleet/denylists.rs"]
 mod denylists;
-#[path = "fleet/departures.rs"]
-mod departures;
 #[path = "fleet/disk.rs"]
 mod disk;
 #[path = "fleet/doctor.rs"]
 mod doctor;
 #[path = "fleet/domains.rs"]
 mod domains;
-#[path = "fleet/draining.rs"]
-mod draining;
 #[path = "fleet/encryption.rs"]
 mod encryption;
 #[path = "fleet/fills.rs"]
 mod fills;
-#[path = "fleet/healing.rs"]
-mod healing;
 #[path = "fleet/health.rs"]
 mod health;
 #[path = "fleet/images.rs"]
@@ -66,6 +60,8 @@ mod large;
 mod limits;
 #[path = "fleet/manual.rs"]
 mod manual;
+#[path = "fleet/membership.rs"]
+mod membership;
 #[path = "fleet/monitoring.rs"]
 mod monitoring;
 #[path = "fleet/names.rs"]
