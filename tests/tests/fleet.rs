@@ -142,8 +142,6 @@ mod weather_purge_processes;
 mod weather_purge_redis;
 #[path = "fleet/weather_redis.rs"]
 mod weather_redis;
-#[path = "fleet/weather_redis_cluster.rs"]
-mod weather_redis_cluster;
 #[path = "fleet/weather_strangers.rs"]
 mod weather_strangers;
 #[path = "fleet/weather_viewers.rs"]

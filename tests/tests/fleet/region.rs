@@ -1,5 +1,8 @@
 //! What the nodes of a region share.
 
+#[path = "region/redis_cluster.rs"]
+mod redis_cluster;
+
 use http::StatusCode;
 use serde_json::json;
 use wcdn_dev::Topology;

@@ -11,7 +11,7 @@ use tokio_util::task::TaskTracker;
 use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, eventually, redis::RedisCluster};
 
-use super::weather_redis::{AVAILABLE, get};
+use crate::weather_redis::{AVAILABLE, get};
 
 /// Viewers that ask for known and fresh blobs until told to stop; counts what was not right.
 struct Load {
