@@ -187,7 +187,14 @@ fn build_resolver(servers: &[SocketAddr]) -> Result<TokioResolver, NetError> {
 
 /// Returns whether `host` is a registered domain, such as `example.com`, which cannot have a CNAME record.
 pub(super) fn is_apex(host: &str) -> bool {
-    psl::domain_str(host) == Some(host)
+    registered_domain(host) == Some(host)
+}
+
+/// Returns the registered domain that `host` belongs to, or `None` for a public suffix.
+// Call `psl` only here: it compiles the whole suffix list into every codegen unit that uses it.
+#[inline(never)]
+pub(super) fn registered_domain(host: &str) -> Option<&str> {
+    psl::domain_str(host)
 }
 
 fn not_routed(host: &str, target: &str) -> String {

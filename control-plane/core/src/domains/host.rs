@@ -4,7 +4,7 @@ use wcdn_config::{Sites, is_host_name};
 use wcdn_proto::site::is_within;
 use wcdn_walrus::BaseUrl;
 
-use super::dns::OWNERSHIP_PREFIX;
+use super::dns::{OWNERSHIP_PREFIX, registered_domain};
 use crate::refusal::Refusal;
 
 /// Maximum length of a host name, so that the name of its TXT record is valid too.
@@ -51,7 +51,7 @@ pub(super) fn check_claimable(
     {
         return Err(invalid(host, "this host name is reserved for the CDN; use your own domain"));
     }
-    if psl::domain_str(host).is_none() {
+    if registered_domain(host).is_none() {
         return Err(invalid(host, "a public suffix cannot be added; use a domain that you own"));
     }
     Ok(())
