@@ -1,6 +1,7 @@
 //! The connection to a control plane: the key in every call, a deadline on every answer, and another
 //! one where the first is gone.
 
+mod call;
 mod connector;
 mod throttle;
 
@@ -9,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::LocalBoxFuture;
 use tokio::time::{sleep, timeout};
 use tonic::{
     Request, Response, Status, Streaming,
@@ -29,8 +31,11 @@ use wcdn_proto::pb::admin::v1::{
     webhook_service_client::WebhookServiceClient,
 };
 
-use self::connector::Connector;
 pub(crate) use self::throttle::RateLimitRetries;
+use self::{
+    call::{AnyResponse, Call, TypedCall, downcast},
+    connector::Connector,
+};
 use crate::{
     config::{ApiKey, CONNECT_TIMEOUT, Connection, Way},
     failure::Failure,
@@ -207,26 +212,26 @@ impl Client {
     }
 
     /// Sends a request and waits for the response. Retries it while the rate limit rejects it.
-    pub(crate) async fn call<Q: Clone, A>(
-        &mut self,
+    pub(crate) fn call<'a, Q: Clone + 'a, A: 'static>(
+        &'a mut self,
         what: &'static str,
-        question: Q,
-        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
+        message: Q,
+        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status> + 'a,
+    ) -> impl Future<Output = Result<A, Failure>> {
         // For the other side to know when nobody listens any more. It is a little longer, so that
         // the one who tells of it is always this side.
         let deadline = self.call_timeout + Duration::from_secs(1);
-        self.answered(what, question, Some(deadline), rpc).await
+        downcast(self.send_with_retries(what, Some(deadline), Box::new(TypedCall { message, rpc })))
     }
 
     /// Opens a stream, and retries as [`Self::call`] does. The stream itself has no deadline.
-    pub(crate) async fn open<Q: Clone, A>(
-        &mut self,
+    pub(crate) fn open<'a, Q: Clone + 'a, A: 'static>(
+        &'a mut self,
         what: &'static str,
-        question: Q,
-        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        self.answered(what, question, None, rpc).await
+        message: Q,
+        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status> + 'a,
+    ) -> impl Future<Output = Result<A, Failure>> {
+        downcast(self.send_with_retries(what, None, Box::new(TypedCall { message, rpc })))
     }
 
     /// Sends a stream, and waits for the answer to all of it, for as long as the caller does.
@@ -240,27 +245,31 @@ impl Client {
         answer.map(Response::into_inner).map_err(|status| self.refused(what, status))
     }
 
-    async fn answered<Q: Clone, A>(
-        &mut self,
+    /// Sends `call` until the rate limit admits it. Not generic and not inlined, so that it is compiled once.
+    #[inline(never)]
+    fn send_with_retries<'a>(
+        &'a mut self,
         what: &'static str,
-        question: Q,
         deadline: Option<Duration>,
-        rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        let mut throttle = RateLimitRetries::default();
-        loop {
-            let mut request = Request::new(question.clone());
-            if let Some(deadline) = deadline {
-                request.set_timeout(deadline);
+        call: Box<dyn Call<Admin> + 'a>,
+    ) -> LocalBoxFuture<'a, Result<AnyResponse, Failure>> {
+        Box::pin(async move {
+            let mut throttle = RateLimitRetries::default();
+            loop {
+                let mut head = Request::new(());
+                if let Some(deadline) = deadline {
+                    head.set_timeout(deadline);
+                }
+                let attempt = call.attempt(&mut self.admin, head);
+                let failure = match timeout(self.call_timeout, attempt).await {
+                    Ok(Ok(response)) => return Ok(response),
+                    Ok(Err(status)) => self.refused(what, status),
+                    Err(_elapsed) => return Err(self.overdue(what)),
+                };
+                let Some(delay) = throttle.next_delay(&failure) else { return Err(failure) };
+                sleep(delay).await;
             }
-            let failure = match timeout(self.call_timeout, rpc(&mut self.admin, request)).await {
-                Ok(Ok(answer)) => return Ok(answer.into_inner()),
-                Ok(Err(status)) => self.refused(what, status),
-                Err(_elapsed) => return Err(self.overdue(what)),
-            };
-            let Some(delay) = throttle.next_delay(&failure) else { return Err(failure) };
-            sleep(delay).await;
-        }
+        })
     }
 
     fn overdue(&self, what: &'static str) -> Failure {

@@ -2,6 +2,7 @@
 
 use clap::CommandFactory as _;
 use clap_complete::Shell;
+use futures_util::future::LocalBoxFuture;
 
 use crate::{
     args::{
@@ -60,7 +61,17 @@ use audit::verify::Expected;
 use change::Asked;
 
 /// Carries out a command.
-pub(crate) async fn run(
+// Without type erasure, each layer of `block_on` compiles its own copy of every command's drop code.
+#[inline(never)]
+pub(crate) fn run(
+    connection: ConnectionArgs,
+    command: Command,
+    output: Output,
+) -> LocalBoxFuture<'static, Result<CommandOutcome, Failure>> {
+    Box::pin(dispatch(connection, command, output))
+}
+
+async fn dispatch(
     connection: ConnectionArgs,
     command: Command,
     output: Output,
