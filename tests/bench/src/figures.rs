@@ -1,8 +1,12 @@
 //! Figures beside what was promised of them.
 
+mod key_result;
+
 use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
+
+pub(crate) use self::key_result::{Comparison, KeyResult};
 
 /// A small table.
 #[derive(Debug, Serialize, Deserialize)]
@@ -26,6 +30,15 @@ pub(crate) struct Row {
     /// The figures behind the value, such as both sides of a ratio.
     pub(crate) detail: String,
     is_on_page: bool,
+    /// The line of the page's summary that repeats this result.
+    key_result: Option<KeyResult>,
+}
+
+impl Row {
+    /// Returns the measured number, unless it was infinite or NaN.
+    pub(crate) fn finite_number(&self) -> Option<f64> {
+        (self.number < f64::MAX).then_some(self.number)
+    }
 }
 
 /// How a figure is written.
@@ -119,6 +132,16 @@ impl Figures {
         self.last().detail = detail;
     }
 
+    /// Repeats the last row in the page's summary.
+    pub(crate) fn key_result(&mut self, result: KeyResult) {
+        self.last().key_result = Some(result);
+    }
+
+    /// Returns the row that is marked as `result`.
+    pub(crate) fn key_row(&self, result: KeyResult) -> Option<&Row> {
+        self.rows.iter().find(|row| row.key_result == Some(result))
+    }
+
     /// Appends the quartiles of the rounds to the last row's value.
     pub(crate) fn spread(&mut self, rounds: &Rounds) {
         if rounds.0.len() > 1 {
@@ -137,7 +160,15 @@ impl Figures {
         // JSON has no infinity or NaN.
         let number = if value.is_finite() { value } else { f64::MAX };
         let (value, detail) = (unit.text(value), String::new());
-        self.rows.push(Row { what, number, value, target, detail, is_on_page: true });
+        self.rows.push(Row {
+            what,
+            number,
+            value,
+            target,
+            detail,
+            is_on_page: true,
+            key_result: None,
+        });
         self.last()
     }
 

@@ -1,5 +1,7 @@
 //! The results of a run, saved as JSON and rendered as the benchmark page.
 
+mod chart;
+
 use std::{
     fmt::{self, Write as _},
     fs,
@@ -12,13 +14,18 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    figures::{Figures, Row},
+    figures::{Figures, KeyResult, Row},
     machine,
     target::Target,
 };
 
 /// The part of the page that does not depend on the results.
 const METHOD: &str = include_str!("method.md");
+
+/// File name of the chart, next to the page.
+const CHART_FILE: &str = "benchmarks.svg";
+
+const TABLE_HEADER: &str = "| Measurement | Result | Target | Details |\n|---|--:|--:|---|\n";
 
 /// The results of one run.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -82,14 +89,39 @@ impl Report {
         self.tables().filter_map(failure).collect()
     }
 
-    /// Writes `benchmarks.md`. `names` lists the scenarios of a full run, in order.
+    /// Writes `benchmarks.md` and its chart. `names` lists the scenarios of a full run, in order.
     pub(crate) fn write_page(&self, folder: &Path, names: &[String]) -> anyhow::Result<()> {
         fs::create_dir_all(folder)?;
+        let svg = chart::render(|result| self.key_row(result)?.finite_number())?;
+        write(&folder.join(CHART_FILE), &svg)?;
         write(&folder.join("benchmarks.md"), &self.page(names)?)
     }
 
     fn tables(&self) -> impl Iterator<Item = &Figures> {
         self.scenarios.iter().flat_map(|scenario| &scenario.tables)
+    }
+
+    fn key_row(&self, result: KeyResult) -> Option<&Row> {
+        self.tables().find_map(|table| table.key_row(result))
+    }
+
+    /// Returns the first screen of the page: the chart and the key results.
+    fn summary(&self) -> Result<String, fmt::Error> {
+        let mut summary = format!(
+            "A ratio is WCDN's result divided by a peer's in the same run. Details names the \
+             peer. Lower is better for times, and higher for rates.\n\
+             A range in parentheses is the interquartile range across rounds. Walrus is \
+             simulated.\n\n\
+             ![Bar chart of the ratios in the table below]({CHART_FILE})\n\n\
+             {TABLE_HEADER}"
+        );
+        for result in KeyResult::ALL {
+            match self.key_row(result) {
+                Some(row) => write_row(&mut summary, result.label(), row)?,
+                None => writeln!(summary, "| {} | not measured | | |", result.label())?,
+            }
+        }
+        Ok(summary)
     }
 
     fn page(&self, names: &[String]) -> Result<String, fmt::Error> {
@@ -98,8 +130,11 @@ impl Report {
         let commands = commands.join("`, resumed with `");
         let verdicts: Vec<bool> = self.tables().flat_map(Figures::verdicts).collect();
         let (count, met) = (verdicts.len(), verdicts.iter().filter(|met| **met).count());
+        let summary = self.summary()?;
         let mut page = format!(
             "# Benchmarks\n\n\
+             {summary}\n\
+             ## Full run\n\n\
              This page is generated from one run, which met {met} of {count} targets. The \
              [benchmark README](../../tests/bench/README.md) describes each scenario and how to run it.\n\n\
              - Command: `{commands}`, on {date}, for {minutes} minutes.\n\
@@ -115,9 +150,7 @@ impl Report {
         for failure in self.failures() {
             writeln!(page, "- **Not measured:** {failure}")?;
         }
-        page += "\n## Targets\n\n\
-            A range in parentheses is the interquartile range across rounds.\n\n\
-            | Measurement | Result | Target | Details |\n|---|--:|--:|---|\n";
+        write!(page, "\n## Targets\n\n{TABLE_HEADER}")?;
         for table in names.iter().filter_map(find).flat_map(|scenario| &scenario.tables) {
             rows(&mut page, table)?;
         }
@@ -130,15 +163,16 @@ fn rows(page: &mut String, table: &Figures) -> fmt::Result {
     if !rows.is_empty() {
         writeln!(page, "| **{}** | | | |", table.title)?;
     }
-    for Row { what, value, target, detail, .. } in rows {
-        let target = match target {
-            Some((target, false)) => format!("{target}, **missed**"),
-            Some((target, true)) => target,
-            None => String::new(),
-        };
-        writeln!(page, "| {what} | {value} | {target} | {detail} |")?;
-    }
-    Ok(())
+    rows.iter().try_for_each(|row| write_row(page, &row.what, row))
+}
+
+fn write_row(page: &mut String, label: &str, row: &Row) -> fmt::Result {
+    let target = match &row.target {
+        Some((target, false)) => format!("{target}, **missed**"),
+        Some((target, true)) => target.clone(),
+        None => String::new(),
+    };
+    writeln!(page, "| {label} | {} | {target} | {} |", row.value, row.detail)
 }
 
 fn write(file: &Path, text: &str) -> anyhow::Result<()> {
@@ -149,6 +183,38 @@ fn write(file: &Path, text: &str) -> anyhow::Result<()> {
 mod tests {
     use super::*;
     use crate::figures::Unit;
+
+    #[test]
+    fn the_page_opens_with_every_key_result_including_losses_and_gaps() {
+        let mut hits = Figures::new("hits");
+        hits.at_most("large", 1.37, 1.05, Unit::Times);
+        hits.key_result(KeyResult::LargePlainHit);
+        hits.detail("nginx".into());
+        hits.at_most("unmarked", 0.5, 1.0, Unit::Times);
+        hits.at_least("undefined", f64::NAN, 1.0, Unit::Times);
+        hits.key_result(KeyResult::Misses);
+        let mut report = Report::default();
+        report.add("hits".into(), Duration::ZERO, vec![hits]);
+        let folder = tempfile::tempdir().unwrap();
+        let saved = folder.path().join("run.json");
+        report.save(&saved).unwrap();
+        Report::load(&saved).unwrap().write_page(folder.path(), &["hits".into()]).unwrap();
+
+        let page = fs::read_to_string(folder.path().join("benchmarks.md")).unwrap();
+        let (summary, full_run) = page.split_once("## Full run").unwrap();
+        let loss = "| 10 MiB hit without TLS: CPU | 1.37x | ≤ 1.05x, **missed** | nginx |";
+        assert!(summary.contains(loss) && summary.contains(CHART_FILE), "{summary}");
+        assert_eq!(summary.matches("not measured").count(), 10, "{summary}");
+        assert!(!summary.contains("unmarked"), "{summary}");
+        for text in ["met 1 of 3 targets", "| large |", "| unmarked |"] {
+            assert!(full_run.contains(text), "no {text:?} in {full_run}");
+        }
+
+        // The NaN must not be drawn as a win, and the purge has no peer.
+        let svg = fs::read_to_string(folder.path().join(CHART_FILE)).unwrap();
+        assert!(svg.contains(">1.37x<") && !svg.contains("Purge"), "{svg}");
+        assert_eq!(svg.matches("not measured").count(), 10, "{svg}");
+    }
 
     #[test]
     fn a_saved_partial_run_lists_missed_targets_failures_and_scenarios_not_run() {

@@ -25,7 +25,7 @@ use wcdn_tests::{
 use self::client::{S3Client, element};
 use super::uploads::plane::{KEY, Plane};
 use crate::{
-    figures::{Figures, Rounds, Unit},
+    figures::{Figures, KeyResult, Rounds, Unit},
     process::wait_until_idle,
 };
 
@@ -129,7 +129,11 @@ fn small_puts(runtime: &Runtime, rounds: u32, count: u32) -> anyhow::Result<Figu
         runtime.block_on(until_published(&plane))?;
     }
     let title = format!("s3: PUT of 10 KiB objects, {CONCURRENT_PUTS} at a time");
-    Ok(compare(title, "objects", &rates, 1.0))
+    let mut figures = compare(title, "objects", &rates, 1.0);
+    let [garage, wcdn] = &rates;
+    figures.detail(format!("WCDN {:.0}/s, Garage {:.0}/s", wcdn.median(), garage.median()));
+    figures.key_result(KeyResult::S3Put);
+    Ok(figures)
 }
 
 fn multipart(runtime: &Runtime, rounds: u32, parts: u32) -> anyhow::Result<Figures> {

@@ -24,7 +24,7 @@ use super::{
     aggregator_stat, clear_aggregator_caches, compare, encode_symbols, is_verified, start,
     wait_until_idle, warm_up,
 };
-use crate::figures::{Figures, Rounds, Unit};
+use crate::figures::{Figures, KeyResult, Rounds, Unit};
 
 /// The blob sizes of a full run.
 pub(crate) const SIZES: [ByteSize; 6] = [
@@ -273,6 +273,9 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
         for &size in sizes {
             let (edge, direct) = (three.first_byte(kind, size), direct.first_byte(kind, size));
             compare(&mut figures, &size.to_string(), &edge, &direct, Some(limit));
+            if kind == Read::Whole && size == ByteSize::mib(1) {
+                figures.key_result(KeyResult::ColdFirstByte);
+            }
         }
         tables.push(figures);
     }
@@ -282,6 +285,9 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     for &size in sizes {
         let (name, direct) = (size.to_string(), direct.total(size));
         compare(&mut with_one, &name, &one.total(size), &direct, Some(1.1));
+        if size == ByteSize::mib(200) {
+            with_one.key_result(KeyResult::ColdDownload);
+        }
         compare(&mut with_three, &name, &three.total(size), &direct, three_aggregator_target(size));
 
         let requests =
