@@ -20,13 +20,16 @@ pub mod pending;
 mod plain_text;
 pub mod price;
 mod remote;
+pub mod remote_upload;
 mod renewal;
 pub mod repack;
 mod retained;
 pub(crate) mod reupload;
 pub(crate) mod scope;
 mod served;
+mod spending_id;
 pub mod split;
+mod term;
 pub(crate) mod trashed;
 mod unsent;
 
@@ -34,30 +37,19 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use self::blob_key::{BlobKey, is_placeholder, is_split};
 pub(crate) use self::served::content_id_upper_bound;
+pub use self::term::RequestedEpochs;
 use crate::{
-    StoreError, Tx, db::states::BATCHING_REQUIRED, files::model::NewVersion, now_ms, sql,
+    StoreError, Tx,
+    db::{
+        statement::Statement,
+        states::{BATCHING_REQUIRED, with_states},
+    },
+    files::model::NewVersion,
+    now_ms, sql,
     vaults::model::Vault,
 };
 
 const CORRUPT_BLOB_ERROR: StoreError = StoreError::Damaged { what: "uploaded blob" };
-
-/// The storage term in epochs that all uploaders of a blob requested. A value below 1 means that one of them uses the
-/// configured default, and its magnitude is the minimum term.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RequestedEpochs(pub(crate) i64);
-
-impl RequestedEpochs {
-    /// Creates an explicitly requested term.
-    pub fn exactly(count: u32) -> Self {
-        Self(i64::from(count))
-    }
-
-    /// Returns the longest requested term, using `configured` for uploaders that did not specify one.
-    pub fn longest_with_default(self, configured: u32) -> u32 {
-        let requested = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
-        if self.0 > 0 { requested } else { requested.max(configured) }
-    }
-}
 
 /// Encodes a state for the `state` column.
 fn state_code(state: VersionState) -> i64 {
@@ -81,42 +73,36 @@ pub(crate) async fn enqueue_received_blob(
     let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     reupload::record_former_patch(tx, key).await?;
-    // The cost of an expired blob paid for storage that is gone. That of a failed one may still be reused.
-    let spool: String = sqlx::query_scalar(
-        "UPDATE blobs SET length = $2, digest = $3, cid = $12, chunk_hashes = $13, retained = '', \
-           epochs = CASE WHEN ABS(epochs) < $6 THEN $6 ELSE ABS(epochs) END \
-             * CASE WHEN epochs > 0 AND $6 > 0 THEN 1 ELSE -1 END, \
-           spool = CASE WHEN spool = '' THEN $5 ELSE spool END, \
-           received_at_ms = CASE WHEN spool = '' THEN $8 ELSE received_at_ms END, \
-           next_at_ms = CASE WHEN spool = '' THEN $8 ELSE next_at_ms END, \
-           attempts = CASE WHEN spool = '' THEN 0 ELSE attempts END, \
-           problem = CASE WHEN spool = '' THEN '' ELSE problem END, \
-           media_type = CASE WHEN state >= $10 THEN $11 ELSE media_type END, \
-           batches = CASE WHEN state >= $10 THEN $7 ELSE batches END, \
-           content = CASE WHEN state >= $10 THEN $9 ELSE content END, \
-           served = CASE WHEN state >= $10 THEN '' ELSE served END, \
-           cost_frost = CASE WHEN state = $14 THEN 0 ELSE cost_frost END, \
-           estimated_cost_frost = CASE WHEN state = $14 THEN 0 ELSE estimated_cost_frost END, \
-           state = CASE WHEN state >= $10 THEN $4 ELSE state END \
-         WHERE id = $1 RETURNING spool",
-    )
-    .bind(key.to_vec())
-    .bind(sql(blob.length))
-    .bind(&blob.digest[..])
-    .bind(state_code(VersionState::Received))
-    .bind(&blob.spool)
-    .bind(i64::from(epochs))
-    .bind(batches)
-    .bind(now)
-    .bind(if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() })
+    let cid = blob.cid.as_ref().map(ToString::to_string).unwrap_or_default();
+    let content = if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() };
+
+    let mut update = Statement::new(tx, "UPDATE blobs SET retained = '', epochs = ");
+    RequestedEpochs::exactly(epochs).push_merged(&mut update);
+    update.set("length", sql(blob.length));
+    update.set("digest", blob.digest.to_vec());
+    update.set("cid", cid);
+    update.set("chunk_hashes", blob.chunk_hashes.clone());
+    // A pending row keeps its spool entry and its place in the queue.
+    let is_idle = "spool = ''";
+    update.set_if(is_idle, "spool", blob.spool.clone());
+    update.set_if(is_idle, "received_at_ms", now);
+    update.set_if(is_idle, "next_at_ms", now);
+    update.set_if(is_idle, "attempts", 0_i64);
+    update.set_if(is_idle, "problem", String::new());
     // A failed or expired blob is stored again.
-    .bind(state_code(VersionState::Failed))
-    .bind(&new.media_type)
-    .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
-    .bind(&blob.chunk_hashes[..])
-    .bind(state_code(VersionState::Expired))
-    .fetch_one(&mut **tx)
-    .await?;
+    let starts_over = with_states!("state >= {blob.failed}");
+    update.set_if(starts_over, "media_type", new.media_type.clone());
+    update.set_if(starts_over, "batches", batches);
+    update.set_if(starts_over, "content", content);
+    update.set_if(starts_over, "served", String::new());
+    update.set_if(starts_over, "state", state_code(VersionState::Received));
+    // The cost of an expired blob paid for storage that is gone. That of a failed one may still be reused.
+    let is_expired = with_states!("state = {blob.expired}");
+    update.set_if(is_expired, "cost_frost", 0_i64);
+    update.set_if(is_expired, "estimated_cost_frost", 0_i64);
+    update.push(" WHERE id = ").bind(key.to_vec()).push(" RETURNING spool");
+    let spool = update.build_scalar::<String>().fetch_one(&mut **tx).await?;
+
     let needs_entry = spool == blob.spool;
     if is_split(&key.blob(), &blob.digest) {
         split::mark_whole(tx, key).await?;

@@ -21,7 +21,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, ContentId, OriginName};
 use wcdn_store::{
     files::log_change::CertificationEntry,
     now_ms,
-    publishing::{blob_key::BlobKey, pending::PendingBlob},
+    publishing::{blob_key::BlobKey, pending::PendingBlob, remote_upload::RemoteUpload},
 };
 use wcdn_tusky::{Dialect, RemoteFile, RemoteId, Status, TuskyError, with_timeout};
 
@@ -319,8 +319,8 @@ fn is_blob_unexpired(end_epoch: u32, current_epoch: Option<u32>) -> bool {
 
 /// Returns the remote ID of the upload, if it was started at this endpoint.
 fn remote_id_for_endpoint(remote: &str, name: &OriginName) -> Option<RemoteId> {
-    let (endpoint, id) = remote.split_once(' ')?;
-    if endpoint == name.as_str() { id.parse().ok() } else { None }
+    let upload = RemoteUpload::from_db_value(remote)?;
+    if upload.endpoint == name.as_str() { upload.file_id.parse().ok() } else { None }
 }
 
 /// Returns the delay until the next poll, after `count` polls.

@@ -64,6 +64,26 @@ impl Statement {
         self
     }
 
+    /// Adds an assignment to a `SET` clause that already has one.
+    pub(crate) fn set<'t, T: Encode<'t, Any> + Type<Any>>(
+        &mut self,
+        column: &'static str,
+        value: T,
+    ) -> &mut Self {
+        self.push(", ").push(column).push(" = ").bind(value)
+    }
+
+    /// Adds an assignment like [`Self::set`], for the rows that met `condition` before the update.
+    pub(crate) fn set_if<'t, T: Encode<'t, Any> + Type<Any>>(
+        &mut self,
+        condition: &'static str,
+        column: &'static str,
+        value: T,
+    ) -> &mut Self {
+        self.push(", ").push(column).push(" = CASE WHEN ").push(condition);
+        self.push(" THEN ").bind(value).push(" ELSE ").push(column).push(" END")
+    }
+
     /// Adds values in parentheses.
     pub(crate) fn list<'t, T: Encode<'t, Any> + Type<Any>>(
         &mut self,

@@ -13,15 +13,13 @@ use std::collections::BTreeMap;
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, pb::admin::v1::Budget};
 
-use crate::{Store, StoreError, Tx, number, sql};
+use super::spending_id::{IS_RENEWAL_CLAIM, IS_RESERVATION, SpendingId, hold_prefix};
+use crate::{Store, StoreError, Tx, db::statement::Statement, number, sql};
 
 const DAY_MS: u64 = 86_400_000;
 
 /// The problem of an upload that waits for its owner's budget.
 pub const OWNER_BUDGET_PROBLEM: &str = "storing the file would exceed its owner's daily storage budget; `wcdn usage` shows what is left";
-
-/// The suffix of a renewal claim's row ID. It contains a space, like that of a hold.
-const CLAIM_SUFFIX: &str = " renewal";
 
 /// The budget that a purchase does not fit into.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,7 +90,7 @@ pub(super) async fn reserve_purchase_cost(
     reserves: &RenewalReserves,
     now_ms: u64,
 ) -> Result<Option<ExceededBudget>, StoreError> {
-    reserve_as(tx, purchase.blob.to_string(), purchase, held, reserves, now_ms).await
+    reserve_as(tx, SpendingId::Reservation(purchase.blob), purchase, held, reserves, now_ms).await
 }
 
 /// Claims the cost of a renewal, unless that exceeds a budget.
@@ -107,17 +105,17 @@ pub(super) async fn claim_for_renewal(
          WHERE at_ms > $1 AND SUBSTR(id, 1, LENGTH($2)) = $2",
     )
     .bind(sql(now_ms.saturating_sub(DAY_MS)))
-    .bind(hold_id(purchase.blob, ""))
+    .bind(hold_prefix(purchase.blob))
     .fetch_one(&mut **tx)
     .await?;
-    let id = format!("{}{CLAIM_SUFFIX}", purchase.blob);
+    let id = SpendingId::RenewalClaim(purchase.blob);
     reserve_as(tx, id, purchase, number(held), &RenewalReserves::default(), now_ms).await
 }
 
 /// Returns the claim of a renewal to the budget.
 pub(super) async fn release_renewal_claim(tx: &mut Tx, blob: &BlobId) -> Result<(), StoreError> {
     let delete = sqlx::query("DELETE FROM spent WHERE id = $1");
-    delete.bind(format!("{blob}{CLAIM_SUFFIX}")).execute(&mut **tx).await?;
+    delete.bind(SpendingId::RenewalClaim(blob).to_db_value()).execute(&mut **tx).await?;
     Ok(())
 }
 
@@ -130,8 +128,8 @@ pub(super) async fn transfer_renewal_claim(
     if from != to {
         release_renewal_claim(tx, to).await?;
         sqlx::query("UPDATE spent SET id = $1 WHERE id = $2")
-            .bind(format!("{to}{CLAIM_SUFFIX}"))
-            .bind(format!("{from}{CLAIM_SUFFIX}"))
+            .bind(SpendingId::RenewalClaim(to).to_db_value())
+            .bind(SpendingId::RenewalClaim(from).to_db_value())
             .execute(&mut **tx)
             .await?;
     }
@@ -140,7 +138,7 @@ pub(super) async fn transfer_renewal_claim(
 
 async fn reserve_as(
     tx: &mut Tx,
-    id: String,
+    id: SpendingId<'_>,
     purchase: &Purchase<'_>,
     held: u64,
     reserves: &RenewalReserves,
@@ -159,7 +157,8 @@ async fn reserve_as(
     for (budget, owner, limit, reserve) in limits {
         // The safety margin alone must not block a purchase forever. It then needs a whole day's budget.
         let needed = if purchase.estimated_frost <= limit { frost.min(limit) } else { frost };
-        let total = spent_in_last_day(tx, owner, &id, now_ms).await?.saturating_add(needed);
+        let spent = spent_in_last_day(tx, owner, &id.to_db_value(), now_ms).await?;
+        let total = spent.saturating_add(needed);
         if total > limit {
             return Ok(Some(budget));
         }
@@ -228,7 +227,7 @@ pub(super) async fn place_hold(
     frost: u64,
     now_ms: u64,
 ) -> Result<(), StoreError> {
-    add_spending(tx, hold_id(blob, publisher), owner, frost, now_ms).await
+    add_spending(tx, SpendingId::Hold { blob, publisher }, owner, frost, now_ms).await
 }
 
 /// Returns the amount of a hold that still counts against the budget; 0 if there is none.
@@ -240,7 +239,7 @@ pub(super) async fn held_amount(
 ) -> Result<u64, StoreError> {
     let held: Option<i64> =
         sqlx::query_scalar("SELECT frost FROM spent WHERE id = $1 AND at_ms > $2")
-            .bind(hold_id(blob, publisher))
+            .bind(SpendingId::Hold { blob, publisher }.to_db_value())
             .bind(sql(now_ms.saturating_sub(DAY_MS)))
             .fetch_optional(&mut **tx)
             .await?;
@@ -254,27 +253,21 @@ pub(super) async fn release_hold(
     publisher: &str,
 ) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM spent WHERE id = $1")
-        .bind(hold_id(blob, publisher))
+        .bind(SpendingId::Hold { blob, publisher }.to_db_value())
         .execute(&mut **tx)
         .await?;
     Ok(())
 }
 
-/// Returns the row ID of a hold. It contains a space, so that [`charge_all_reservations`] skips the row.
-fn hold_id(blob: &BlobId, publisher: &str) -> String {
-    format!("{blob} at {publisher}")
-}
-
 /// Counts every purchase that was in progress as if it had been made, and frees the claims of renewals.
 pub(super) async fn charge_all_reservations(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
-    sqlx::query("DELETE FROM spent WHERE id LIKE $1 AND id NOT LIKE '% at %'")
-        .bind(format!("%{CLAIM_SUFFIX}"))
-        .execute(&mut **tx)
-        .await?;
-    sqlx::query("UPDATE spent SET id = id || $1 WHERE id NOT LIKE '% %'")
-        .bind(format!(" {now_ms}"))
-        .execute(&mut **tx)
-        .await?;
+    let mut delete = Statement::new(tx, "DELETE FROM spent WHERE ");
+    delete.push(IS_RENEWAL_CLAIM);
+    delete.build().execute(&mut **tx).await?;
+    // With a time in its ID, a row is a payment, which no later attempt replaces.
+    let mut update = Statement::new(tx, "UPDATE spent SET id = id || ");
+    update.bind(format!(" {now_ms}")).push(" WHERE ").push(IS_RESERVATION);
+    update.build().execute(&mut **tx).await?;
     Ok(())
 }
 
@@ -286,25 +279,25 @@ pub(super) async fn settle_reservation(
     frost: u64,
     now_ms: u64,
 ) -> Result<String, StoreError> {
-    let owner = sqlx::query_scalar("SELECT owner FROM spent WHERE id = $1").bind(blob.to_string());
+    let reservation = SpendingId::Reservation(blob).to_db_value();
+    let owner = sqlx::query_scalar("SELECT owner FROM spent WHERE id = $1").bind(&reservation);
     let owner: String = owner.fetch_optional(&mut **tx).await?.unwrap_or_default();
     sqlx::query("DELETE FROM spent WHERE id = $1 OR at_ms < $2")
-        .bind(blob.to_string())
+        .bind(&reservation)
         .bind(sql(now_ms.saturating_sub(2 * DAY_MS)))
         .execute(&mut **tx)
         .await?;
     if frost == 0 {
         return Ok(owner);
     }
-    // Two publishers can fail within one millisecond.
-    add_spending(tx, format!("{blob} {now_ms} {}", rand::random::<u32>()), &owner, frost, now_ms)
-        .await?;
+    let payment = SpendingId::Payment { blob, at_ms: now_ms, nonce: rand::random() };
+    add_spending(tx, payment, &owner, frost, now_ms).await?;
     Ok(owner)
 }
 
 async fn add_spending(
     tx: &mut Tx,
-    id: String,
+    id: SpendingId<'_>,
     owner: &str,
     frost: u64,
     now_ms: u64,
@@ -314,7 +307,7 @@ async fn add_spending(
          ON CONFLICT (id) DO UPDATE SET at_ms = excluded.at_ms, frost = excluded.frost, \
          owner = excluded.owner",
     )
-    .bind(id)
+    .bind(id.to_db_value())
     .bind(sql(now_ms))
     .bind(sql(frost))
     .bind(owner)

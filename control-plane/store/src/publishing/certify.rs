@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use wcdn_proto::pb::admin::v1::VersionState;
+use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
-use super::{attempts, blob_key::BlobKey, budget, expiry::parts, split::progress, state_code};
+use super::{
+    attempts, blob_key::BlobKey, budget, expiry::parts, remote_upload, split::progress, state_code,
+    term::PurchasedTerm,
+};
 use crate::{
     ROWS, StoreError, Tx, analytics,
     db::{statement::Statement, states::with_states},
@@ -16,12 +19,38 @@ use crate::{
     number, sql,
 };
 
+/// One row's share of a purchase, in FROST.
+#[derive(Debug, Clone, Copy, Default)]
+struct CostShare {
+    total: i64,
+    /// The part of `total` that is an estimate.
+    estimated: i64,
+}
+
+impl CostShare {
+    /// Divides a purchase evenly among at least one row, rounding down.
+    fn of(certification: &Certification, rows: usize) -> Self {
+        Self {
+            total: sql(certification.cost_frost / rows as u64),
+            estimated: sql(certification.estimated_cost_frost / rows as u64),
+        }
+    }
+}
+
+/// The result of certifying one row.
+#[derive(Debug)]
+enum RowOutcome {
+    /// The row was deleted, or its key now belongs to another upload.
+    Skipped,
+    /// The row holds a complete file.
+    File,
+    /// The row holds a part of the split file whose row has the key `whole`.
+    Part { whole: Vec<u8> },
+}
+
 /// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
 /// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
 /// newly certified rows. For a split file, that is the whole row, with its last part.
-///
-/// The key of a deleted row may since belong to another tenant. A row outside the paying vault is therefore certified only if it was
-/// part of this upload, and then moved or shared: it already has the patch ID, or was itself sent to a publisher or to Tusky.
 pub(crate) async fn mark_certified(
     tx: &mut Tx,
     certification: &Certification,
@@ -45,50 +74,23 @@ pub(crate) async fn mark_certified(
     let mut wholes = BTreeSet::new();
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
-        let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
-        let updated: Option<Option<Vec<u8>>> = sqlx::query_scalar(with_states!(
-            "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
-             object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
-             cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
-             problem = CASE WHEN retained <> '' AND (ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9)) \
-             THEN problem ELSE '' END, \
-             retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
-             ELSE '' END, certified_at_ms = $7, next_at_ms = $7, attempts = 0, remote = '', \
-             walrus_length = $13, recoverable = 0, renewal_problem = '', renewal_failed_ms = 0, \
-             renewal_retry_ms = 0, missing = 0, planned_quilt = '', \
-             split_epochs = CASE WHEN split_of IS NULL THEN 0 ELSE $9 END, \
-             spool = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN spool \
-             ELSE '' END WHERE id = $8 AND ($12 = '' OR vault IN ('', $12) \
-             OR (content = $2 AND (state >= {blob.certified} OR LENGTH(content) > 32)) \
-             OR (attempts > 0 AND LENGTH($2) = 32) \
-             OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ') RETURNING split_of"
-        ))
-        .bind(state_code(VersionState::Certified))
-        .bind(blob.content.to_vec())
-        .bind(&certification.publisher)
-        .bind(&certification.object)
-        .bind(i64::from(certification.end_epoch))
-        .bind(share(certification.cost_frost))
-        .bind(now)
-        .bind(blob.id.to_vec())
-        .bind(i64::from(certification.epochs))
-        .bind(i64::from(certification.configured_epochs))
-        .bind(share(certification.estimated_cost_frost))
-        .bind(&certification.payer)
-        .bind(sql(certification.announced.length))
-        .fetch_optional(&mut **tx)
-        .await?;
-        let Some(whole) = updated else { continue };
-        if let Some(whole) = whole {
-            let estimated = share(certification.estimated_cost_frost);
-            progress::add_cost(tx, &whole, share(certification.cost_frost), estimated).await?;
-            wholes.insert(whole);
-            continue;
-        }
-        // A blob whose term was only extended keeps its content ID.
-        let id_and_content = (blob.id.to_vec(), blob.content.to_vec());
-        if !certified_before.contains(&id_and_content) {
-            newly_certified.push(id_and_content.0);
+        let cost = if is_billed {
+            CostShare::of(certification, billed.len())
+        } else {
+            CostShare::default()
+        };
+        match certify_row(tx, certification, blob, cost, now).await? {
+            RowOutcome::Skipped => {}
+            RowOutcome::File => {
+                // A blob whose term was only extended keeps its content ID.
+                if !certified_before.contains(&(blob.id.to_vec(), blob.content.to_vec())) {
+                    newly_certified.push(blob.id.to_vec());
+                }
+            }
+            RowOutcome::Part { whole } => {
+                progress::add_cost(tx, &whole, cost.total, cost.estimated).await?;
+                wholes.insert(whole);
+            }
         }
     }
     for whole in &wholes {
@@ -102,6 +104,96 @@ pub(crate) async fn mark_certified(
     availability::advance_dates(tx, &unavailable).await?;
     analytics::record_purchase(tx, certification).await?;
     Ok((names::enqueue_for_blobs(tx, &newly_certified).await?, newly_certified))
+}
+
+/// Records the certification and its cost in one row.
+///
+/// The conditions are part of the update, because a concurrent upload can lengthen the row's term.
+async fn certify_row(
+    tx: &mut Tx,
+    certification: &Certification,
+    blob: &CertificationEntry,
+    cost: CostShare,
+    now: i64,
+) -> Result<RowOutcome, StoreError> {
+    let mut update = Statement::new(
+        tx,
+        "UPDATE blobs SET attempts = 0, remote = '', recoverable = 0, renewal_problem = '', \
+         renewal_failed_ms = 0, renewal_retry_ms = 0, missing = 0, planned_quilt = ''",
+    );
+    update.set("state", state_code(VersionState::Certified));
+    update.set("content", blob.content.to_vec());
+    update.set("publisher", certification.publisher.clone());
+    update.set("end_epoch", i64::from(certification.end_epoch));
+    update.set("walrus_length", sql(certification.announced.length));
+    update.set("certified_at_ms", now);
+    update.set("next_at_ms", now);
+    // A blob that was already on Walrus has no new Sui object.
+    if !certification.object.is_empty() {
+        update.set("object", certification.object.clone());
+    }
+    update.push(", cost_frost = cost_frost + ").bind(cost.total);
+    update.push(", estimated_cost_frost = estimated_cost_frost + ").bind(cost.estimated);
+    let term = PurchasedTerm {
+        epochs: certification.epochs,
+        default_epochs: certification.configured_epochs,
+    };
+    push_term_assignments(&mut update, term);
+    update.push(" WHERE id = ").bind(blob.id.to_vec());
+    if !certification.payer.is_empty() {
+        update.push(" AND ");
+        push_belongs_to_upload(&mut update, certification, blob.content);
+    }
+    update.push(" RETURNING split_of");
+    let updated = update.build_scalar::<Option<Vec<u8>>>().fetch_optional(&mut **tx).await?;
+    Ok(match updated {
+        None => RowOutcome::Skipped,
+        Some(None) => RowOutcome::File,
+        Some(Some(whole)) => RowOutcome::Part { whole },
+    })
+}
+
+/// Appends the assignments that depend on the term. A row that requests a longer one keeps its bytes for another purchase.
+fn push_term_assignments(update: &mut Statement, term: PurchasedTerm) {
+    update.push(", split_epochs = CASE WHEN split_of IS NULL THEN 0 ELSE ");
+    update.bind(i64::from(term.epochs)).push(" END");
+
+    update.push(", spool = CASE WHEN ");
+    term.push_is_too_short(update);
+    update.push(" THEN spool ELSE '' END");
+
+    update.push(", retained = CASE WHEN ");
+    term.push_is_too_short(update);
+    update.push(" THEN retained ELSE '' END");
+
+    update.push(", problem = CASE WHEN retained <> '' AND ");
+    term.push_is_too_short(update);
+    update.push(" THEN problem ELSE '' END");
+}
+
+/// Appends the condition that a row belongs to the certified upload.
+///
+/// The key of a deleted row may since belong to another tenant. A row outside the paying vault is therefore certified only if it was
+/// part of this upload, and then moved or shared: it already has the patch ID, or was itself sent to a publisher or to Tusky.
+fn push_belongs_to_upload(
+    update: &mut Statement,
+    certification: &Certification,
+    content: ContentId,
+) {
+    update.push("(vault IN ('', ").bind(certification.payer.clone()).push(") OR ");
+    match content {
+        ContentId::Patch(_) => {
+            update.push("content = ").bind(content.to_vec());
+        }
+        // Any upload of the same bytes has this blob ID, so the ID alone is not enough.
+        ContentId::Blob(_) => {
+            update.push("attempts > 0 OR (content = ").bind(content.to_vec());
+            update.push(with_states!(" AND state >= {blob.certified})"));
+        }
+    }
+    update.push(" OR ");
+    remote_upload::push_is_at_endpoint(update, &certification.publisher);
+    update.push(")");
 }
 
 /// Returns the keys of the rows that the paying vault uses.

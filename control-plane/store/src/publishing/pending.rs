@@ -179,7 +179,7 @@ impl Row {
             is_legacy: self.legacy_vaults > 0,
             media_type: self.media_type,
             spool: self.spool,
-            epochs: RequestedEpochs(self.epochs),
+            epochs: RequestedEpochs::from_db_value(self.epochs),
             // Bytes that several vaults share stay out of quilts.
             is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
             is_placeholder: is_placeholder(&id.blob(), &self.digest),

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, state_code};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, remote_upload::RemoteUpload, state_code};
 use crate::{
     Commit, Store, StoreError,
     db::{row::from_row, states::with_states},
@@ -74,7 +74,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         self.transaction(fence, |mut tx| async {
             sqlx::query("UPDATE blobs SET remote = $1 WHERE id = $2")
-                .bind(format!("{endpoint} {id}"))
+                .bind(RemoteUpload { endpoint, file_id: id }.to_db_value())
                 .bind(blob.to_vec())
                 .execute(&mut *tx)
                 .await?;

@@ -12,6 +12,7 @@ mod repack;
 mod scope;
 mod served;
 mod split_uploads;
+mod stored_values;
 mod told;
 mod unsent;
 mod withheld;
@@ -250,7 +251,8 @@ async fn longest_requested_storage_term_wins(on: Backend) {
     scene.upload("c", 1, 4).await;
     assert_eq!(wanted().await, 5);
     assert_eq!(
-        [RequestedEpochs(0), RequestedEpochs(-30), RequestedEpochs(-5)]
+        [0, -30, -5]
+            .map(RequestedEpochs::from_db_value)
             .map(|epochs| epochs.longest_with_default(26)),
         [26, 30, 26]
     );

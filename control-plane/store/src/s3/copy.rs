@@ -17,7 +17,7 @@ use crate::{
         expired::has_version_expired,
         model::{NewVersion, ReceivedBlob},
     },
-    publishing::{blob_key::BlobKey, scope},
+    publishing::{RequestedEpochs, blob_key::BlobKey, scope},
     vaults,
     vaults::model::Vault,
 };
@@ -42,10 +42,10 @@ impl Source {
     /// without the bytes, so the vault must renew it, and must not want a longer term than the source asked for.
     fn can_be_shared_with(&self, key: BlobKey, vault: &Vault) -> bool {
         let settings = &vault.settings;
-        // A term below 1 is at least the configured one.
+        let requested = RequestedEpochs::from_db_value(self.epochs);
         let is_long_enough = match settings.epochs {
-            0 => self.epochs <= 0,
-            epochs => self.epochs.abs() >= i64::from(epochs),
+            0 => requested.includes_default,
+            epochs => requested.explicit >= epochs,
         };
         self.state == VersionState::Certified as i64
             && self.content == key.blob().as_bytes()

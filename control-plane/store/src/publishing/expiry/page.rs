@@ -289,7 +289,8 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
             epochs: 0,
             files: 0,
         });
-        let epochs = RequestedEpochs(row.epochs).longest_with_default(default_epochs);
+        let epochs =
+            RequestedEpochs::from_db_value(row.epochs).longest_with_default(default_epochs);
         holder.epochs = holder.epochs.max(epochs);
         if row.is_later_part == 0 {
             holder.files += number(row.files);
