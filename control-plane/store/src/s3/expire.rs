@@ -34,8 +34,57 @@ macro_rules! select {
     };
 }
 
-/// A bucket's rules and cursor, as stored. The cursor holds an index into [`scanned_prefixes`] and the last key.
-type ScanState = (String, String);
+/// A bucket's rules, and the progress of its scan.
+#[derive(Debug, PartialEq, Eq)]
+struct ScanState {
+    rules: Vec<LifecycleRule>,
+    cursor: ScanCursor,
+}
+
+/// The position at which a scan resumes. The default is the start.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct ScanCursor {
+    /// An index into [`scanned_prefixes`].
+    prefix_index: usize,
+    /// The last key that was examined under that prefix; empty before the first page.
+    after_key: String,
+}
+
+impl ScanCursor {
+    /// Decodes `vaults.lifecycle_cursor`. An empty or unreadable value restarts the scan, which is safe to repeat.
+    fn from_db_value(value: &str) -> Self {
+        let (prefix_index, after_key): (usize, String) =
+            serde_json::from_str(value).unwrap_or_default();
+        Self { prefix_index, after_key }
+    }
+}
+
+/// The step that follows a page.
+#[derive(Debug)]
+enum NextStep {
+    /// The scan continues immediately.
+    Resume(ScanCursor),
+    /// The scan is complete, and the next one starts at this Unix time.
+    Wait { until_ms: u64 },
+}
+
+impl NextStep {
+    /// Returns the value of `vaults.lifecycle_cursor`.
+    fn stored_cursor(&self) -> String {
+        match self {
+            Self::Resume(cursor) => json!([cursor.prefix_index, cursor.after_key]).to_string(),
+            Self::Wait { .. } => String::new(),
+        }
+    }
+
+    /// Returns the value of `vaults.lifecycle_due_ms`.
+    fn due_ms(&self) -> u64 {
+        match self {
+            Self::Resume(_) => 0,
+            Self::Wait { until_ms } => *until_ms,
+        }
+    }
+}
 
 /// The expired objects in one page of a scan.
 #[derive(Debug)]
@@ -43,8 +92,7 @@ pub struct ExpiredPage {
     vault: VaultId,
     state: ScanState,
     objects: Vec<ExpiredObject>,
-    next_cursor: String,
-    next_due_ms: u64,
+    next: NextStep,
 }
 
 #[derive(Debug)]
@@ -88,25 +136,31 @@ impl Store {
     ) -> Result<Option<ExpiredPage>, StoreError> {
         let state = load_state(&mut *self.readers.acquire().await?, vault).await?;
         let Some(state) = state else { return Ok(None) };
-        let rules = decode_rules(&state.0)?;
-        let (index, after): (usize, String) = serde_json::from_str(&state.1).unwrap_or_default();
-        let prefixes = scanned_prefixes(&rules);
-        let page = match prefixes.get(index).cloned() {
+        let prefixes = scanned_prefixes(&state.rules);
+        let prefix_index = state.cursor.prefix_index;
+        let page = match prefixes.get(prefix_index).cloned() {
             Some(prefix) => {
+                let after = state.cursor.after_key.clone();
                 let query = ListQuery { prefix, delimiter: String::new(), after, limit };
                 // Rules also delete the objects that have expired on Walrus, which still count against quotas.
                 self.list_filtered_objects(vault, &query, ObjectFilter::All).await?
             }
             None => ObjectPage::default(),
         };
-        let (next_cursor, next_due_ms) = match page.next {
-            Some(after) => (json!([index, after]).to_string(), 0),
-            None if index + 1 < prefixes.len() => (json!([index + 1, ""]).to_string(), 0),
-            None => (String::new(), next_midnight(now_ms)),
+        let next = match page.next {
+            Some(after_key) => NextStep::Resume(ScanCursor { prefix_index, after_key }),
+            None if prefix_index + 1 < prefixes.len() => NextStep::Resume(ScanCursor {
+                prefix_index: prefix_index + 1,
+                after_key: String::new(),
+            }),
+            None => NextStep::Wait { until_ms: next_midnight(now_ms) },
         };
-        let objects =
-            page.objects.into_iter().filter_map(|it| as_expired(it, &rules, now_ms)).collect();
-        Ok(Some(ExpiredPage { vault: vault.clone(), state, objects, next_cursor, next_due_ms }))
+        let objects = page
+            .objects
+            .into_iter()
+            .filter_map(|it| as_expired(it, &state.rules, now_ms))
+            .collect();
+        Ok(Some(ExpiredPage { vault: vault.clone(), state, objects, next }))
     }
 
     /// Deletes a page's objects and advances the scan, unless the rules have changed. Returns the released spool entries.
@@ -117,15 +171,19 @@ impl Store {
     ) -> Result<Vec<String>, StoreError> {
         self.transaction(fence, |mut tx| async {
             let vault = vaults::load_and_lock(&mut tx, &page.vault).await?;
-            let state = load_state(&mut tx, &page.vault).await?;
+            let state = match load_state(&mut tx, &page.vault).await {
+                // The page's rules were readable, so these have replaced them.
+                Err(StoreError::Damaged { .. }) => None,
+                state => state?,
+            };
             let Some(vault) = vault.filter(|_| state.as_ref() == Some(&page.state)) else {
                 return Ok(Rollback(Vec::new()));
             };
             sqlx::query(
                 "UPDATE vaults SET lifecycle_cursor = $1, lifecycle_due_ms = $2 WHERE id = $3",
             )
-            .bind(page.next_cursor.as_str())
-            .bind(sql(page.next_due_ms))
+            .bind(page.next.stored_cursor())
+            .bind(sql(page.next.due_ms()))
             .bind(vault.id.as_str())
             .execute(&mut *tx)
             .await?;
@@ -141,7 +199,10 @@ async fn load_state(
     vault: &VaultId,
 ) -> Result<Option<ScanState>, StoreError> {
     let select = sqlx::query_as(select!("v.lifecycle, v.lifecycle_cursor", "v.id = $1"));
-    Ok(select.bind(vault.as_str()).fetch_optional(connection).await?)
+    let row: Option<(String, String)> =
+        select.bind(vault.as_str()).fetch_optional(connection).await?;
+    let Some((rules, cursor)) = row else { return Ok(None) };
+    Ok(Some(ScanState { rules: decode_rules(&rules)?, cursor: ScanCursor::from_db_value(&cursor) }))
 }
 
 /// Returns the prefixes of the enabled rules, without those that another one covers.
@@ -197,4 +258,46 @@ async fn delete_unchanged(
     let released = removal.apply(tx, &vault.id).await?;
     audit::append(tx, &drafts).await?;
     Ok(released)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::s3::lifecycle::Expiration;
+
+    #[test]
+    fn stored_cursors_round_trip() {
+        for (stored, prefix_index, key) in [(r#"[0,"a/\"é"]"#, 0, "a/\"é"), (r#"[2,""]"#, 2, "")]
+        {
+            let cursor = ScanCursor::from_db_value(stored);
+            assert_eq!(cursor, ScanCursor { prefix_index, after_key: key.to_owned() });
+            let next = NextStep::Resume(cursor);
+            assert_eq!(next.stored_cursor(), stored);
+            assert_eq!(next.due_ms(), 0);
+        }
+    }
+
+    #[test]
+    fn a_finished_or_unreadable_scan_restarts() {
+        let finished = NextStep::Wait { until_ms: 7 };
+        assert_eq!(finished.stored_cursor(), "");
+        assert_eq!(finished.due_ms(), 7);
+        for stored in ["", "[1]", "{}"] {
+            assert_eq!(ScanCursor::from_db_value(stored), ScanCursor::default());
+        }
+    }
+
+    #[test]
+    fn stored_rules_decode() {
+        let stored = r#"[{"expiration":{"days":3},"id":"a","is_enabled":true,
+            "is_legacy":false,"prefix":"logs/"}]"#;
+        let rule = LifecycleRule {
+            id: "a".to_owned(),
+            prefix: "logs/".to_owned(),
+            is_legacy: false,
+            is_enabled: true,
+            expiration: Expiration::Days(3),
+        };
+        assert_eq!(decode_rules(stored).unwrap(), [rule]);
+    }
 }
