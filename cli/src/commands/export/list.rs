@@ -9,11 +9,14 @@ use std::{
 
 use serde::Serialize;
 use wcdn_proto::{
-    pb::admin::v1::{self as admin, Version, VersionState},
+    pb::admin::v1::{self as admin, Version},
     written::{escape_spreadsheet_formulas, visible_json},
 };
 
-use crate::{commands::files::print::state_label, files, output, text};
+use crate::{
+    commands::files::print::{has_complete_part_list, state_label},
+    files, output, text,
+};
 
 /// A manifest being written. It has a temporary name until it is complete.
 pub(super) struct ManifestWriter {
@@ -142,11 +145,10 @@ impl ManifestWriter {
     }
 }
 
-/// Joins the blob IDs of a split version. An incomplete list is omitted, because it would look like a shorter file.
+/// Joins the blob IDs of a split version. An incomplete list is omitted.
 fn part_ids(version: &Version) -> Option<String> {
-    let is_complete = matches!(version.state(), VersionState::Certified | VersionState::Expired);
     let ids: Vec<&str> = version.parts.iter().map(|part| part.blob_id.as_str()).collect();
-    (version.split && is_complete).then(|| ids.join(" "))
+    has_complete_part_list(version).then(|| ids.join(" "))
 }
 
 #[cfg(test)]

@@ -5,10 +5,10 @@ use std::io;
 use wcdn_json::file_keys::FileKey;
 use wcdn_proto::{
     ContentId,
-    pb::admin::v1::{ExportFileKeyRequest, Version, VersionState},
+    pb::admin::v1::{ExportFileKeyRequest, Version},
 };
 
-use super::fetch_versions;
+use super::{fetch_versions, print::has_complete_part_list};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -52,11 +52,7 @@ pub(super) async fn run(
 
 /// Prints the aggregator path of each part, once the list of parts is complete.
 fn print_part_paths(output: &Output, version: &Version) -> io::Result<()> {
-    let is_incomplete = matches!(
-        version.state(),
-        VersionState::Received | VersionState::Storing | VersionState::Failed
-    );
-    if is_incomplete || version.parts.is_empty() {
+    if !has_complete_part_list(version) || version.parts.is_empty() {
         return output.remark("# no aggregator path: the version is not on Walrus yet");
     }
     output.remark("# the version is split; join its parts in this order, then decrypt")?;

@@ -331,6 +331,11 @@ pub(in crate::commands) fn state_label(state: VersionState) -> &'static str {
     }
 }
 
+/// Returns whether a version is split and has all its parts. An incomplete list would look like a shorter file.
+pub(in crate::commands) fn has_complete_part_list(version: &Version) -> bool {
+    version.split && matches!(version.state(), VersionState::Certified | VersionState::Expired)
+}
+
 /// Differs from REST: an unrecognized status is "unknown".
 pub(in crate::commands) fn file_document(file: File) -> json::File {
     let mut document = json::File::from(file);
