@@ -14,7 +14,12 @@ Json = dict[str, Any]
 
 PROGRAMS = ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"]
 
-TARGETS = {"amd64": "x86_64-unknown-linux-gnu", "arm64": "aarch64-unknown-linux-gnu"}
+TARGETS = {
+    "amd64": "x86_64-unknown-linux-gnu",
+    "arm64": "aarch64-unknown-linux-gnu",
+    "macos-amd64": "x86_64-apple-darwin",
+    "macos-arm64": "aarch64-apple-darwin",
+}
 
 # No binary links this crate, but the build embeds its Swagger UI archive in the control plane.
 SWAGGER_UI_CRATE = "utoipa-swagger-ui-vendored"
@@ -26,13 +31,19 @@ LICENCE_HEADING = re.compile(r"^## (\S+) - (\S+) \((.+)\)$", re.MULTILINE)
 CSS_BANNER = re.compile(r"/\*! ((\S+) v(\S+) \| (.+?)(?: License)? \| .+?) \*/")
 
 
+def released_programs(arch: str) -> list[str]:
+    """Returns the binaries that are released for a key of TARGETS."""
+    return ["wcdn"] if arch.startswith("macos-") else PROGRAMS
+
+
 def resolve_crates(arch: str) -> dict[str, Json]:
     """Returns the `cargo metadata` packages of the binaries for an architecture, by ID.
 
     Each package gets a `dependency_ids` list with its direct dependencies.
     """
     target = TARGETS[arch]
-    package_options = [argument for name in PROGRAMS for argument in ("--package", name)]
+    programs = released_programs(arch)
+    package_options = [argument for name in programs for argument in ("--package", name)]
     tree_options = ["--edges", "normal", "--prefix", "none", "--format", "{p}"]
     # `cargo metadata` alone would include test-only dependencies.
     lines = cargo("tree", *package_options, *tree_options, "--target", target).splitlines()
@@ -42,7 +53,7 @@ def resolve_crates(arch: str) -> dict[str, Json]:
         package["id"]: package
         for package in metadata["packages"]
         if (package["name"], "v" + package["version"]) in names
-        or package["name"] == SWAGGER_UI_CRATE
+        or (package["name"] == SWAGGER_UI_CRATE and "wcdn-control-plane" in programs)
     }
     for node in metadata["resolve"]["nodes"]:
         if node["id"] in by_id:

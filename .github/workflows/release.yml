@@ -69,9 +69,40 @@ jobs:
           compression-level: 0
           retention-days: 7
 
+  # Only the CLI: the servers need Linux.
+  macos:
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: macos-15-intel, target: x86_64-apple-darwin }
+          - { arch: arm64, runner: macos-15, target: aarch64-apple-darwin }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - name: Build
+        run: |
+          rustup toolchain install
+          cargo build --profile dist --locked --target ${{ matrix.target }} --package wcdn
+        env:
+          # Releases keep the entropy source that .cargo/config.toml disables.
+          AWS_LC_SYS_NO_JITTER_ENTROPY: 0
+          MACOSX_DEPLOYMENT_TARGET: "12.0"
+      - name: Package
+        run: scripts/release-macos ${{ matrix.arch }} target/${{ matrix.target }}/dist/wcdn target/artifacts
+      - uses: actions/upload-artifact@v6
+        with:
+          name: release-macos-${{ matrix.arch }}
+          path: target/artifacts/wcdn*
+          if-no-files-found: error
+          compression-level: 0
+          retention-days: 7
+
   # Only this job can write, and it runs no code from dependencies. The runner image has Buildah, Helm and gh.
   publish:
-    needs: build
+    needs: [build, macos]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

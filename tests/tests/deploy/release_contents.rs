@@ -14,7 +14,7 @@ use wcdn_tests::{
     tools::tool,
 };
 
-use super::{PROGRAMS, named, release};
+use super::{PROGRAMS, named, release, unpack};
 
 /// Tells what is wrong with files of CycloneDX, by its schema.
 const CHECK: &str = "
@@ -108,6 +108,31 @@ fn each_program_has_a_valid_cyclonedx_sbom() {
         assert_eq!(has(&list, "zune-jpeg"), name == "wcdn-image", "{name}");
         every_need_is_described(&list);
     }
+}
+
+#[test]
+fn macos_archive_has_only_the_cli_and_its_dependencies() {
+    let release = tempfile::tempdir().unwrap();
+    let mut script = Command::new(file("../scripts/release-macos"));
+    // `echo` replaces the CLI, so each completion file holds the arguments that generated it.
+    script.args(["arm64", "/bin/echo"]).arg(release.path());
+    assert_eq!(told(script.output().unwrap()), "");
+
+    // `.github/publish` checksums and uploads the files whose names start with `wcdn`.
+    let unpacked = unpack(&named(release.path(), "wcdn-", "-macos-arm64.tar.gz"));
+    let root = named(unpacked.path(), "wcdn-", "-macos-arm64");
+    assert!(named(&root.join("bin"), "", "").ends_with("wcdn"));
+    let completions = fs::read_to_string(root.join("completions/wcdn.zsh")).unwrap();
+    assert_eq!(completions, "completions zsh\n");
+
+    let notices = fs::read_to_string(root.join("NOTICES")).unwrap();
+    assert!(notices.contains("  core-foundation "));
+    for server_part in ["chitchat", "swagger-ui", "wcdn-image", "The dashboard"] {
+        assert!(!notices.contains(server_part), "{server_part}");
+    }
+    let sbom = read(&named(release.path(), "wcdn-", "-macos-arm64.cdx.json"));
+    assert!(packages(&sbom).iter().any(|purl| purl.starts_with("pkg:cargo/core-foundation@")));
+    every_need_is_described(&sbom);
 }
 
 fn every_need_is_described(list: &Value) {
