@@ -141,7 +141,8 @@ pub fn find(program: &str) -> anyhow::Result<PathBuf> {
     let found = found.into_iter().find(|path| path.exists());
     found.with_context(|| {
         format!(
-            "cannot find {program} next to {}; build it with `cargo build --workspace --bins`, and add `--profile test` for tests",
+            "cannot find {program} next to {}; install it in the same directory, or in a \
+             checkout run `cargo build --workspace --bins`, with `--profile test` for tests",
             this.display()
         )
     })
