@@ -7,8 +7,8 @@ ARGS ?=
 SERVERS := wcdn-dev wcdn-node wcdn-control-plane
 PROGRAMS := $(SERVERS) wcdn wcdn-image
 # `make run` enables the same features as the tests, so they share each crate that the test profile does not affect.
-TRIED := --locked --features wcdn-dev/as-tested
-TEST_BUILD := build --profile test $(TRIED) --workspace
+DEBUG_BUILD_FLAGS := --locked --features wcdn-dev/as-tested
+TEST_BUILD := build --profile test $(DEBUG_BUILD_FLAGS) --workspace
 
 # With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
 COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
@@ -24,54 +24,54 @@ BUILD_CLI := $(COMPILE) $(TEST_BUILD) --bin wcdn
 RELEASE_COMPILE := AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(COMPILE)
 
 .DEFAULT_GOAL := help
-.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release cargo-is-here
+.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release require-cargo
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 21
 
-cargo-is-here:
+require-cargo:
 	@command -v $(CARGO) >/dev/null || { echo "cargo is missing; install Rust with rustup (https://rustup.rs) or your distribution's package"; exit 1; }
 
 # The control plane takes the pages in that are there when it is built; without Node it has none.
 dashboard: ## build the web dashboard
 	@dashboard/scripts/make build
 
-run: cargo-is-here dashboard ## build and run three local regions with a Walrus simulator; ARGS="--help" lists options
+run: require-cargo dashboard ## build and run three local regions with a Walrus simulator; ARGS="--help" lists options
 	@scripts/estimate
-	$(COMPILE) build $(TRIED) $(PROGRAMS:%=-p %) $(SERVERS:%=--bin %)
+	$(COMPILE) build $(DEBUG_BUILD_FLAGS) $(PROGRAMS:%=-p %) $(SERVERS:%=--bin %)
 	@scripts/link-programs $(SERVERS)
-	@COMPILE="$(COMPILE)" scripts/build-cli $(TRIED) $(PROGRAMS:%=-p %) & exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
+	@COMPILE="$(COMPILE)" scripts/build-cli $(DEBUG_BUILD_FLAGS) $(PROGRAMS:%=-p %) & exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
 
-build: cargo-is-here dashboard ## build optimized binaries into target/release
+build: require-cargo dashboard ## build optimized binaries into target/release
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
-test: cargo-is-here ## run all four tiers of tests below; ARGS=purge runs only tests that match "purge"
+test: require-cargo ## run all four tiers of tests below; ARGS=purge runs only tests that match "purge"
 	@$(TEST) all $(ARGS)
 
-test-unit: cargo-is-here ## run the tests that need only cargo
+test-unit: require-cargo ## run the tests that need only cargo
 	@$(TEST) unit $(ARGS)
 
-test-fleet: cargo-is-here ## test edges and control planes together, with Redis and PostgreSQL
+test-fleet: require-cargo ## test edges and control planes together, with Redis and PostgreSQL
 	@$(TEST) fleet $(ARGS)
 
-test-clients: cargo-is-here ## test the dashboard, the SDKs and third-party clients
+test-clients: require-cargo ## test the dashboard, the SDKs and third-party clients
 	@$(TEST) clients $(ARGS)
 
-test-deploy: cargo-is-here ## test the Helm chart, images, packages and the lab
+test-deploy: require-cargo ## test the Helm chart, images, packages and the lab
 	@$(TEST) deploy $(ARGS)
 
-test-timed: cargo-is-here ## check documented time limits and run scale tests at full size; needs an idle host
+test-timed: require-cargo ## check documented time limits and run scale tests at full size; needs an idle host
 	@WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) fleet ::timed_
 	@WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) deploy ::timed_
 
-upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
+upgrade: require-cargo ## test a rolling upgrade under load from an older commit; set FROM=<commit>
 	@scripts/install deploy
 	CARGO="$(CARGO)" scripts/upgrade "$(FROM)"
 	$(COMPILE) $(TEST_BUILD) --tests $(PROGRAMS:%=--bin %)
 	WCDN_OLDER="$(abspath $(TARGET))/upgrade/older" \
-	$(CARGO) test $(TRIED) --workspace --test deploy -- --ignored --nocapture an_older_version
+	$(CARGO) test $(DEBUG_BUILD_FLAGS) --workspace --test deploy -- --ignored --nocapture an_older_version
 
-check: cargo-is-here ## check formatting, lints, docs, file lengths and generated files
+check: require-cargo ## check formatting, lints, docs, file lengths and generated files
 	$(CARGO) fmt --all --check
 	@scripts/file-lengths
 	@scripts/phase "dashboard lints" dashboard/scripts/make check --needed
@@ -82,18 +82,18 @@ ifdef SHARED_BUILD # Set by .ci/run, whose compiler is Clippy.
 	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --profile test --locked --workspace --features wcdn-daemon/otlp --test otlp
 	scripts/phase "OTLP documentation" $(CARGO) test --locked -p wcdn-daemon --features otlp --doc
 else
-	scripts/phase Clippy env $(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
-	scripts/phase rustdoc env $(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
+	scripts/phase Clippy env $(LINTED) $(COMPILE) check $(DEBUG_BUILD_FLAGS) --workspace --features wcdn-daemon/otlp --all-targets
+	scripts/phase rustdoc env $(LINTED) $(COMPILE) doc $(DEBUG_BUILD_FLAGS) --workspace --features wcdn-daemon/otlp --no-deps
 	scripts/phase "CLI build" env $(BUILD_CLI)
 endif
 	@scripts/references --check
 	@scripts/phase "Python and shell lints" scripts/lint
 
-references: cargo-is-here ## regenerate the CLI, configuration and Helm values references
+references: require-cargo ## regenerate the CLI, configuration and Helm values references
 	$(BUILD_CLI)
 	@scripts/references
 
-bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches, and check performance targets
+bench: require-cargo ## run microbenchmarks, compare the edge with other caches, and check performance targets
 	@scripts/install bench
 	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %) -p wcdn-bench
@@ -102,7 +102,7 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.
-fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests, the API fuzzer and the renewal model longer
+fuzz: require-cargo ## fuzz each parser for FUZZ_SECONDS, then run the property tests, the API fuzzer and the renewal model longer
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 WCDN_MODEL_SEEDS=$${WCDN_MODEL_SEEDS:-500} \
 	$(RELEASE_COMPILE) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-crypto -p wcdn-gossip -p wcdn-daemon -p wcdn-disk -p wcdn-transport -p wcdn-node \
@@ -116,6 +116,6 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	done
 	@WCDN_PROTECTION_SEEDS=$${WCDN_PROTECTION_SEEDS:-4..16} $(TEST) fleet sites::protection_model
 
-release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
+release: require-cargo dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release
 	scripts/release $(ARGS)
