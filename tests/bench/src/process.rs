@@ -13,6 +13,9 @@ use anyhow::{Context, bail, ensure};
 
 use crate::cpu::Stopwatch;
 
+/// Folders with the peers' programs, relative to the target directory.
+const PEER_FOLDERS: [&str; 2] = ["tools/nginx/sbin", "tools/peers/bin"];
+
 /// A program that runs, and is asked to stop when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Process(Child);
@@ -144,9 +147,13 @@ pub(crate) fn sibling(name: &str) -> anyhow::Result<PathBuf> {
     Ok(path)
 }
 
+/// Finds a third-party program. The peers that `scripts/install bench` unpacks take precedence over the system's.
 pub(crate) fn program(name: &str) -> anyhow::Result<PathBuf> {
+    let this = std::env::current_exe()?;
+    let peers = this.ancestors().flat_map(|folder| PEER_FOLDERS.map(|peer| folder.join(peer)));
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = std::env::split_paths(&path).chain(["/usr/sbin".into(), "/sbin".into()]);
+    let folders =
+        peers.chain(std::env::split_paths(&path)).chain(["/usr/sbin".into(), "/sbin".into()]);
     let found = folders.map(|folder| folder.join(name)).find(|path| path.is_file());
     found.with_context(|| format!("{name} is missing; `make bench` installs it"))
 }

@@ -15,8 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     figures::{Figures, KeyResult, Row},
-    machine,
-    target::Target,
+    machine, target,
 };
 
 /// The part of the page that does not depend on the results.
@@ -48,11 +47,10 @@ struct Scenario {
 
 impl Report {
     pub(crate) fn new() -> Self {
-        let peers = [Target::Nginx, Target::Haproxy, Target::Varnish, Target::TrafficServer];
         Self {
             date: Timestamp::now().strftime("%Y-%m-%d").to_string(),
             machine: machine::description(),
-            peers: peers.map(|peer| format!("{} {}", peer.name(), peer.version())).join(", "),
+            peers: target::peer_versions(),
             ..Self::default()
         }
     }

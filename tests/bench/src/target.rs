@@ -25,6 +25,10 @@ use crate::{
     target::certificate::Certificate,
 };
 
+/// Directives that keep nginx's temporary files under its prefix. The folders that conda-forge's build defaults to do not exist there.
+pub(crate) const NGINX_TEMP_PATHS: &str = "client_body_temp_path tmp; proxy_temp_path tmp; \
+    fastcgi_temp_path tmp; scgi_temp_path tmp; uwsgi_temp_path tmp;";
+
 /// A cache, or what stands in for one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, ValueEnum)]
 pub(crate) enum Target {
@@ -202,21 +206,24 @@ impl Target {
         }
         Ok(())
     }
+}
 
-    /// What version it is, as it says.
-    pub(crate) fn version(self) -> String {
-        let (name, flag) = match self {
-            Self::Edge => return env!("CARGO_PKG_VERSION").to_owned(),
-            Self::Ceiling => return "hyper 1".to_owned(),
-            Self::Nginx => ("nginx", "-v"),
-            Self::Varnish => ("varnishd", "-V"),
-            Self::Haproxy | Self::Haproxy64k => ("haproxy", "-v"),
-            Self::TrafficServer => ("traffic_server", "-V"),
-        };
-        let output = program(name).ok().and_then(|path| Command::new(path).arg(flag).output().ok());
-        let Some(output) = output else { return "missing".to_owned() };
-        version_in(&String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))
-    }
+/// Returns the name and version of every peer, in one line.
+pub(crate) fn peer_versions() -> String {
+    let peers = [
+        (Target::Nginx.name(), "nginx", "-v"),
+        (Target::Haproxy.name(), "haproxy", "-v"),
+        (Target::Varnish.name(), "varnishd", "-V"),
+        (Target::TrafficServer.name(), "traffic_server", "-V"),
+        ("Caddy", "caddy", "version"),
+    ];
+    peers.map(|(name, file, flag)| format!("{name} {}", version_of(file, flag))).join(", ")
+}
+
+fn version_of(name: &str, flag: &str) -> String {
+    let output = program(name).ok().and_then(|path| Command::new(path).arg(flag).output().ok());
+    let Some(output) = output else { return "missing".to_owned() };
+    version_in(&String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))
 }
 
 /// The first word with numbers and points in it, without what a distribution adds.
@@ -308,6 +315,7 @@ mod tests {
         assert_eq!(version_in("nginx version: nginx/1.22.1\n"), "1.22.1");
         assert_eq!(version_in("varnishd (varnish-7.1.1 revision 7cee1c58)"), "7.1.1");
         assert_eq!(version_in("HAProxy version 2.6.12-1+deb12u4 2025/01/01 - https://x"), "2.6.12");
+        assert_eq!(version_in("vinyld (vinyl-cache-9.0.1 revision 423648c4)"), "9.0.1");
         assert_eq!(version_in("nothing"), "unknown");
     }
 }

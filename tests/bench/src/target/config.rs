@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::target::{Ports, Surroundings};
+use crate::target::{NGINX_TEMP_PATHS, Ports, Surroundings};
 
 /// All defaults; TLS 1.3 alone is what the client insists on, see [`super::certificate`].
 pub(super) fn edge(ports: Ports, around: &Surroundings<'_>) -> String {
@@ -28,6 +28,7 @@ pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> Str
          http {{\n access_log off; sendfile on; tcp_nopush off; tcp_nodelay on;\n\
          keepalive_requests 1000000000; keepalive_timeout 300s; open_file_cache max=12000 inactive=1h;\n\
          proxy_cache_path {home}/cache keys_zone=z:32m max_size=2g inactive=1h use_temp_path=off;\n\
+         {NGINX_TEMP_PATHS}\n\
          upstream o {{ server 127.0.0.1:{origin}; keepalive 16; }}\n\
          server {{ listen 127.0.0.1:{plain} backlog=4096;\n\
          listen 127.0.0.1:{http2} http2 backlog=4096; listen 127.0.0.1:{tls} ssl http2 backlog=4096;\n\

@@ -9,6 +9,7 @@ use super::{Hosting, Workload};
 use crate::{
     figures::{Figures, Unit},
     process::{Process, free_port, program, wait_until, wait_until_it_listens},
+    target::NGINX_TEMP_PATHS,
 };
 
 /// Where Debian's `libjs-bootstrap5` has the files that are served.
@@ -110,6 +111,7 @@ fn start_nginx(root: &Path) -> anyhow::Result<(Process, String)> {
          events {{ worker_connections 4096; }}\n\
          http {{\n access_log off; sendfile on; tcp_nopush off; tcp_nodelay on; default_type text/css;\n\
          keepalive_requests 1000000000; open_file_cache max=100 inactive=1h; gzip_static on; gzip_vary on;\n\
+         {NGINX_TEMP_PATHS}\n\
          server {{ listen 127.0.0.1:{port} backlog=4096; root {root}; }}\n}}\n",
         root = root.display()
     );
