@@ -46,6 +46,8 @@ pub(crate) struct Cell {
     pub(crate) p99_ms: Option<f64>,
     /// The server's CPU time per hit.
     pub(crate) cpu_micros: f64,
+    /// The load generator's CPU time per hit.
+    pub(crate) client_cpu_micros: f64,
     /// How much of its processor the server used.
     pub(crate) busy: f64,
     /// Cores that something else used of the server's processor meanwhile.
@@ -181,10 +183,12 @@ impl Contest<'_> {
         // Large bodies yield few responses, and wrk's TLS handshakes must stay a small part of the total.
         let factor = if self.row.is_large() || self.row == Row::Tls { 2 } else { 1 };
         let fetches = field.origin.fetches()?;
+        let (_, client_before) = cpu::of_this_and_ended()?;
         let (stopwatch, busy) = (Stopwatch::start(self.target.pid()), cpu::busy(0)?);
         let load = self.load(plan, &field.certificate, plan.time * factor)?;
         let (used, seconds) = (stopwatch.seconds()?, (plan.time * factor).as_secs_f64());
         let foreign = (cpu::busy(0)? - busy - used).max(0.0) / seconds;
+        let (_, client_after) = cpu::of_this_and_ended()?;
         Ok(Cell {
             target: self.target.target(),
             row: self.row,
@@ -192,6 +196,7 @@ impl Contest<'_> {
             per_second: load.per_second,
             p99_ms: load.p99_ms,
             cpu_micros: used * 1e6 / load.hits.max(1.0),
+            client_cpu_micros: (client_after - client_before) * 1e6 / load.hits.max(1.0),
             busy: used / seconds,
             foreign,
             fetched: field.origin.fetches()? != fetches,

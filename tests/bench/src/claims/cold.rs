@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use crate::{
     contender::Contender,
     cpu,
-    figures::{Figures, Unit, quantile},
+    figures::{Figures, KeyResult, Unit, quantile},
     origin::{Origin, unchecked},
     process::pause,
     target::{Surroundings, Target, certificate::Certificate},
@@ -19,6 +19,9 @@ const CONNECTIONS: u32 = 64;
 
 /// Whom the edge is to match. It coalesces as the edge does; HAProxy, which is faster, does not.
 const MATCHED: Target = Target::TrafficServer;
+
+/// Target for the edge's misses per CPU-second, relative to a peer's.
+const MIN_EFFICIENCY: f64 = 1.1;
 
 /// Who else takes part, in this order in each round.
 const OTHERS: [Target; 4] =
@@ -128,14 +131,27 @@ fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
     let ran: Vec<_> = runs.into_iter().filter(|(_, colds)| !colds.is_empty()).collect();
     let of = |target| ran.iter().find(|(other, _)| *other == target).map(|(_, colds)| colds);
     let edge = of(Target::Edge).context("the edge did not run")?;
+    let efficiency = |colds: &[Cold]| middle(colds, |cold| cold.per_cpu_second);
+    let summary = |(target, colds): &(Target, Vec<Cold>)| {
+        format!("{} {:.0}", target.name(), efficiency(colds))
+    };
     if let Some(matched) = of(MATCHED) {
         let name = MATCHED.name();
-        let mut ratio = |what: &str, of: fn(&Cold) -> f64| {
-            let ratio = middle(edge, of) / middle(matched, of);
-            figures.at_least(format!("{what}, edge relative to {name}"), ratio, 1.0, Unit::Times);
-        };
-        ratio("requests per CPU-second", |cold| cold.per_cpu_second);
-        ratio("requests per second", |cold| cold.per_second);
+        let what = format!("requests per CPU-second, edge relative to {name}");
+        figures.at_least(what, efficiency(edge) / efficiency(matched), MIN_EFFICIENCY, Unit::Times);
+        figures.key_result(KeyResult::Misses);
+        let all = ran.iter().map(summary).collect::<Vec<_>>().join(", ");
+        figures.detail(format!("relative to {name}, which also coalesces misses: {all}"));
+
+        let rate = |colds: &[Cold]| middle(colds, |cold| cold.per_second);
+        let what = format!("requests per second, edge relative to {name}");
+        figures.at_least(what, rate(edge) / rate(matched), 1.0, Unit::Times);
+    }
+    let peers = ran.iter().filter(|(target, _)| target.is_peer());
+    if let Some(best) = peers.max_by(|a, b| efficiency(&a.1).total_cmp(&efficiency(&b.1))) {
+        let what = "requests per CPU-second, edge relative to the best peer";
+        figures.at_least(what, efficiency(edge) / efficiency(&best.1), MIN_EFFICIENCY, Unit::Times);
+        figures.detail(summary(best));
     }
     let mut foreign = 0.0_f64;
     for (target, colds) in &ran {

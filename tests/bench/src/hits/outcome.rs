@@ -2,7 +2,7 @@
 
 use crate::{
     cpu,
-    figures::{Figures, Rounds, Unit},
+    figures::{Figures, KeyResult, Rounds, Unit},
     hits::{Absence, Cell, Plan, row::Row},
     target::Target,
 };
@@ -48,6 +48,11 @@ impl<'a> Series<'a> {
 
     fn cpu(&self) -> Rounds {
         self.values(|cell| cell.cpu_micros)
+    }
+
+    /// Returns the CPU time of both ends. Loopback charges part of the work of sending a large body to the reader.
+    fn cpu_with_client(&self) -> Rounds {
+        self.values(|cell| cell.cpu_micros + cell.client_cpu_micros)
     }
 
     /// Returns the reason to distrust this series, as a suffix, or an empty string.
@@ -107,8 +112,21 @@ fn compare(figures: &mut Figures, row: Row, cells: &[Cell], absences: &[Absence]
     figures.spread(&ratio);
     let skipped = absences.iter().filter(|it| it.row == row && it.target.is_peer());
     let skipped: Vec<&str> = skipped.map(|absence| absence.target.name()).collect();
-    let label = if skipped.is_empty() { "" } else { "; skipped: " };
-    figures.detail(format!("{}, {}{label}{}", edge.summary(), peer.summary(), skipped.join(", ")));
+    let mut detail = format!("{}, {}", edge.summary(), peer.summary());
+    if row.is_large() {
+        let total = edge.cpu_with_client().relative_to(&peer.cpu_with_client()).median();
+        detail += &format!("; {total:.2}x including the client");
+    }
+    if !skipped.is_empty() {
+        detail += &format!("; skipped: {}", skipped.join(", "));
+    }
+    figures.detail(detail);
+    match row {
+        Row::H2Tls10k => figures.key_result(KeyResult::SmallHit),
+        Row::Tls10m => figures.key_result(KeyResult::LargeTlsHit),
+        Row::Hot10m => figures.key_result(KeyResult::LargePlainHit),
+        _ => {}
+    }
 }
 
 #[cfg(test)]
@@ -123,6 +141,7 @@ mod tests {
             per_second: 1.0,
             p99_ms: None,
             cpu_micros,
+            client_cpu_micros: 10.0,
             busy: 1.0,
             foreign: 0.0,
             fetched: false,
@@ -159,6 +178,16 @@ mod tests {
         cells[0].fetched = true;
         cells[10..13].iter_mut().for_each(|cell| cell.foreign = 0.2);
         assert!(compared(&cells).contains("(not all hits), HAProxy 20.0 µs (noisy)"));
+    }
+
+    #[test]
+    fn client_cpu_is_shown_for_large_bodies_but_does_not_decide_the_target() {
+        let mut cells = cells(&[(Target::Edge, &[7.0]), (Target::Nginx, &[10.0])]);
+        cells.iter_mut().for_each(|cell| cell.row = Row::Tls10m);
+        let mut figures = Figures::new("hits");
+        compare(&mut figures, Row::Tls10m, &cells, &[]);
+        assert!(figures.to_string().contains("0.85x including the client"), "{figures}");
+        assert_eq!(figures.verdicts().collect::<Vec<_>>(), [true]);
     }
 
     #[test]

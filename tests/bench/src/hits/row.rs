@@ -34,13 +34,19 @@ pub(crate) enum Row {
     /// 100 KiB over HTTP/2 and TLS 1.3.
     #[value(name = "h2-100k")]
     H2Tls100k,
+    /// 1 MiB over HTTP/1.1 and TLS 1.3.
+    #[value(name = "tls-1m")]
+    Tls1m,
+    /// 10 MiB over HTTP/1.1 and TLS 1.3.
+    #[value(name = "tls-10m")]
+    Tls10m,
 }
 
 /// The piece that is asked for, as a `Range` says it: the last byte is included.
 pub(crate) const PIECE: (usize, usize) = (5_242_880, 5_243_903);
 
 impl Row {
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 13] = [
         Self::Hot1k,
         Self::Hot10k,
         Self::Hot100k,
@@ -52,6 +58,8 @@ impl Row {
         Self::Tls,
         Self::H2Tls10k,
         Self::H2Tls100k,
+        Self::Tls1m,
+        Self::Tls10m,
     ];
 
     pub(crate) const fn name(self) -> &'static str {
@@ -67,6 +75,8 @@ impl Row {
             Self::Tls => "10 KiB, HTTP/1.1 over TLS",
             Self::H2Tls10k => "10 KiB, HTTP/2 over TLS",
             Self::H2Tls100k => "100 KiB, HTTP/2 over TLS",
+            Self::Tls1m => "1 MiB, HTTP/1.1 over TLS",
+            Self::Tls10m => "10 MiB, HTTP/1.1 over TLS",
         }
     }
 
@@ -76,15 +86,15 @@ impl Row {
             Self::Hot1k => 1 << 10,
             Self::Hot10k | Self::NotModified | Self::H2c | Self::Tls | Self::H2Tls10k => 10 << 10,
             Self::Hot100k | Self::H2Tls100k => 100 << 10,
-            Self::Hot1m => 1 << 20,
-            Self::Hot10m | Self::Range => 10 << 20,
+            Self::Hot1m | Self::Tls1m => 1 << 20,
+            Self::Hot10m | Self::Tls10m | Self::Range => 10 << 20,
         }
     }
 
     pub(crate) const fn door(self) -> Door {
         match self {
             Self::H2c => Door::Http2,
-            Self::Tls => Door::Tls,
+            Self::Tls | Self::Tls1m | Self::Tls10m => Door::Tls,
             Self::H2Tls10k | Self::H2Tls100k => Door::Http2Tls,
             _ => Door::Plain,
         }
@@ -95,7 +105,9 @@ impl Row {
         match self {
             Self::Hot1k | Self::Hot10k => 0.7,
             Self::Hot100k | Self::Hot1m => 0.95,
-            Self::H2Tls10k | Self::H2Tls100k => 0.85,
+            Self::H2Tls10k => 0.75,
+            Self::Tls1m | Self::Tls10m => 0.8,
+            Self::H2Tls100k => 0.85,
             Self::H2c | Self::Tls => 1.0,
             Self::Hot10m => 1.0 / 0.95,
             Self::NotModified => 1.0 / 1.2,
@@ -105,7 +117,7 @@ impl Row {
 
     /// Returns whether each response takes many writes, so that a round ends with much data in incomplete responses.
     pub(crate) const fn is_large(self) -> bool {
-        matches!(self, Self::Hot1m | Self::Hot10m)
+        matches!(self, Self::Hot1m | Self::Hot10m | Self::Tls1m | Self::Tls10m)
     }
 
     /// Why a target cannot be asked this, if that is known before it is tried.
@@ -114,7 +126,7 @@ impl Row {
             (Self::NotModified, Target::Haproxy | Target::Haproxy64k) => {
                 Some("its 304 response includes the Content-Length of the body, which stalls wrk")
             }
-            (Self::Tls | Self::H2Tls10k | Self::H2Tls100k, Target::Varnish) => {
+            (_, Target::Varnish) if matches!(self.door(), Door::Tls | Door::Http2Tls) => {
                 Some("it has no built-in TLS")
             }
             (
@@ -122,6 +134,8 @@ impl Row {
                 | Self::Range
                 | Self::H2c
                 | Self::Tls
+                | Self::Tls1m
+                | Self::Tls10m
                 | Self::H2Tls10k
                 | Self::H2Tls100k,
                 Target::Ceiling,
