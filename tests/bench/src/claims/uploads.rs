@@ -22,11 +22,14 @@ use self::{
     plane::{KEY, Plane, VAULT},
     tus::Reference,
 };
-use crate::figures::{Figures, Unit, millis, quantile};
+use crate::figures::{Figures, KeyResult, Unit, millis, quantile};
 
 /// What was promised: of the publisher's time, and of the speed of `@tus/server`.
 const OF_PUBLISHER: f64 = 1.15;
 const OF_REFERENCE: f64 = 1.0;
+
+/// Target throughput, relative to `@tus/server` when it also syncs each request.
+const OF_SYNCING_REFERENCE: f64 = 0.8;
 
 /// Uploads at once, and how much memory they may take together, in MiB: half of what they are.
 const AT_ONCE: usize = 200;
@@ -134,9 +137,12 @@ fn many(runtime: &Runtime, plane: &Plane) -> anyhow::Result<Figures> {
 
 fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow::Result<Figures> {
     let reference = Reference::start()?;
-    let endpoints = [reference.endpoint.clone(), format!("{}/uploads", plane.api)];
+    let syncing = Reference::start_syncing()?;
+    // The syncing peer goes first, so that it does not wait for the writes of the others.
+    let endpoints =
+        [syncing.endpoint.clone(), reference.endpoint.clone(), format!("{}/uploads", plane.api)];
     // Of each: all of it, what comes before the last request, and that one.
-    let mut measured = [(); 2].map(|()| [Vec::new(), Vec::new(), Vec::new()]);
+    let mut measured = [(); 3].map(|()| [Vec::new(), Vec::new(), Vec::new()]);
     for round in 0..rounds {
         let content = bytes(10_000 + round, size);
         for (endpoint, [whole, before, last]) in endpoints.iter().zip(&mut measured) {
@@ -148,7 +154,7 @@ fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow:
         }
         runtime.block_on(until_idle(plane))?;
     }
-    let [[reference, reference_before, reference_last], [ours, before, last]] =
+    let [[synced, ..], [reference, reference_before, reference_last], [ours, before, last]] =
         measured.map(|each| each.map(|mut values| quantile(&mut values, 0.5)));
     let mut figures =
         Figures::new(format!("uploads: {} MiB over tus, 8 MiB per request", size / MIB));
@@ -168,5 +174,9 @@ fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow:
         OF_REFERENCE,
         Unit::Times,
     );
+    let what = "throughput relative to @tus/server with syncing";
+    figures.at_least(what, ours / synced, OF_SYNCING_REFERENCE, Unit::Times);
+    figures.detail(format!("control plane {ours:.0} MiB/s, @tus/server {synced:.0} MiB/s"));
+    figures.key_result(KeyResult::TusUpload);
     Ok(figures)
 }

@@ -26,11 +26,20 @@ pub(super) struct Reference {
 
 impl Reference {
     pub(super) fn start() -> anyhow::Result<Self> {
+        Self::launch(&[])
+    }
+
+    /// Starts a server that syncs each request's bytes to disk before it responds.
+    pub(super) fn start_syncing() -> anyhow::Result<Self> {
+        Self::launch(&["--sync"])
+    }
+
+    fn launch(options: &[&str]) -> anyhow::Result<Self> {
         let (port, folder) = (free_port()?, tempfile::tempdir()?);
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../clients/tus-server/serve.mjs");
         let mut node = Command::new(program("node")?);
         node.arg(script).arg(tool("tus-server/node_modules")).arg(folder.path());
-        let process = Process::start(node.arg(port.to_string()))?;
+        let process = Process::start(node.arg(port.to_string()).args(options))?;
         wait_until_it_listens(port, "@tus/server")?;
         let endpoint = format!("http://127.0.0.1:{port}/files");
         Ok(Self { _process: process, endpoint, _folder: folder })
