@@ -1,6 +1,6 @@
 //! An edge as its users run it, configured for a scenario.
 
-use std::{ffi::OsString, fmt::Write as _, fs, process::Command};
+use std::{ffi::OsString, fmt::Write as _, fs, path::Path, process::Command};
 
 use anyhow::ensure;
 use tempfile::TempDir;
@@ -55,6 +55,16 @@ impl Edge {
         setup: &Setup<'_>,
         certificate: Option<&Certificate>,
     ) -> anyhow::Result<Self> {
+        Self::launch_binary(&sibling("wcdn-node")?, program, setup, certificate)
+    }
+
+    /// Like [`Self::launch`], with any build of `wcdn-node`.
+    pub(crate) fn launch_binary(
+        binary: &Path,
+        program: &[OsString],
+        setup: &Setup<'_>,
+        certificate: Option<&Certificate>,
+    ) -> anyhow::Result<Self> {
         let home = tempfile::tempdir()?;
         let (port, tls_port, admin) = (free_port()?, free_port()?, free_port()?);
         let tls = certificate.map_or_else(String::new, |files| {
@@ -79,7 +89,7 @@ impl Edge {
         if setup.is_pinned {
             command.args(["taskset", "-c", "0"]);
         }
-        command.args(program).arg(sibling("wcdn-node")?);
+        command.args(program).arg(binary);
         if setup.is_pinned {
             command.args(["--threads", "1"]);
         }

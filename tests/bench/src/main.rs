@@ -12,6 +12,7 @@ mod machine;
 mod origin;
 mod paced;
 mod process;
+mod release_build;
 mod report;
 mod server;
 mod target;
@@ -67,9 +68,12 @@ struct Args {
     /// Blob sizes of the `cold-reads` scenario [default: 10KiB,1MiB,15MiB,20MiB,60MiB,200MiB; the first four with --quick].
     #[arg(long, value_name = "SIZES", value_delimiter = ',')]
     sizes: Option<Vec<ByteSize>>,
-    /// The commit that first-run compares HEAD with.
+    /// The commit that `first-run` and `build` compare HEAD with.
     #[arg(long, value_name = "COMMIT", default_value = claims::first_run::BASELINE)]
     baseline: String,
+    /// An older `wcdn-node` for `proof` to compare the edge with, without the two builds of `build`.
+    #[arg(long, value_name = "FILE")]
+    baseline_edge: Option<PathBuf>,
     /// Run one short round of each scenario, as a smoke test.
     #[arg(long)]
     quick: bool,
@@ -182,6 +186,8 @@ enum Scenario {
     Forecast,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
+    /// CPU time of `make build` in a clean clone, and verified misses, relative to --baseline. Skipped with --quick.
+    Build,
 }
 
 impl Scenario {
@@ -195,8 +201,10 @@ impl Scenario {
         let measure: Claim = match self {
             // These have options of their own.
             Self::Hits => return hits(args),
-            Self::FirstRun if args.quick => return Ok(Vec::new()),
+            Self::Proof => return proof(args),
+            Self::FirstRun | Self::Build if args.quick => return Ok(Vec::new()),
             Self::FirstRun => return claims::first_run::measure(&args.baseline),
+            Self::Build => return claims::first_run::measure_build(&args.baseline),
             Self::Scale => return scale::measure(files),
             Self::Forecast => return scale::forecast::measure(files),
             Self::Backups => {
@@ -220,7 +228,6 @@ impl Scenario {
             Self::Zipf => claims::zipf::measure,
             Self::Half => claims::half::measure,
             Self::Cold => claims::cold::measure,
-            Self::Proof => claims::proof::measure,
             Self::Huge => claims::huge::measure,
             Self::Instructions => claims::instructions::measure,
             Self::Redis => claims::redis::measure,
@@ -285,6 +292,8 @@ fn main() -> anyhow::Result<()> {
 }
 
 fn measure(args: &Args) -> anyhow::Result<()> {
+    release_build::require_all()?;
+    args.baseline_edge.iter().try_for_each(|edge| release_build::require(edge))?;
     let all = Scenario::value_variants();
     let scenarios = if args.scenarios.is_empty() { all } else { &args.scenarios };
     let mut report = match &args.save {
@@ -298,7 +307,7 @@ fn measure(args: &Args) -> anyhow::Result<()> {
     };
     // A bad path fails now, not after the first scenario.
     save(&report)?;
-    println!("{}\n", machine::description());
+    println!("{}\n{}\n", machine::description(), target::peer_versions());
     for scenario in scenarios {
         let (name, started) = (scenario.name(), Instant::now());
         if report.is_measured(&name) {
@@ -316,6 +325,16 @@ fn measure(args: &Args) -> anyhow::Result<()> {
     let failures = report.failures();
     ensure!(failures.is_empty(), "not measured:\n{}", failures.join("\n"));
     Ok(())
+}
+
+fn proof(args: &Args) -> anyhow::Result<Vec<Figures>> {
+    let mut tables = claims::proof::measure(args.quick)?;
+    if let Some(baseline) = &args.baseline_edge {
+        let baseline = std::path::absolute(baseline)?;
+        let current = process::sibling("wcdn-node")?;
+        tables.push(claims::proof::baseline::compare(&baseline, &current, args.quick)?);
+    }
+    Ok(tables)
 }
 
 fn hits(args: &Args) -> anyhow::Result<Vec<Figures>> {

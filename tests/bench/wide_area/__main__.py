@@ -29,6 +29,16 @@ CASES = {
     "warm-memory": warm_memory.warm_memory,
 }
 
+PROGRAMS = ("wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev")
+
+# Panic messages that identify a debug build, as in src/release_build.rs.
+DEBUG_MESSAGES = (b"attempt to add with overflow", b"unsafe precondition(s) violated")
+
+
+def is_debug_build(binary: Path) -> bool:
+    content = binary.read_bytes()
+    return all(message in content for message in DEBUG_MESSAGES)
+
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="wide_area", description=__doc__)
@@ -58,6 +68,10 @@ def parse_arguments() -> argparse.Namespace:
             parser.error(f"unknown case {case}; choose from {', '.join(CASES)}")
     if arguments.rounds < 1:
         parser.error("--rounds must be at least 1")
+    for name in PROGRAMS:
+        binary = arguments.programs / name
+        if binary.is_file() and is_debug_build(binary):
+            parser.error(f"{binary} is a debug build; run `make build`")
     return arguments
 
 

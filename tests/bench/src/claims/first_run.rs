@@ -1,6 +1,7 @@
-//! CPU time of `make run` in a clean clone until its first response, compared with an earlier commit.
+//! CPU time of `make run` and `make build` in a clean clone, compared with an earlier commit.
 
 use std::{
+    fs,
     io::{self, Read, Write},
     net::{TcpListener, TcpStream},
     path::Path,
@@ -9,16 +10,18 @@ use std::{
 };
 
 use anyhow::{Context, ensure};
+use tempfile::TempDir;
 use tokio::time::Instant;
 
+use super::proof;
 use crate::{
     cpu,
     figures::{Figures, Unit},
     process::{self, Process},
 };
 
-/// The last release without image resizing.
-pub(crate) const BASELINE: &str = "b025ecab";
+/// The commit that the targets are relative to.
+pub(crate) const BASELINE: &str = "7123ac25";
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
@@ -28,30 +31,82 @@ const EDGE: &str = "127.0.0.1:4510";
 const TIMEOUT: Duration = Duration::from_secs(3_600);
 
 pub(crate) fn measure(baseline: &str) -> anyhow::Result<Vec<Figures>> {
-    let before = cpu_seconds(baseline)?;
-    let now = cpu_seconds("HEAD")?;
+    let before = run_cpu_seconds(baseline)?;
+    let now = run_cpu_seconds("HEAD")?;
     let mut figures =
         Figures::new("first-run: `make run` in a clean clone, until its first response");
-    figures.at_most(format!("CPU time, relative to {baseline}"), now / before, 1.05, Unit::Times);
+    figures.at_most(format!("CPU time, relative to {baseline}"), now / before, 0.8, Unit::Times);
     figures.detail(format!("{now:.0} s and {before:.0} s"));
     Ok(vec![figures])
 }
 
-fn cpu_seconds(commit: &str) -> anyhow::Result<f64> {
-    drop(TcpListener::bind(EDGE).with_context(|| format!("{EDGE} is in use; stop wcdn-dev"))?);
-    let folder = tempfile::tempdir()?;
-    let clone = folder.path();
-    run(clone, "git", &["clone", "--shared", REPOSITORY, "."])?;
-    run(clone, "git", &["checkout", "--detach", commit])?;
-    // Otherwise, only the first commit would pay for the downloads that both need.
-    run(clone, "cargo", &["fetch", "--locked"])?;
+/// Compares the CPU time of `make build`, and then the two edges that it built.
+pub(crate) fn measure_build(baseline: &str) -> anyhow::Result<Vec<Figures>> {
+    let edges = tempfile::tempdir()?;
+    let old_edge = edges.path().join("baseline");
+    let new_edge = edges.path().join("current");
+    let before = build_cpu_seconds(baseline, &old_edge)?;
+    let now = build_cpu_seconds("HEAD", &new_edge)?;
+    let mut figures = Figures::new("build: `make build` in a clean clone");
+    figures.at_most(format!("CPU time, relative to {baseline}"), now / before, 0.7, Unit::Times);
+    figures.detail(format!("{now:.0} s and {before:.0} s"));
+    // A failure here must not discard the result of two long builds.
+    let misses = proof::baseline::compare(&old_edge, &new_edge, false)
+        .unwrap_or_else(|error| Figures::failed("build: verified misses", &error));
+    Ok(vec![figures, misses])
+}
 
-    let mut command = Command::new("make");
-    command.arg("run").current_dir(clone);
-    // The build must inherit neither a cache nor the arguments of `make bench`.
-    command.env("CARGO_TARGET_DIR", clone.join("target")).env("RUSTC_WRAPPER", "");
-    command.env_remove("MAKEFLAGS").env_remove("ARGS");
-    let mut make = Process::start(&mut command)?;
+/// A clean clone, which is deleted with its build when dropped.
+struct Checkout(TempDir);
+
+impl Checkout {
+    fn new(commit: &str) -> anyhow::Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let clone = folder.path();
+        run(clone, "git", &["clone", "--shared", REPOSITORY, "."])?;
+        run(clone, "git", &["checkout", "--detach", commit])?;
+        // Otherwise, only the first commit would pay for the downloads that both need.
+        run(clone, "cargo", &["fetch", "--locked"])?;
+        Ok(Self(folder))
+    }
+
+    fn make(&self, goal: &str) -> Command {
+        let clone = self.0.path();
+        let mut command = Command::new("make");
+        command.arg(goal).current_dir(clone);
+        // The build must inherit neither a cache nor the arguments of `make bench`.
+        command.env("CARGO_TARGET_DIR", clone.join("target")).env("RUSTC_WRAPPER", "");
+        command.env_remove("MAKEFLAGS").env_remove("ARGS");
+        command
+    }
+}
+
+impl Drop for Checkout {
+    fn drop(&mut self) {
+        // The background build of `make run` still writes for a moment after `make` exits.
+        let clone = self.0.path();
+        let what = format!("{} is deleted", clone.display());
+        if let Err(error) = process::wait_until(&what, || fs::remove_dir_all(clone).is_ok()) {
+            eprintln!("{error}");
+        }
+    }
+}
+
+/// Runs `make build`, and keeps only its `wcdn-node`, as the file `edge`.
+fn build_cpu_seconds(commit: &str, edge: &Path) -> anyhow::Result<f64> {
+    let checkout = Checkout::new(commit)?;
+    let (_, before) = cpu::of_this_and_ended()?;
+    let status = checkout.make("build").stdout(io::stderr()).status()?;
+    ensure!(status.success(), "`make build` failed at {commit}");
+    let (_, after) = cpu::of_this_and_ended()?;
+    fs::copy(checkout.0.path().join("target/release/wcdn-node"), edge)?;
+    Ok(after - before)
+}
+
+fn run_cpu_seconds(commit: &str) -> anyhow::Result<f64> {
+    drop(TcpListener::bind(EDGE).with_context(|| format!("{EDGE} is in use; stop wcdn-dev"))?);
+    let checkout = Checkout::new(commit)?;
+    let mut make = Process::start(&mut checkout.make("run"))?;
     let started = Instant::now();
     while probe().is_err() {
         ensure!(!make.has_ended(), "`make run` failed at {commit}");

@@ -1,6 +1,8 @@
 //! Blobs that nobody has yet, proved by the hashes that storage nodes give: many small ones, and a large one
 //! from slow aggregators. The stand-in Walrus, the edge and its viewers share the machine.
 
+pub(crate) mod baseline;
+
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
@@ -9,7 +11,7 @@ use http_body_util::BodyExt as _;
 use serde_json::json;
 use tokio::time::Instant;
 use wcdn_proto::BlobId;
-use wcdn_tests::{Fleet, bytes};
+use wcdn_tests::{Fleet, bytes, client::Client};
 use wcdn_walrus::Encoding;
 
 use crate::figures::{Figures, Unit, quantile};
@@ -37,22 +39,36 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     })
 }
 
-async fn small(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
+/// The result of requesting each small blob once.
+struct Misses {
+    per_second: f64,
+    unverified: usize,
+}
+
+async fn store_small(fleet: &Fleet, is_quick: bool) -> Vec<BlobId> {
     let count = if is_quick { 50 } else { 600 };
     let stored = stream::iter(0..count).map(|seed| fleet.store(bytes(seed, SMALL)));
-    let ids: Vec<_> = stored.buffer_unordered(2).collect().await;
+    stored.buffer_unordered(2).collect().await
+}
+
+async fn request_each(client: &Client, edge_url: &str, ids: &[BlobId]) -> Misses {
     let began = Instant::now();
     let asked = stream::iter(ids).map(|id| async move {
-        let reply = fleet.get(&format!("/cdn/{id}")).await;
+        let reply = client.get(&format!("{edge_url}/cdn/{id}")).await;
         reply.complete && reply.header("cache-status").ends_with("detail=full")
     });
     let proved = asked.buffer_unordered(VIEWERS).filter(|proved| std::future::ready(*proved));
-    let proved = proved.count().await as f64;
-    let rate = count as f64 / began.elapsed().as_secs_f64();
+    let unverified = ids.len() - proved.count().await;
+    Misses { per_second: ids.len() as f64 / began.elapsed().as_secs_f64(), unverified }
+}
+
+async fn small(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
+    let ids = store_small(fleet, is_quick).await;
+    let misses = request_each(&fleet.client, &fleet.edge(0, ""), &ids).await;
     let mut figures =
         Figures::new("proof: verified 10 kB misses, three aggregators, hashes from storage nodes");
-    figures.at_least("verified misses", rate, 300.0, Unit::PerSecond);
-    figures.at_most("unverified misses", count as f64 - proved, 0.0, Unit::Count);
+    figures.at_least("verified misses", misses.per_second, 300.0, Unit::PerSecond);
+    figures.at_most("unverified misses", misses.unverified as f64, 0.0, Unit::Count);
     Ok(figures)
 }
 
