@@ -8,11 +8,11 @@ use blake2b_simd::{
 /// A BLAKE2b-256 digest.
 pub(crate) type Digest = [u8; 32];
 
-const LEAF: u8 = 0;
-const INNER: u8 = 1;
+pub(crate) const LEAF: u8 = 0;
+pub(crate) const INNER: u8 = 1;
 
 /// What pads a level with an odd number of nodes: the literal value, not a hash of anything.
-const EMPTY: Digest = [0; 32];
+pub(crate) const EMPTY: Digest = [0; 32];
 
 fn params() -> Params {
     let mut params = Params::new();

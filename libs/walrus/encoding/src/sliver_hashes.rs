@@ -10,6 +10,8 @@ mod columns;
 #[cfg(target_arch = "x86_64")]
 mod cross_trees;
 mod hashing;
+#[cfg(target_arch = "x86_64")]
+mod pair_root;
 mod portable;
 mod row_verifier;
 #[cfg(target_arch = "x86_64")]
@@ -30,6 +32,8 @@ pub use self::{
     hashing::{Engine, Hashing, Turn},
     row_verifier::RowVerification,
 };
+#[cfg(target_arch = "x86_64")]
+use crate::lanes::{avx2::Avx2, avx512::Avx512};
 use crate::{
     encoding::{BlobTooLarge, Encoding},
     merkle::{self, Digest},
@@ -111,13 +115,18 @@ impl SliverHashes {
 
     /// The root over all pairs of hashes.
     pub fn root(&self) -> [u8; 32] {
-        let pairs: Vec<u8> = self
-            .primary
-            .iter()
-            .zip(&self.secondary)
-            .flat_map(|(primary, secondary)| [*primary, *secondary].concat())
-            .collect();
-        merkle::root(&merkle::leaves(&pairs, 64))
+        let pairs = self.primary.iter().zip(&self.secondary);
+        let pairs = Vec::from_iter(pairs.map(|(primary, secondary)| [*primary, *secondary]));
+        #[cfg(target_arch = "x86_64")]
+        if self.encoding == Encoding::PUBLIC {
+            if let Some(lanes) = Avx512::detect() {
+                return pair_root::root(lanes, &pairs);
+            }
+            if let Some(lanes) = Avx2::detect() {
+                return pair_root::root(lanes, &pairs);
+            }
+        }
+        merkle::root(&merkle::leaves(pairs.as_flattened().as_flattened(), 64))
     }
 
     /// The hashes of row i and of column n − 1 − i.

@@ -4,9 +4,9 @@
 
 use std::arch::x86_64::{
     __m256i, _mm256_add_epi64, _mm256_loadu_si256, _mm256_or_si256, _mm256_permute2x128_si256,
-    _mm256_set1_epi64x, _mm256_setr_epi8, _mm256_shuffle_epi8, _mm256_shuffle_epi32,
-    _mm256_slli_epi64, _mm256_srli_epi64, _mm256_storeu_si256, _mm256_unpackhi_epi64,
-    _mm256_unpacklo_epi64, _mm256_xor_si256,
+    _mm256_set1_epi64x, _mm256_shuffle_epi8, _mm256_shuffle_epi32, _mm256_slli_epi64,
+    _mm256_srli_epi64, _mm256_storeu_si256, _mm256_unpackhi_epi64, _mm256_unpacklo_epi64,
+    _mm256_xor_si256,
 };
 
 use super::{Kernel, Lanes, MOST};
@@ -14,13 +14,18 @@ use super::{Kernel, Lanes, MOST};
 /// The proof that the processor has AVX2.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Avx2 {
-    _looked: (),
+    /// The shuffle that rotates words by 16 bits. It is hidden from LLVM, which would turn one instruction into four.
+    rotate_16: &'static [u8; 32],
 }
+
+const ROTATE_16: [u8; 32] = rotation(2);
+const ROTATE_24: [u8; 32] = rotation(3);
 
 impl Avx2 {
     /// Looks whether it has.
     pub(crate) fn detect() -> Option<Self> {
-        std::arch::is_x86_feature_detected!("avx2").then_some(Self { _looked: () })
+        let rotate_16 = std::hint::black_box(&ROTATE_16);
+        std::arch::is_x86_feature_detected!("avx2").then_some(Self { rotate_16 })
     }
 }
 
@@ -70,8 +75,8 @@ impl Lanes for Avx2 {
     fn rotate<const BITS: u32>(self, a: __m256i) -> __m256i {
         unsafe {
             match BITS {
-                16 => _mm256_shuffle_epi8(a, bytes_rotated::<2>()),
-                24 => _mm256_shuffle_epi8(a, bytes_rotated::<3>()),
+                16 => _mm256_shuffle_epi8(a, self.load_bytes(self.rotate_16)),
+                24 => _mm256_shuffle_epi8(a, self.load_bytes(&ROTATE_24)),
                 32 => _mm256_shuffle_epi32::<0b10_11_00_01>(a),
                 63 => _mm256_xor_si256(_mm256_srli_epi64::<63>(a), _mm256_add_epi64(a, a)),
                 _ => unreachable!("no other rotation is in BLAKE2b"),
@@ -116,15 +121,13 @@ impl Lanes for Avx2 {
     }
 }
 
-/// Where each byte comes from when words are rotated to the right by `BY` bytes.
-#[target_feature(enable = "avx2")]
-#[inline]
-fn bytes_rotated<const BY: i8>() -> __m256i {
-    const fn from(at: i8, by: i8) -> i8 {
-        (at & 8) | ((at + by) & 7)
+/// Returns the byte shuffle that rotates each word to the right by `bytes`.
+const fn rotation(bytes: u8) -> [u8; 32] {
+    let mut shuffle = [0; 32];
+    let mut index = 0_u8;
+    while index < 32 {
+        shuffle[index as usize] = (index & 8) | ((index + bytes) & 7);
+        index += 1;
     }
-    macro_rules! twice {
-        ($($at:literal)*) => { _mm256_setr_epi8($(from($at, BY),)* $(from($at, BY)),*) };
-    }
-    twice!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15)
+    shuffle
 }

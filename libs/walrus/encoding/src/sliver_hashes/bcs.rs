@@ -118,7 +118,7 @@ fn parse(encoding: Encoding, bytes: &[u8]) -> Result<SliverHashes, InvalidMetada
     if found != u64::from(expected) {
         return Err(InvalidMetadata::Shards { found, expected });
     }
-    let mut digests = [Vec::new(), Vec::new()];
+    let mut digests = [(); 2].map(|()| Vec::with_capacity(expected.into()));
     for n in 0..2 * usize::from(expected) {
         let (node, at) = take(33)?;
         if node[0] != 1 {

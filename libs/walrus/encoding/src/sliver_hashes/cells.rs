@@ -27,6 +27,9 @@ pub(super) const CHUNK: usize = 64;
 /// The lower or the upper bytes of a chunk.
 pub(super) const HALF: usize = CHUNK / 2;
 
+/// The smallest symbol size, which all blobs up to 435 KiB have. A line of these symbols is exactly one chunk.
+pub(super) const SHORT: usize = 2;
+
 /// How many rows or columns of symbols of `size` bytes are extended at once: as many as share chunks of
 /// the code, and at least as many as there may be lanes.
 pub(super) fn width(size: usize) -> usize {
@@ -105,6 +108,28 @@ impl Cells {
             let half = |at: usize| symbol[at..].first_chunk().expect("there is slack behind it");
             let from = whole * CHUNK;
             self.set_end(line, lane, from, [half(from), half(from + rest / 2)]);
+        }
+    }
+
+    /// Returns a line of [`SHORT`] symbols as a chunk.
+    #[inline]
+    pub(super) fn short_line(&self, line: usize) -> [u8; CHUNK] {
+        let (cells, _) = self.bytes[self.at(line, 0)..].as_chunks::<8>();
+        let mut chunk = [0; CHUNK];
+        for (lane, cell) in cells[..HALF].iter().enumerate() {
+            chunk[lane] = cell[1];
+            chunk[HALF + lane] = cell[2];
+        }
+        chunk
+    }
+
+    /// Sets a line of [`SHORT`] symbols. `symbol` returns the one for a lane.
+    #[inline]
+    pub(super) fn set_short_line(&mut self, line: usize, symbol: impl Fn(usize) -> [u8; SHORT]) {
+        let at = self.at(line, 0);
+        let (cells, _) = self.bytes[at..].as_chunks_mut::<8>();
+        for (lane, cell) in cells[..HALF].iter_mut().enumerate() {
+            *cell = (u64::from(u16::from_le_bytes(symbol(lane))) << 8).to_le_bytes();
         }
     }
 

@@ -4,7 +4,12 @@ use std::ops::Range;
 
 use super::{Engine, SliverHashes, is_zero, portable::Coder};
 #[cfg(target_arch = "x86_64")]
-use super::{cells::Cells, code::Code, trees::Trees, wide::fill};
+use super::{
+    cells::{Cells, SHORT},
+    code::Code,
+    trees::Trees,
+    wide::fill,
+};
 #[cfg(target_arch = "x86_64")]
 use crate::lanes::{Lanes, avx2::Avx2, avx512::Avx512, blake2b::SLACK};
 use crate::merkle::{self, Digest};
@@ -58,7 +63,7 @@ pub(super) fn lines(
     pause: &mut dyn FnMut(),
 ) -> Result<(), Differs> {
     #[cfg(target_arch = "x86_64")]
-    if lines.len() > FEW
+    if (lines.len() > FEW || lines.len() > 1 && hashes.symbol_len() == SHORT)
         && hashes.encoding == crate::Encoding::PUBLIC
         && hashes.symbol_len() <= LONG
     {
@@ -137,9 +142,7 @@ fn roots<L: Lanes>(
 ) -> Vec<Digest> {
     let roots = (0..count).step_by(L::N).flat_map(|lane| {
         pause();
-        let mut nodes: Vec<_> =
-            (0..super::CODE).map(|line| trees.leaf(cells, line, lane)).collect();
-        let root = trees.root(0, &mut nodes);
+        let root = trees.root(0, &mut trees.leaves(cells, lane));
         trees.digests(root)
     });
     roots.collect()

@@ -10,7 +10,7 @@ use reed_solomon_simd::ReedSolomonEncoder;
 
 use super::{
     CODE,
-    cells::{CHUNK, Cells, HALF, width},
+    cells::{CHUNK, Cells, HALF, SHORT, width},
 };
 
 /// The longest symbols of which several are extended together: all that the code works on is then a
@@ -50,8 +50,10 @@ impl Code {
             }
             return;
         };
+        // Moving 128 lines of short symbols is not worth a system call.
+        let lines_per_pause = if cells.size() == SHORT { CODE } else { LINES };
         let mut pause_at = |line: usize| {
-            if line.is_multiple_of(LINES) {
+            if line.is_multiple_of(lines_per_pause) {
                 pause();
             }
         };
@@ -108,6 +110,10 @@ impl Chunks {
     }
 
     fn pack(&mut self, cells: &Cells, line: usize) -> &[u8] {
+        if cells.size() == SHORT {
+            self.bytes[..CHUNK].copy_from_slice(&cells.short_line(line));
+            return &self.bytes[..CHUNK];
+        }
         for (n, chunk) in
             self.bytes.as_chunks_mut().0.iter_mut().enumerate().take(self.width * self.whole)
         {
@@ -134,6 +140,10 @@ impl Chunks {
 
     fn unpack(&mut self, bytes: &[u8], cells: &mut Cells, line: usize) {
         let (chunks, _) = bytes.as_chunks::<CHUNK>();
+        if cells.size() == SHORT {
+            let chunk = &chunks[0];
+            return cells.set_short_line(line, |lane| [chunk[lane], chunk[HALF + lane]]);
+        }
         // Ends that share a chunk are read beyond the last.
         let bytes = if self.shared == 1 {
             bytes

@@ -6,7 +6,7 @@ use super::{CODE, cells::Cells};
 use crate::{
     lanes::{
         Kernel, Lanes, MOST,
-        blake2b::{Digests, Inner},
+        blake2b::{Digests, Inner, Inputs, SLACK},
     },
     merkle::Digest,
 };
@@ -37,7 +37,8 @@ pub(super) struct Trees<L: Lanes> {
 impl<L: Lanes> Trees<L> {
     pub(super) fn new(lanes: L, size: usize) -> Self {
         let nothing = [lanes.splat(0); 4];
-        let leaf = Cells::new(size).inputs(0, 0).hash(lanes);
+        let zero = vec![0; (1 + size).next_multiple_of(8) + SLACK];
+        let leaf = Inputs { bytes: &zero, stride: 0, length: 1 + size }.hash(lanes);
         let mut zeros = [Node { digests: leaf, is_zero: true }; HEIGHT + 1];
         for level in 1..=HEIGHT {
             let below = &zeros[level - 1].digests;
@@ -77,6 +78,11 @@ impl<L: Lanes> Trees<L> {
             Some(table) => self.looked_up(table, inputs.bytes),
         };
         Node { digests, is_zero: false }
+    }
+
+    /// Returns the leaves of all lines, from `lane` on.
+    pub(super) fn leaves(&self, cells: &Cells, lane: usize) -> Vec<Node<L>> {
+        self.lanes.call(Leaves { trees: self, cells, lane })
     }
 
     /// The hashes of symbols of two bytes.
@@ -145,6 +151,26 @@ impl<L: Lanes> Trees<L> {
             return Tile { columns: zero, rows: zero };
         }
         self.lanes.call(Crossing { trees: self, cells, line, lane })
+    }
+}
+
+/// The kernel of [`Trees::leaves`]. Outside a kernel, each vector instruction would be a function call.
+struct Leaves<'a, L: Lanes> {
+    trees: &'a Trees<L>,
+    cells: &'a Cells,
+    lane: usize,
+}
+
+impl<L: Lanes> Kernel<L> for Leaves<'_, L> {
+    type Output = Vec<Node<L>>;
+
+    #[inline(always)]
+    fn run(self, _: L) -> Self::Output {
+        let mut leaves = Vec::with_capacity(CODE);
+        for line in 0..CODE {
+            leaves.push(self.trees.leaf(self.cells, line, self.lane));
+        }
+        leaves
     }
 }
 

@@ -29,7 +29,7 @@ use std::{
 
 use super::{
     CODE, COLUMNS, ROWS, Roots, Turn,
-    cells::{Cells, width},
+    cells::{Cells, SHORT, width},
     code::Code,
     cross_trees::{
         CrossTreeBuilder, PART_TREE_HEIGHT, SLIVERS_PER_PART, SYMBOL_TILES_PER_YIELD,
@@ -269,6 +269,11 @@ fn finished<L: Lanes>(
 pub(super) fn fill(cells: &mut Cells, rows: &[u8], symbols: usize) {
     let size = cells.size();
     for column in 0..symbols {
+        if size == SHORT {
+            let (all, _) = rows.as_chunks();
+            cells.set_short_line(column, |lane| all[lane * symbols + column]);
+            continue;
+        }
         for lane in 0..cells.width() {
             cells.set(column, lane, &rows[(lane * symbols + column) * size..]);
         }
