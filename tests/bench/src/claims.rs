@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod backups;
+pub(crate) mod browsers;
 pub(crate) mod cold;
 pub(crate) mod disk;
 pub(crate) mod encryption;
@@ -12,6 +13,7 @@ pub(crate) mod first_byte;
 pub(crate) mod first_run;
 pub(crate) mod flood;
 pub(crate) mod half;
+pub(crate) mod handshakes;
 pub(crate) mod hedge;
 pub(crate) mod herd;
 pub(crate) mod huge;

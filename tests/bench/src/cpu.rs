@@ -50,6 +50,15 @@ pub(crate) fn of_tree_and_ended(root: u32) -> f64 {
     ticks.map(|(own, ended)| own + ended).sum::<u64>() as f64 / TICKS
 }
 
+/// Returns the CPU seconds that a process and its descendants have spent in user space.
+pub(crate) fn user_of_tree(root: u32) -> f64 {
+    let ticks = tree(root).into_iter().filter_map(|(pid, _)| {
+        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        numbers(&stat)?.get(10).copied()
+    });
+    ticks.sum::<u64>() as f64 / TICKS
+}
+
 /// Returns the ID and the CPU ticks of a process and of each descendant.
 pub(crate) fn tree(root: u32) -> Vec<(u32, u64)> {
     let mut children: HashMap<u32, Vec<u32>> = HashMap::new();

@@ -1,8 +1,10 @@
 //! `wcdn-bench`: the edge beside other caches, and beside what was promised of it.
 
+mod best_peer;
 mod body;
 mod claims;
 mod contender;
+mod control_plane;
 mod cpu;
 mod edge;
 mod figures;
@@ -16,6 +18,7 @@ mod release_build;
 mod report;
 mod server;
 mod target;
+mod tls_client;
 mod viewer;
 mod wrk;
 
@@ -46,10 +49,11 @@ struct Args {
     /// Scenarios to run [default: all].
     #[arg(value_enum)]
     scenarios: Vec<Scenario>,
-    /// Rounds of the `hits` scenario. The first three run every server; the rest run the edge and the two best peers.
+    /// Rounds of `browsers`, `handshakes` and `hits`. In `hits`, the first three run every server; the rest run the edge and the two best peers.
     #[arg(long, default_value_t = 11)]
     rounds: usize,
     /// Seconds of load for each workload, server and round; doubled for large bodies and for HTTP/1.1 over TLS.
+    /// In `browsers` and `handshakes`, it scales the number of connections in a round.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
     /// Number of concurrent client connections.
@@ -58,7 +62,7 @@ struct Args {
     /// Workloads of the `hits` scenario: body sizes and request types.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Row::ALL)]
     rows: Vec<Row>,
-    /// Servers to compare in the `hits` scenario.
+    /// Servers to compare in `browsers`, `handshakes` and `hits`.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Target::ALL)]
     targets: Vec<Target>,
     /// Files in the larger store of `scale` and `forecast`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
@@ -96,6 +100,10 @@ struct Args {
 /// What can be measured, in the order of a full run: headline results first, and the slowest scenarios last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scenario {
+    /// Browser traffic over TLS and HTTP/2 for 100,000 named objects, compared with nginx and Traffic Server.
+    Browsers,
+    /// CPU time per TLS handshake, full and resumed, compared with other caches.
+    Handshakes,
     /// Memory cache hits, compared with other caches.
     Hits,
     /// The disk cache: cold reads, index memory, restarts, origin traffic and a hung disk.
@@ -200,6 +208,8 @@ impl Scenario {
         let files = args.files.unwrap_or(default_files);
         let measure: Claim = match self {
             // These have options of their own.
+            Self::Browsers => return claims::browsers::measure(&plan(args)?, args.quick),
+            Self::Handshakes => return claims::handshakes::measure(&plan(args)?),
             Self::Hits => return hits(args),
             Self::Proof => return proof(args),
             Self::FirstRun | Self::Build if args.quick => return Ok(Vec::new()),
@@ -337,14 +347,18 @@ fn proof(args: &Args) -> anyhow::Result<Vec<Figures>> {
     Ok(tables)
 }
 
-fn hits(args: &Args) -> anyhow::Result<Vec<Figures>> {
-    let (figures, cells) = hits::run(&Plan {
+fn plan(args: &Args) -> anyhow::Result<Plan> {
+    Ok(Plan {
         rounds: if args.quick { 1 } else { args.rounds },
         time: Duration::try_from_secs_f64(args.seconds).context("invalid --seconds")?,
         connections: args.connections,
         rows: args.rows.clone(),
         targets: args.targets.clone(),
-    })?;
+    })
+}
+
+fn hits(args: &Args) -> anyhow::Result<Vec<Figures>> {
+    let (figures, cells) = hits::run(&plan(args)?)?;
     if let Some(path) = &args.json {
         std::fs::write(path, serde_json::to_vec_pretty(&cells)?)?;
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod certificate;
 mod config;
+pub(crate) mod disk_cache;
 mod traffic_server;
 
 use std::{
@@ -283,6 +284,10 @@ pub(crate) fn start_origin(sizes: &[usize]) -> anyhow::Result<Running> {
 impl Running {
     pub(crate) fn port(&self) -> u16 {
         self.ports.plain
+    }
+
+    pub(crate) fn tls_port(&self) -> u16 {
+        self.ports.tls
     }
 
     /// How often the origin was asked.

@@ -135,14 +135,14 @@ fn paths(prefix: &str, ids: &[BlobId]) -> Vec<String> {
     ids.iter().map(|id| format!("{prefix}{id}")).collect()
 }
 
-fn wait_for_disk(edge: &Edge) -> anyhow::Result<()> {
+pub(super) fn wait_for_disk(edge: &Edge) -> anyhow::Result<()> {
     wait_until("the disk cache is ready", || {
         edge.metric("wcdn_disk_state", "state=\"ready\"").is_ok_and(|ready| ready > 0.0)
     })
 }
 
 /// Creates a temporary directory that is not in memory.
-fn directory() -> anyhow::Result<TempDir> {
+pub(super) fn directory() -> anyhow::Result<TempDir> {
     let directory = tempfile::tempdir()?;
     ensure!(
         u32::try_from(statfs(directory.path())?.f_type) != Ok(TMPFS_MAGIC),

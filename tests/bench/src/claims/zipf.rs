@@ -101,7 +101,7 @@ pub(super) fn ranks(keys: u64, exponent: f64, requests: usize) -> impl Iterator<
 }
 
 /// From 0 to below 1, evenly over numbers (`SplitMix64`).
-fn share(number: u64) -> f64 {
+pub(super) fn share(number: u64) -> f64 {
     let mut bits = number.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     bits = (bits ^ (bits >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     bits = (bits ^ (bits >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
