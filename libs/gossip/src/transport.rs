@@ -43,8 +43,8 @@ use crate::{
     socket::SealedSocket,
 };
 
-/// Peers that have a socket at a time: above the 300 nodes that one cluster is meant for, and few
-/// enough for a process that may open 1,024 files.
+/// Peers that have a socket at a time: few enough for a process that may open 1,024 files. In a
+/// larger cluster, a new peer replaces the least recently used one.
 const MAX_PEERS: usize = 512;
 
 /// Opens what chitchat takes for a UDP socket.

@@ -111,10 +111,9 @@ impl Peers {
         if is_stranger {
             table.make_room(self.max_peers / 4, true);
         }
-        table.make_room(self.max_peers, is_stranger);
-        if table.by_remote.len() >= self.max_peers {
-            return Err(io::ErrorKind::QuotaExceeded.into());
-        }
+        // Strangers get their quarter even if members fill the table, because every joining node
+        // starts as a stranger.
+        table.make_room(self.max_peers, false);
         table.by_loopback.insert(peer.loopback, remote);
         table.by_remote.insert(remote, peer.clone());
         drop(table);
@@ -129,8 +128,7 @@ impl Peers {
 }
 
 impl Table {
-    /// Forgets whoever was not used for longest, if there are too many, of strangers or of all. Others
-    /// than strangers do not give way to one.
+    /// Forgets whoever was not used for longest, if there are too many, of strangers or of all.
     fn make_room(&mut self, most: usize, of_strangers: bool) {
         let suits = |peer: &&Arc<Peer>| !of_strangers || peer.is_stranger();
         if self.by_remote.values().filter(suits).count() < most {

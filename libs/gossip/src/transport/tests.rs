@@ -158,3 +158,23 @@ async fn forged_senders_do_not_take_the_sockets_of_members() {
     tasks.close();
     tasks.wait().await;
 }
+
+#[tokio::test]
+async fn joining_nodes_get_a_quarter_of_a_table_that_members_have_filled() {
+    let (door, _) = Door::open().await;
+    let inner = TokioSocket::bind("127.0.0.1:0").await.unwrap();
+    let tasks = TaskTracker::new();
+    let peers = Peers::new(inner.local_addr().unwrap(), 16, door.socket.clone(), tasks.clone());
+    let remote = |n: u16| SocketAddr::from(([127, 0, 0, 9], 1_000 + n));
+    let members: Vec<_> = (0..16).map(|n| peers.known(remote(n)).unwrap()).collect();
+    let joining: Vec<_> = (100..120).map(|n| peers.heard(remote(n)).unwrap()).collect();
+
+    let has_socket = |peer: &Arc<peers::Peer>| peers.behind(peer.loopback()).is_some();
+    assert!(!members[..4].iter().any(has_socket));
+    assert!(members[4..].iter().all(has_socket));
+    assert!(!joining[..16].iter().any(has_socket));
+    assert!(joining[16..].iter().all(has_socket));
+    peers.stop().cancel();
+    tasks.close();
+    tasks.wait().await;
+}
