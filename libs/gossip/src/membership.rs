@@ -17,6 +17,8 @@
 
 pub(crate) mod facts;
 mod remembered;
+#[doc(hidden)]
+pub mod simulated;
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -28,7 +30,7 @@ use std::{
 
 use chitchat::{
     Chitchat, ChitchatConfig, ChitchatHandle, ChitchatId, FailureDetectorConfig, ProtocolVersion,
-    spawn_chitchat,
+    spawn_chitchat, transport::Transport,
 };
 use tokio::{
     sync::watch,
@@ -42,7 +44,6 @@ use crate::{
     member::{Member, Role},
     metrics::GossipMetrics,
     positions::Positions,
-    transport::SealedTransport,
 };
 
 use self::remembered::Remembered;
@@ -54,6 +55,9 @@ const MAX_SILENCE: Duration = Duration::from_secs(3);
 /// How long the dead are remembered. Hours would make digests outgrow a datagram in a cluster whose
 /// nodes restart often.
 const GRACE: Duration = Duration::from_secs(15 * 60);
+
+/// Live members above which edges stop advertising their positions.
+const MAX_ADVERTISING_MEMBERS: usize = 300;
 
 /// Between two starts: a fault that comes back at once must not burn a core.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
@@ -83,8 +87,7 @@ pub struct MembershipSettings {
     /// Members to ask first, as `host:port`; all addresses of a name count, and names are looked up
     /// again each minute. Two in each region suffice.
     pub seeds: Vec<String>,
-    /// Between two rounds of gossip. A second finds a new member in two or three, and costs a node
-    /// among 300 about 30 kB/s.
+    /// Between two rounds of gossip. A second finds a new member in two or three.
     pub interval: Duration,
 }
 
@@ -99,13 +102,13 @@ impl MembershipSettings {
 
 /// The task that keeps chitchat alive.
 #[derive(Debug)]
-pub(crate) struct Membership {
+pub(crate) struct Membership<T> {
     /// Who this node is.
     pub(crate) settings: MembershipSettings,
     /// What it does.
     pub(crate) role: Role,
     /// What chitchat's messages travel over.
-    pub(crate) transport: SealedTransport,
+    pub(crate) transport: T,
     /// What is told of this node.
     pub(crate) positions: Arc<Positions>,
     /// Where the members are published.
@@ -123,16 +126,21 @@ enum End {
     Died,
 }
 
-impl Membership {
+impl<T: Transport> Membership<T> {
     /// Runs until told to stop.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
+        self.run_with_detector(FailureDetectorConfig::default(), shutdown).await;
+    }
+
+    /// Runs until `shutdown`, with the threshold and the sampling window of `detector`.
+    async fn run_with_detector(self, detector: FailureDetectorConfig, shutdown: CancellationToken) {
         let mut generation = 0;
         let mut remembered = Remembered::default();
         loop {
             generation = next_generation(generation);
             // It looks up the names of seeds, which may take long.
-            let start = shutdown.run_until_cancelled(self.start(generation, &remembered)).await;
-            match start {
+            let start = self.start(generation, &remembered, &detector);
+            match shutdown.run_until_cancelled(start).await {
                 None => return,
                 Some(Ok(handle)) => {
                     let end = self.attend(&handle, &remembered, &shutdown).await;
@@ -153,7 +161,12 @@ impl Membership {
         }
     }
 
-    async fn start(&self, generation: u64, remembered: &Remembered) -> io::Result<ChitchatHandle> {
+    async fn start(
+        &self,
+        generation: u64,
+        remembered: &Remembered,
+        detector: &FailureDetectorConfig,
+    ) -> io::Result<ChitchatHandle> {
         let MembershipSettings { cluster, node, advertise, seeds, interval, .. } = &self.settings;
         let config = ChitchatConfig {
             chitchat_id: ChitchatId::new(node.as_str(), generation, *advertise),
@@ -165,7 +178,7 @@ impl Membership {
                 max_interval: MAX_SILENCE,
                 initial_interval: *interval,
                 dead_node_grace_period: GRACE,
-                ..FailureDetectorConfig::default()
+                ..*detector
             },
             marked_for_deletion_grace_period: GRACE,
             catchup_callback: None,
@@ -218,9 +231,11 @@ impl Membership {
     }
 
     fn look(&self, chitchat: &mut Chitchat) -> (Vec<Member>, Position) {
-        let own = chitchat.self_node_state();
-        for (key, value) in facts::of(&self.settings, self.role, &self.positions) {
-            own.set(key, value);
+        if advertises_positions(self.role, chitchat.live_nodes().count()) {
+            let own = chitchat.self_node_state();
+            for (key, value) in facts::of(&self.settings, self.role, &self.positions) {
+                own.set(key, value);
+            }
         }
         self.look_for_namesake(chitchat);
         let heads = chitchat.node_states().values().filter_map(facts::head);
@@ -254,6 +269,14 @@ impl Membership {
             is_new
         });
     }
+}
+
+/// Returns whether a member keeps the positions among its facts up to date.
+///
+/// One event changes the positions of every edge, and chitchat sends each change to every member. A
+/// large cluster avoids that cost: it gets the same hint from issuers, and from the edges' Digests.
+fn advertises_positions(role: Role, live_members: usize) -> bool {
+    role == Role::Issuer || live_members <= MAX_ADVERTISING_MEMBERS
 }
 
 /// Everybody of whom enough is known.

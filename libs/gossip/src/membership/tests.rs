@@ -170,3 +170,10 @@ fn live_generation_is_preferred_over_a_newer_dead_one() {
     let ports: Vec<u16> = newest(told.into_iter()).iter().map(|m| m.address.port()).collect();
     assert_eq!(ports, [1, 4, 6]);
 }
+
+#[test]
+fn only_issuers_advertise_positions_in_a_large_cluster() {
+    assert!(advertises_positions(Role::Edge, 300));
+    assert!(!advertises_positions(Role::Edge, 301));
+    assert!(advertises_positions(Role::Issuer, 1_000));
+}
