@@ -20,6 +20,7 @@ pub(crate) mod huge;
 pub(crate) mod id;
 pub(crate) mod instructions;
 pub(crate) mod large_files;
+pub(crate) mod large_fleet;
 pub(crate) mod live_uploads;
 pub(crate) mod mainnet;
 pub(crate) mod memory;

@@ -118,6 +118,8 @@ enum Scenario {
     Herd,
     /// Time until every edge has applied and acknowledged a purge.
     Propagation,
+    /// Purge receipts and membership traffic of 1,000 simulated edges in 20 regions.
+    LargeFleet,
     /// Memory used per cached byte.
     Memory,
     /// Cache hit rate under a Zipf popularity distribution.
@@ -247,6 +249,7 @@ impl Scenario {
             Self::Storm => claims::storm::measure,
             Self::Region => claims::region::measure,
             Self::Propagation => claims::propagation::measure,
+            Self::LargeFleet => claims::large_fleet::measure,
             Self::Flood => claims::flood::measure,
             Self::Journal => claims::flood::journal::measure,
             Self::Replicas => claims::replicas::measure,
@@ -287,6 +290,9 @@ enum Role {
     /// An edge that hears of many names, and tells how much memory that took.
     #[command(hide = true)]
     Remember { count: u32, memory: u64 },
+    /// The simulation of the `large-fleet` scenario.
+    #[command(hide = true)]
+    SimulateFleet { edges: u16 },
 }
 
 fn main() -> anyhow::Result<()> {
@@ -297,6 +303,7 @@ fn main() -> anyhow::Result<()> {
         Some(Role::Ceiling { port, sizes }) => server::ceiling(*port, sizes),
         Some(Role::Identify { size }) => claims::id::identify(*size),
         Some(Role::Remember { count, memory }) => claims::names::remember(*count, *memory),
+        Some(Role::SimulateFleet { edges }) => claims::large_fleet::simulate(*edges),
         None => measure(&args),
     }
 }

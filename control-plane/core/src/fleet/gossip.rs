@@ -91,14 +91,7 @@ impl Gossip {
     /// Tells the tracker what nodes have confirmed.
     pub(crate) fn confirm(&self, tracker: &Mutex<Tracker>) {
         let nodes = self.0.nodes();
-        let (mut tracker, now) = (tracker.lock(), Instant::now());
-        for node in nodes {
-            let Some(ago) = node.heard_ago else { continue };
-            let who = NodeRegistration::unnamed(node.node, node.region, node.is_strict, node.lease);
-            // What it claims beyond the log does not count; what it had before it forgot does not, either.
-            let applied = node.applied.min(node.settled);
-            tracker.confirmed(who, applied, now.checked_sub(ago).unwrap_or(now), now);
-        }
+        tracker.lock().acknowledged(nodes, Instant::now());
     }
 
     /// Tells the tracker whenever there is something new.

@@ -19,6 +19,7 @@ use std::{
 };
 
 use tokio::time::Instant;
+use wcdn_gossip::issuer_brain;
 use wcdn_proto::{
     NodeId, Position,
     pb::{admin::v1 as admin, edge::v1 as edge},
@@ -180,6 +181,17 @@ impl Tracker {
             if is_there {
                 self.wait_for(&name, applied);
             }
+        }
+    }
+
+    /// Records the positions that edges have acknowledged over gossip.
+    pub fn acknowledged(&mut self, nodes: Vec<issuer_brain::NodeStatus>, now: Instant) {
+        for node in nodes {
+            let Some(ago) = node.heard_ago else { continue };
+            let who = NodeRegistration::unnamed(node.node, node.region, node.is_strict, node.lease);
+            // What it claims beyond the log does not count; what it had before it forgot does not, either.
+            let applied = node.applied.min(node.settled);
+            self.confirmed(who, applied, now.checked_sub(ago).unwrap_or(now), now);
         }
     }
 
