@@ -359,7 +359,7 @@ impl Store {
             sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
                 .bind(blob.id.to_vec())
                 .bind(&blob.spool)
-                .bind(blob.epochs.0)
+                .bind(blob.epochs.to_db_value())
                 .execute(&mut *tx)
                 .await?;
             Ok(Commit(tx, ()))

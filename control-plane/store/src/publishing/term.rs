@@ -30,6 +30,12 @@ impl RequestedEpochs {
         Self { explicit, includes_default: value <= 0 }
     }
 
+    /// Encodes the `epochs` column.
+    pub(super) fn to_db_value(self) -> i64 {
+        let explicit = i64::from(self.explicit);
+        if self.includes_default { -explicit } else { explicit }
+    }
+
     /// Appends the value of the `epochs` column that satisfies both this request and the row's earlier ones.
     pub(super) fn push_merged(self, statement: &mut Statement) {
         let explicit = i64::from(self.explicit);
