@@ -50,7 +50,7 @@ impl Fleet {
         let mut views = Vec::new();
         for (index, city) in (0..edges).zip(CITIES.into_iter().cycle()) {
             // Spread the starts over one interval, so that the edges do not gossip in step.
-            sleep_until(started + Duration::from_secs(index.into()) / edges.into()).await;
+            sleep_until(started + Duration::from_secs(index.into()) / u32::from(edges)).await;
             let [high, low] = index.to_be_bytes();
             let ip = [10, high, low, rand::random()];
             // A random suffix, like that of a pod, keeps the names from compressing too well.
