@@ -28,7 +28,9 @@ fn clf(record: &Record) -> String {
     let time = time.strftime("%d/%b/%Y:%H:%M:%S +0000");
     let cut = if *completed { "" } else { " cut" };
     let millis = std::time::Duration::from_micros(*micros).as_secs_f64() * 1e3;
-    format!(
+    let mut line = String::with_capacity(512);
+    write!(
+        line,
         "{client} - - [{time}] \"{} {} {protocol}\" {status} {bytes} \"{}\" \"{}\" \
          {millis:.1}ms {cache} {source} {request_id}{cut}",
         escaped(method),
@@ -36,11 +38,16 @@ fn clf(record: &Record) -> String {
         escaped(record.referrer.as_deref().unwrap_or("-")),
         escaped(user_agent),
     )
+    .expect("writing to a string succeeds");
+    line
 }
 
 /// Text that cannot leave its field: quotes, backslashes and whatever is not printable ASCII are
 /// written as bytes in hexadecimal.
-fn escaped(text: &str) -> String {
+fn escaped(text: &str) -> Cow<'_, str> {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\') {
+        return text.into();
+    }
     let mut escaped = String::with_capacity(text.len());
     for byte in text.bytes() {
         match byte {
@@ -49,7 +56,7 @@ fn escaped(text: &str) -> String {
             _ => write!(escaped, "\\x{byte:02x}").expect("writing to a string succeeds"),
         }
     }
-    escaped
+    escaped.into()
 }
 
 /// A path as it may be logged. Whoever has a link is let in by it, so of one only the numbers stay, its end and its key.

@@ -24,6 +24,9 @@ pub(super) enum Output {
 /// How long a line may wait in the buffer, and a moved file be written to.
 const FLUSH: Duration = Duration::from_millis(200);
 
+/// Time for which lines collect in the queue. Filling the queue in this time takes over a million requests per second.
+const BATCH_DELAY: Duration = Duration::from_millis(5);
+
 /// How often the program's log says that lines are lost.
 const COMPLAINT: Duration = Duration::from_secs(60);
 
@@ -77,7 +80,7 @@ pub(super) fn write_lines(
             flushed = Instant::now();
             complain(output.flush().and_then(|()| output.follow()), &mut complained);
         }
-        let outcome = match lines.recv_timeout(left) {
+        let outcome = match receive(&lines, left) {
             Ok(Message::Line(record)) => {
                 let written = output.write(&format.line(&record));
                 if written.is_err() {
@@ -95,6 +98,17 @@ pub(super) fn write_lines(
         };
         complain(outcome, &mut complained);
     }
+}
+
+/// Returns the next message. If it had to wait for that, it lets more arrive first: a request that finds this thread
+/// waiting on the queue must wake it, which costs more than writing the line.
+fn receive(lines: &Receiver<Message>, timeout: Duration) -> Result<Message, RecvTimeoutError> {
+    if let Ok(message) = lines.try_recv() {
+        return Ok(message);
+    }
+    let message = lines.recv_timeout(timeout)?;
+    std::thread::park_timeout(BATCH_DELAY);
+    Ok(message)
 }
 
 /// Tells the program's log of an error, unless it did so a moment ago.
