@@ -207,7 +207,7 @@ impl Download {
         let asked = Instant::now();
         let proved = || hashes.as_ref()?.now().map(|hashes| hashes.length());
         let (response, window) = match part {
-            None => (in_time_for(&permit, fetch, proved, aggregator.blob(id)).await?, None),
+            None => (in_time_for(&permit, fetch, proved, pin!(aggregator.blob(id))).await?, None),
             Some(ByteRange { range, total }) => {
                 let window = *range.start()..range.end().saturating_add(1);
                 let length = window.end.saturating_sub(window.start);
@@ -236,7 +236,7 @@ impl Download {
     ) -> Result<Self, AttemptError> {
         let (asked, length) = (Instant::now(), range.end - range.start);
         let request = permit.aggregator().byte_range(id, range.start..=range.end - 1, total);
-        let response = in_time_for(&permit, fetch, || Some(length), request).await?;
+        let response = in_time_for(&permit, fetch, || Some(length), pin!(request)).await?;
         Ok(Self::new(response, permit, asked, fetch))
     }
 
@@ -259,7 +259,8 @@ impl Download {
         fetch: &Fetch,
     ) -> Result<Self, AttemptError> {
         let (aggregator, asked) = (permit.aggregator(), Instant::now());
-        let response = in_time_for(&permit, fetch, || Some(most), aggregator.file(id)).await?;
+        let response =
+            in_time_for(&permit, fetch, || Some(most), pin!(aggregator.file(id))).await?;
         if response.total() > most {
             return Err(AttemptError::ImpossibleLength(response.total()));
         }
@@ -329,7 +330,7 @@ pub async fn in_time<T>(
     fetch: &Fetch,
     request: impl Future<Output = Result<T, AggregatorError>>,
 ) -> Result<T, AttemptError> {
-    in_time_for(permit, fetch, || None, request).await
+    in_time_for(permit, fetch, || None, pin!(request)).await
 }
 
 /// How much longer one is waited for that reads a whole blob: it reads for others, too.
@@ -341,11 +342,11 @@ async fn in_time_for<T>(
     permit: &Permit,
     fetch: &Fetch,
     length: impl Fn() -> Option<u64>,
-    request: impl Future<Output = Result<T, AggregatorError>>,
+    // Pinned by the caller, because pinning it here would store and copy the future twice.
+    mut request: impl Future<Output = Result<T, AggregatorError>> + Unpin,
 ) -> Result<T, AttemptError> {
     let head = fetch.head_timeout.duration();
-    let mut request = pin!(request);
-    if let Ok(answer) = timeout(head, request.as_mut()).await {
+    if let Ok(answer) = timeout(head, &mut request).await {
         return Ok(answer?);
     }
     let read = length()

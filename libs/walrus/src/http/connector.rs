@@ -16,13 +16,15 @@ use hyper_util::{
     rt::TokioIo,
 };
 use tokio::{net::TcpStream, time::timeout};
-use tower::Service;
+use tower::{Service, ServiceExt as _};
 
 use super::dial::{BoxError, Dial};
 
 /// Resolves the host, connects over TCP, and performs the TLS handshake for `https` URLs.
+///
+/// hyper-util clones it twice for each request, even if it reuses a connection.
 #[derive(Debug, Clone)]
-pub(super) struct Connector(pub(super) HttpsConnector<Dial>);
+pub(super) struct Connector(pub(super) Arc<HttpsConnector<Dial>>);
 
 /// Set once a connection has delivered a response. hyper-util attaches it to responses and errors.
 #[derive(Debug, Clone, Default)]
@@ -43,12 +45,12 @@ impl Service<Uri> for Connector {
     type Error = BoxError;
     type Future = Pin<Box<dyn Future<Output = Result<ConnectionStream, BoxError>> + Send>>;
 
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
-        self.0.poll_ready(cx)
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
+        Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let connecting = self.0.call(uri);
+        let connecting = HttpsConnector::clone(&self.0).oneshot(uri);
         Box::pin(async move {
             let io = timeout(CONNECT_AND_TLS_TIMEOUT, connecting).await??;
             Ok(ConnectionStream { io, has_responded: ResponseReceivedFlag::default() })

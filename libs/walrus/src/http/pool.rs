@@ -53,7 +53,7 @@ impl Pool {
     }
 
     fn build(builder: Builder, connector: HttpsConnector<Dial>) -> Self {
-        let connector = Connector(connector);
+        let connector = Connector(connector.into());
         let unpooled = builder.clone().pool_max_idle_per_host(0).build(connector.clone());
         Self { pooled: builder.build(connector), unpooled, builder }
     }

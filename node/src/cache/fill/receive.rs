@@ -54,8 +54,8 @@ pub(super) struct PartialBody {
     streams: bool,
     /// The slice that grows, where nobody may see it before.
     unseen: Slicer,
-    /// Of all bytes so far.
-    hasher: blake3::Hasher,
+    /// The hash of all bytes so far. It is boxed, because its 2 KiB would be copied with every move.
+    hasher: Box<blake3::Hasher>,
     /// Of those of the last source, where others came before.
     part: Option<Box<blake3::Hasher>>,
 }
@@ -248,7 +248,7 @@ impl Task {
                 Part::Beginning | Part::Slice(_) => true,
             },
             unseen: Slicer::new(0..length),
-            hasher: blake3::Hasher::new(),
+            hasher: Box::default(),
             part: None,
         })
     }
