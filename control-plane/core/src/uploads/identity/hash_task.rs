@@ -36,7 +36,7 @@ pub(in crate::uploads) struct HashTask {
 }
 
 /// Progress of an arriving file.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::uploads) struct UploadProgress {
     /// Bytes written to the spool.
     pub(in crate::uploads) written: u64,
@@ -142,7 +142,8 @@ impl HashTask {
 
     /// Notifies the task that more bytes have arrived.
     pub(in crate::uploads) fn notify(&self, arrived: UploadProgress) {
-        self.arrived.send_replace(arrived);
+        // Most chunks only fill the write buffer, and need not wake the task.
+        self.arrived.send_if_modified(|last| std::mem::replace(last, arrived) != arrived);
     }
 
     /// Returns the number of bytes reported to the task.
