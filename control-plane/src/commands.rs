@@ -67,6 +67,7 @@ pub enum CommandError {
 ///
 /// # Errors
 /// [`CommandError`].
+#[wcdn_boxed::boxed]
 pub async fn create_key(
     store: &config::Store,
     name: &str,
@@ -110,6 +111,7 @@ pub fn keep_first_key(store: &config::Store, key: &ApiKey) -> std::io::Result<Pa
 ///
 /// # Errors
 /// [`CommandError`].
+#[wcdn_boxed::boxed]
 pub async fn backup(store: &config::Store, to: &Path) -> Result<(), CommandError> {
     Ok(backup::backup(Location::of(store)?.file()?, to).await?)
 }
@@ -148,6 +150,7 @@ pub async fn restore_from(
 ///
 /// # Errors
 /// [`MigrationError`]. The SQLite store remains usable.
+#[wcdn_boxed::boxed]
 pub async fn migrate(
     store: &config::Store,
     to: &config::StoreUrl,
@@ -175,6 +178,7 @@ pub async fn migrate(
 ///
 /// # Errors
 /// [`CommandError`].
+#[wcdn_boxed::boxed]
 pub async fn raise_epoch(store: &config::Store, least: u64) -> Result<Position, CommandError> {
     let location = Location::of(store)?;
     let _claim = location.lock().await?;
@@ -189,6 +193,7 @@ pub async fn raise_epoch(store: &config::Store, least: u64) -> Result<Position, 
 ///
 /// # Errors
 /// If the database or the directory cannot be used.
+#[wcdn_boxed::boxed]
 pub async fn fail_lost_uploads(config: &config::Config) -> std::io::Result<usize> {
     let location = Location::of(&config.store).map_err(std::io::Error::other)?;
     if !location.is_shared() {

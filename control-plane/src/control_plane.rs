@@ -55,6 +55,7 @@ struct Addresses {
 /// How long the store may take to end; what was acknowledged is on the disk already.
 const CLOSE: Duration = Duration::from_secs(5);
 
+#[wcdn_boxed::boxed]
 impl ControlPlane {
     pub(crate) fn services(&self) -> Arc<Services> {
         Arc::clone(&self.services)

@@ -74,6 +74,7 @@ impl Cluster {
     ///
     /// # Errors
     /// As [`Self::start`].
+    #[wcdn_boxed::boxed]
     pub async fn start_at(topology: &Topology, places: Vec<GossipSocket>) -> anyhow::Result<Self> {
         let mut places = places.into_iter();
         let mut cluster = Self::start_infrastructure(topology).await?;
@@ -280,6 +281,7 @@ impl Cluster {
     }
 
     /// Drains every edge, then stops the rest.
+    #[wcdn_boxed::boxed]
     pub async fn stop(self) {
         // Whoever waits would else have room for two of it.
         Box::pin(self.drain()).await;

@@ -80,6 +80,7 @@ pub struct ProcessInfo {
 #[deprecated(note = "renamed to `ProcessInfo`")]
 pub type Run = ProcessInfo;
 
+#[wcdn_boxed::boxed]
 impl ProcessCluster {
     /// Starts the Walrus simulator and the supporting servers, then the control planes, then the edges. Each process
     /// gets a configuration file and a log in the `processes` directory.

@@ -166,6 +166,7 @@ impl Standin {
     ///
     /// # Errors
     /// When the folder cannot be made or read, or a listener has no address.
+    #[wcdn_boxed::boxed]
     pub async fn start(options: StandinOptions, shutdown: CancellationToken) -> io::Result<Self> {
         let tasks = TaskTracker::new();
         let (mut identities, mut on_chain) = (Vec::new(), Vec::new());

@@ -61,6 +61,7 @@ enum Round {
 }
 
 /// Starts backups if a destination is configured, and otherwise stops capturing changes for them.
+#[wcdn_boxed::boxed]
 pub async fn start(
     config: &Config,
     store: &Store,
@@ -99,6 +100,7 @@ pub async fn start(
 }
 
 /// Writes the remaining changes to the catalog during a shutdown. Call it after the background jobs have stopped.
+#[wcdn_boxed::boxed]
 pub async fn write_last_segment(config: &Config, store: &Store) {
     let Some(destination) = config.backup.destination.clone() else { return };
     let job = BackupJob {

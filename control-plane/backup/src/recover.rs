@@ -51,6 +51,7 @@ struct Recovery<'a> {
 }
 
 /// Restores the database and the key files, or only checks that it could. Prints each phase to standard error.
+#[wcdn_boxed::boxed]
 pub async fn run(config: &Config, request: &Request) -> Result<Report> {
     let location = Location::of(&config.store)?;
     let credentials = config.backup.credentials_file.as_deref();

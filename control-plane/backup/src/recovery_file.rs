@@ -31,6 +31,7 @@ pub struct RecoveryFile {
     pub(crate) keys: Vec<NamedKey>,
 }
 
+#[wcdn_boxed::boxed]
 impl RecoveryFile {
     /// Generates a new identity.
     pub fn generate(keys: Vec<NamedKey>) -> Self {

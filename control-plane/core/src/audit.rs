@@ -37,6 +37,7 @@ pub struct AuditLog {
     last_seen: LastSeen,
 }
 
+#[wcdn_boxed::boxed]
 impl AuditLog {
     /// The log in this store, as written by a control plane of this number, which nobody else has had.
     pub fn new(

@@ -57,6 +57,7 @@ pub struct BackgroundTasks {
     pub metrics: Arc<Metrics>,
 }
 
+#[wcdn_boxed::boxed]
 impl BackgroundTasks {
     /// Detects unresponsive nodes until `shutdown`. Database writes run concurrently, so a stalled database does not
     /// delay receipts.

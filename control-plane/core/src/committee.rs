@@ -72,6 +72,7 @@ struct CommitteeMetrics {
     epoch_confirmed: Gauge,
 }
 
+#[wcdn_boxed::boxed]
 impl CommitteeTracker {
     /// Starts the refresh tasks on `jobs`: for the epoch if a full node is available, and for the committee if edges
     /// need it. Until a source responds, the epoch follows from the saved schedule.

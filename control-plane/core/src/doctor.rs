@@ -69,6 +69,7 @@ pub struct Deployment<'a> {
     pub planner: &'a RenewalPlanner,
 }
 
+#[wcdn_boxed::boxed]
 impl Doctor {
     pub fn new(config: &Config, tls: Option<&ServerTls>, full_nodes: Option<FullNodePool>) -> Self {
         let connect_timeout = public_urls::TIMEOUT;

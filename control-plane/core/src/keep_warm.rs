@@ -17,6 +17,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(200);
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Applies changed settings, deploys and allowances to the warm set, until the future is dropped.
+#[wcdn_boxed::boxed]
 pub async fn maintain(store: Store, log: Log) {
     let mut heads = log.heads();
     let mut is_failing = false;

@@ -89,6 +89,7 @@ pub struct Attempt<'a> {
     address: Option<IpAddr>,
 }
 
+#[wcdn_boxed::boxed]
 impl Limiter {
     /// Nothing is spent yet.
     ///

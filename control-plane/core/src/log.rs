@@ -123,6 +123,7 @@ pub struct LogLimits {
     pub most: Most,
 }
 
+#[wcdn_boxed::boxed]
 impl Log {
     /// Reads the store and starts the task. It runs until `shutdown`, and then does what waits.
     pub async fn start(

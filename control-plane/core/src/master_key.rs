@@ -55,6 +55,7 @@ pub struct MasterKeyStatus {
     pub unreadable: u64,
 }
 
+#[wcdn_boxed::boxed]
 impl MasterKey {
     /// Reads the key files. Creates the master key if the configuration allows it and nothing is encrypted yet.
     pub async fn open(

@@ -75,6 +75,7 @@ const WAITING: usize = 64;
 /// Claims of edges that wait to be looked at.
 const CLAIMS: usize = 256;
 
+#[wcdn_boxed::boxed]
 impl Monitor {
     /// Starts the tasks; they run until `shutdown`.
     pub fn start(

@@ -44,6 +44,7 @@ impl Default for PendingReads {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl PendingReads {
     /// Returns one chunk of an upload, or its chunk hashes.
     ///
@@ -103,6 +104,7 @@ impl PendingReads {
 ///
 /// # Errors
 /// [`Refusal::StoreFailed`] if the database does not record them.
+#[wcdn_boxed::boxed]
 pub async fn lease(
     s3: &S3Api,
     request: LeasePendingRequest,

@@ -240,6 +240,7 @@ impl UploadPipeline {
     ///
     /// # Errors
     /// The reason for the rejection.
+    #[wcdn_boxed::boxed]
     pub async fn ingest(
         &self,
         spec: &UploadSpec,

@@ -43,6 +43,7 @@ struct DeliveryAttemptLabels {
     result: &'static str,
 }
 
+#[wcdn_boxed::boxed]
 impl WebhookSender {
     /// Starts webhook delivery as a job that runs on one control plane at a time.
     pub fn start(

@@ -76,6 +76,7 @@ pub struct Port {
 ///
 /// # Errors
 /// If the library does not go on.
+#[wcdn_boxed::boxed]
 pub async fn serve(
     services: Arc<Services>,
     port: Port,

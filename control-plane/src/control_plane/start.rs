@@ -100,6 +100,7 @@ const MAX_REOPENED_RECEIPTS: u32 = 16_384;
 ///
 /// # Errors
 /// [`StartError`], before anything is served.
+#[wcdn_boxed::boxed]
 pub async fn start(
     config: Config,
     listeners: Listeners,

@@ -79,6 +79,7 @@ impl ControlPlanes {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl Cluster {
     /// Returns the indexes of the configured control planes.
     pub(crate) fn control_plane_numbers(&self) -> std::ops::Range<usize> {

@@ -25,6 +25,7 @@ struct Write {
     drafts: Vec<AuditDraft>,
 }
 
+#[wcdn_boxed::boxed]
 impl Writer {
     /// One of this name, which nobody else has had.
     pub fn new(name: String) -> Self {

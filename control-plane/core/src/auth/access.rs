@@ -44,6 +44,7 @@ pub struct AccessControl {
 /// Maximum length of a request ID supplied by the client.
 const MAX_REQUEST_ID_LEN: usize = 64;
 
+#[wcdn_boxed::boxed]
 impl AccessControl {
     /// Authenticates the caller and authorizes `operation`.
     ///

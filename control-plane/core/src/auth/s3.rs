@@ -59,6 +59,7 @@ impl fmt::Debug for S3Credentials {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl AccessControl {
     /// Authenticates an S3 request by its signature, and authorizes `operation`. `per_minute` is the rate limit for keys
     /// without their own.

@@ -17,6 +17,7 @@ const MAX_HOSTS_PER_REQUEST: usize = 50;
 const MAX_INACTIVE_HOSTS: u32 = 10_000;
 
 /// Lists the domains of both kinds of site and the custom domains, unless the edge already has this list.
+#[wcdn_boxed::boxed]
 pub async fn list_hosts(
     records: &Records,
     domains: &DomainManager,
@@ -46,6 +47,7 @@ pub async fn list_hosts(
 }
 
 /// Returns certificates with their decrypted private keys.
+#[wcdn_boxed::boxed]
 pub async fn get_certificates(
     records: &Records,
     domains: &DomainManager,
@@ -71,6 +73,7 @@ pub async fn get_certificates(
 }
 
 /// Returns the response to a host's pending challenge, if the token matches.
+#[wcdn_boxed::boxed]
 pub async fn find_challenge(
     records: &Records,
     _domains: &DomainManager,

@@ -55,6 +55,7 @@ const WATCH_POLL_INTERVAL: std::time::Duration = std::time::Duration::from_secs(
 ///
 /// # Errors
 /// [`Refusal::NoFile`], both for a missing file and for another tenant's.
+#[wcdn_boxed::boxed]
 pub async fn find(records: &Records, caller: &Caller, id_or_path: &str) -> Result<File, Refusal> {
     let not_found = || Refusal::NoFile { file: id_or_path.chars().take(200).collect() };
     // Stored text never contains NUL.

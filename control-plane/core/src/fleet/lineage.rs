@@ -47,6 +47,7 @@ pub(crate) fn describe(edges: &[UnrelatedEdge]) -> Option<String> {
     ))
 }
 
+#[wcdn_boxed::boxed]
 impl LineageCheck {
     pub(super) fn new(edge_pepper: &[u8; 32]) -> Self {
         Self { lineage: log_lineage(edge_pepper) }

@@ -29,6 +29,7 @@ pub struct DrainWatcher {
     states: watch::Receiver<DrainStates>,
 }
 
+#[wcdn_boxed::boxed]
 impl RegionDrains {
     /// Loads the drain states, and keeps polling them.
     ///
@@ -67,6 +68,7 @@ impl RegionDrains {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl DrainWatcher {
     /// Returns the region's current state.
     pub fn current(&self) -> edge::RegionDrain {

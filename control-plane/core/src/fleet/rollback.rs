@@ -29,6 +29,7 @@ pub struct RollbackCheck {
     last_epoch_change: Mutex<Option<Instant>>,
 }
 
+#[wcdn_boxed::boxed]
 impl RollbackCheck {
     /// Creates a check that trusts frames signed by `issuers`.
     pub fn new(issuers: IssuerKeys) -> Self {

@@ -83,6 +83,7 @@ pub enum Unanswered {
     Silent,
 }
 
+#[wcdn_boxed::boxed]
 impl Sessions {
     /// So many at once.
     pub fn new(most: usize) -> Self {

@@ -20,6 +20,7 @@ const FIXED_KEY_PREFIX: &str = "fixed";
 const CONFIGURED_KEY_AUTHOR: &str = "configuration";
 
 /// Ensures that an API key exists. Returns the key if this call generated it.
+#[wcdn_boxed::boxed]
 pub async fn ensure_api_key_exists(
     store: &Store,
     secrets: &Secrets,
@@ -58,6 +59,7 @@ pub async fn ensure_api_key_exists(
 
 /// Revokes keys that were removed from `keys.fixed_key_file`. An operator who writes a new key there means to replace
 /// the old one, which may have leaked.
+#[wcdn_boxed::boxed]
 pub async fn revoke_removed_fixed_keys(
     store: &Store,
     log: &Log,

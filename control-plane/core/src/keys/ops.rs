@@ -104,6 +104,7 @@ pub async fn update(
 }
 
 /// The same, of one of these revisions, whichever the request names.
+#[wcdn_boxed::boxed]
 pub async fn update_if(
     records: &Records,
     access: &AccessControl,
@@ -146,6 +147,7 @@ pub async fn rotate(
 }
 
 /// The same, of one of these revisions.
+#[wcdn_boxed::boxed]
 pub async fn rotate_if(
     records: &Records,
     access: &AccessControl,
@@ -188,6 +190,7 @@ pub async fn revoke(
 }
 
 /// The same, of one of these revisions.
+#[wcdn_boxed::boxed]
 pub async fn revoke_if(
     records: &Records,
     access: &AccessControl,
@@ -208,6 +211,7 @@ pub async fn revoke_if(
 }
 
 /// Names of good keys that a key made, and that those made, and so on: they do not end with it, nor with one between.
+#[wcdn_boxed::boxed]
 pub async fn made_by(records: &Records, name: &str) -> Result<Vec<String>, Refusal> {
     let keys = all_made_by(records, name).await?.into_iter();
     Ok(keys.filter(|key| !key.has_ended(now_ms())).map(|key| key.name).collect())

@@ -38,6 +38,7 @@ const MAX_EXCESS_CONNECTIONS: usize = 256;
 /// How long a PROXY header may take.
 const ANNOUNCE: Duration = Duration::from_secs(10);
 
+#[wcdn_boxed::boxed]
 impl ConnectionLimits {
     /// So many connections for each, behind these proxies.
     pub fn new(proxies: Proxies, most: usize) -> Self {

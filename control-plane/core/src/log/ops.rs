@@ -30,6 +30,7 @@ pub async fn tail(
 }
 
 /// Some events after a position, or the oldest that there are; and after which to go on, if there are more.
+#[wcdn_boxed::boxed]
 pub async fn page(
     records: &Records,
     streams: &StreamFactory,
@@ -84,6 +85,7 @@ fn without_hashes(change: &Change) -> Cow<'_, Change> {
 }
 
 /// A position from which the log can be read; the beginning of all means that of the log.
+#[wcdn_boxed::boxed]
 pub async fn reachable(records: &Records, after: Position) -> Result<Position, Refusal> {
     let head = records.store.head().await?;
     let oldest = Position { epoch: head.epoch, seq: records.store.pruned().await? };
@@ -93,6 +95,7 @@ pub async fn reachable(records: &Records, after: Position) -> Result<Position, R
 }
 
 /// The next frames after a position that is below the head.
+#[wcdn_boxed::boxed]
 pub async fn next_frames(records: &Records, after: Position) -> Result<Vec<StoredFrame>, Refusal> {
     let frames = records.store.frames_after(after.seq).await?;
     if frames.is_empty() {

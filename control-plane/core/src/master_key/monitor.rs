@@ -18,6 +18,7 @@ struct Reporter {
 }
 
 /// Checks the key now, and then periodically, because another control plane can start to use a different one.
+#[wcdn_boxed::boxed]
 pub async fn start(
     node: &NodeId,
     master_key: &MasterKey,

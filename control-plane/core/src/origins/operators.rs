@@ -69,6 +69,7 @@ pub struct Difference {
 /// How long a list may take to come.
 const FETCH: Duration = Duration::from_secs(10);
 
+#[wcdn_boxed::boxed]
 impl Lists {
     pub fn new(config: &Config) -> Self {
         let allow_private = config.health.allow_private;

@@ -44,6 +44,7 @@ pub async fn set(
 }
 
 /// The same of one of these revisions, whatever the pool says itself.
+#[wcdn_boxed::boxed]
 pub async fn set_if(
     records: &Records,
     health: &Monitor,

@@ -26,16 +26,19 @@ pub enum AccessChange {
 }
 
 /// Returns a bucket's settings.
+#[wcdn_boxed::boxed]
 pub async fn get(s3: &S3Api, vault: &Vault) -> S3Result<PublicAccess> {
     Ok(s3.records.store.in_time(s3.records.store.public_access(&vault.id)).await?)
 }
 
 /// Returns `AccessDenied` if the bucket's public access block rejects public ACLs.
+#[wcdn_boxed::boxed]
 pub async fn check_public_acl(s3: &S3Api, vault: &Vault) -> S3Result<()> {
     apply(get(s3, vault).await?, AccessChange::Acl { is_public: true }).map(drop)
 }
 
 /// Changes one setting, together with the vault's access.
+#[wcdn_boxed::boxed]
 pub async fn update(
     s3: &S3Api,
     caller: &Caller,

@@ -23,6 +23,7 @@ const RATE_FACTOR: u32 = 60;
 /// A rate limit per address, separate from that of other anonymous requests.
 pub struct ReadLimiter(Limiter);
 
+#[wcdn_boxed::boxed]
 impl ReadLimiter {
     pub fn new(limits: &Limits) -> Self {
         let mut limits = limits.clone();
@@ -38,6 +39,7 @@ impl ReadLimiter {
 }
 
 /// Returns an object's named URL, or `None` if its bucket is not public. The edge enforces blocks, suspensions and caps.
+#[wcdn_boxed::boxed]
 pub async fn edge_url(
     s3: &S3Api,
     view: &FileView,

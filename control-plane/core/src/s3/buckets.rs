@@ -35,6 +35,7 @@ pub struct Bucket {
 ///
 /// # Errors
 /// `NoSuchBucket`, or `AccessDenied` for another tenant's bucket.
+#[wcdn_boxed::boxed]
 pub async fn find(s3: &S3Api, caller: &Caller, bucket: &str) -> S3Result<Vault> {
     let vault = lookup(s3, bucket).await?.ok_or_else(|| not_found(bucket))?;
     // The scopes for deploys do not cover S3.
@@ -52,6 +53,7 @@ pub async fn find(s3: &S3Api, caller: &Caller, bucket: &str) -> S3Result<Vault> 
 }
 
 /// Lists the caller's buckets, sorted by name.
+#[wcdn_boxed::boxed]
 pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
     let store = &s3.records.store;
     let scope = caller.accessible_vaults(store).await?;
@@ -75,6 +77,7 @@ pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
 }
 
 /// Creates a vault that batches small files and renews its storage.
+#[wcdn_boxed::boxed]
 pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) -> S3Result<()> {
     // Clients create a bucket to make sure that it exists, also by its alias and with keys that cannot create vaults.
     check_not_taken(s3, caller, name).await?;
@@ -103,6 +106,7 @@ const RECOVERING_MESSAGE: &str = "the bucket has expired objects that WCDN is tr
 
 /// Deletes a bucket that has no objects, together with its trash and its expired files. Its multipart uploads are removed in the
 /// background.
+#[wcdn_boxed::boxed]
 pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
     let (records, store) = (&s3.records, &s3.records.store);
     loop {
@@ -167,6 +171,7 @@ fn not_empty() -> S3Error {
 }
 
 /// Enables server-side encryption for a bucket's new objects.
+#[wcdn_boxed::boxed]
 pub async fn enable_encryption(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
     if !vault.settings.server_side_encryption {
         let request = admin::UpdateVaultRequest {
@@ -180,12 +185,14 @@ pub async fn enable_encryption(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3
 }
 
 /// Returns a bucket's CORS rules, without authorization. A missing bucket has none.
+#[wcdn_boxed::boxed]
 pub async fn cors_rules(s3: &S3Api, bucket: &str) -> S3Result<Vec<CorsRule>> {
     let Some(vault) = lookup(s3, bucket).await? else { return Ok(Vec::new()) };
     Ok(s3.records.store.in_time(s3.records.store.bucket_cors(&vault.id)).await?)
 }
 
 /// Replaces a bucket's CORS rules. An empty list deletes the configuration.
+#[wcdn_boxed::boxed]
 pub async fn set_cors_rules(
     s3: &S3Api,
     caller: &Caller,

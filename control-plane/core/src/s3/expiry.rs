@@ -32,11 +32,13 @@ const RETRY_DELAY_MS: u64 = 5 * 60_000;
 const PAGE_OBJECTS: u32 = 250;
 
 /// Returns a bucket's rules.
+#[wcdn_boxed::boxed]
 pub async fn rules(s3: &S3Api, vault: &Vault) -> S3Result<Vec<LifecycleRule>> {
     Ok(s3.records.store.in_time(s3.records.store.bucket_lifecycle(&vault.id)).await?)
 }
 
 /// Replaces a bucket's rules, if the caller may also delete its objects. An empty list deletes the configuration.
+#[wcdn_boxed::boxed]
 pub async fn set_rules(
     s3: &S3Api,
     caller: &Caller,

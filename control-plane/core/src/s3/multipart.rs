@@ -37,6 +37,7 @@ const MAX_OPEN_UPLOADS: u64 = 1_000;
 ///
 /// # Errors
 /// The caller may not write this key, or has too many open uploads.
+#[wcdn_boxed::boxed]
 pub async fn create(
     s3: &S3Api,
     caller: &Caller,
@@ -73,6 +74,7 @@ pub async fn create(
 ///
 /// # Errors
 /// `NoSuchUpload`, also if the upload is for another bucket or key, or is hidden from the caller.
+#[wcdn_boxed::boxed]
 pub async fn find_open(
     s3: &S3Api,
     caller: &Caller,
@@ -88,6 +90,7 @@ pub async fn find_open(
 ///
 /// # Errors
 /// `NoSuchUpload`, or `OperationAborted` while the upload is being completed.
+#[wcdn_boxed::boxed]
 pub async fn abort(s3: &S3Api, upload: MultipartUpload) -> S3Result<()> {
     let shared = s3.clone();
     let work = async move {
@@ -103,6 +106,7 @@ pub async fn abort(s3: &S3Api, upload: MultipartUpload) -> S3Result<()> {
 ///
 /// # Errors
 /// `InvalidArgument` if the ID marker cannot be an upload ID.
+#[wcdn_boxed::boxed]
 pub async fn list(
     s3: &S3Api,
     caller: &Caller,

@@ -37,6 +37,7 @@ use crate::{auth::Caller, refusal::Refusal};
 ///
 /// # Errors
 /// `NoSuchKey`, also for an expired object, so that clients upload it again.
+#[wcdn_boxed::boxed]
 pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
     let object = find_for_read(s3, vault, key).await?;
     if object.is_absent() {
@@ -49,12 +50,14 @@ pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
 ///
 /// # Errors
 /// `NoSuchKey`, also for a key that a vault cannot hold.
+#[wcdn_boxed::boxed]
 pub async fn find_for_read(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
     let (store, key) = (&s3.records.store, ObjectKey::parse(key).map_err(|_| not_found())?);
     store.in_time(store.find_object(&vault.id, &key)).await?.ok_or_else(not_found)
 }
 
 /// Rejects a request for a suspended vault's objects. A traffic cap stops only downloads, so that uploads and copies work.
+#[wcdn_boxed::boxed]
 pub async fn check_restriction(s3: &S3Api, vault: &Vault, is_download: bool) -> S3Result<()> {
     let restriction = s3.records.store.in_time(s3.records.store.restriction(vault)).await?;
     let code = match restriction {
@@ -68,6 +71,7 @@ pub async fn check_restriction(s3: &S3Api, vault: &Vault, is_download: bool) -> 
 }
 
 /// Like [`read`], and bills the request and its bytes to the vault.
+#[wcdn_boxed::boxed]
 pub async fn serve(
     s3: &S3Api,
     vault: &Vault,
@@ -86,6 +90,7 @@ pub async fn serve(
 ///
 /// # Errors
 /// The content is blocked or expired, or no source returns its first bytes.
+#[wcdn_boxed::boxed]
 pub async fn read(
     s3: &S3Api,
     object: &Object,
@@ -134,6 +139,7 @@ pub(crate) async fn read_stored(
 }
 
 /// Returns one page of a listing.
+#[wcdn_boxed::boxed]
 pub async fn list(s3: &S3Api, vault: &Vault, query: &ListQuery) -> S3Result<ObjectPage> {
     let store = &s3.records.store;
     Ok(store
@@ -142,6 +148,7 @@ pub async fn list(s3: &S3Api, vault: &Vault, query: &ListQuery) -> S3Result<Obje
 }
 
 /// Replaces an object's tags with these `key=value` file tags.
+#[wcdn_boxed::boxed]
 pub async fn set_tags(
     s3: &S3Api,
     caller: &Caller,
@@ -169,6 +176,7 @@ pub async fn set_tags(
 /// Deletes objects, and returns one result for each. Deleting a missing object succeeds.
 ///
 /// Edges learn of the deletion from the log's background task, so that no request waits for a second commit.
+#[wcdn_boxed::boxed]
 pub async fn delete(
     s3: &S3Api,
     caller: &Caller,

@@ -59,6 +59,7 @@ struct Hashers {
     checksum: Option<ChecksumHasher>,
 }
 
+#[wcdn_boxed::boxed]
 impl Payload {
     pub fn new(
         stream: BoxStream<'static, S3Result<Bytes>>,

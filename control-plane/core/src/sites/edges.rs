@@ -55,6 +55,7 @@ pub(crate) async fn resolve_host(
 ///
 /// # Errors
 /// [`Refusal::Invalid`], and database errors.
+#[wcdn_boxed::boxed]
 pub async fn list_routes(
     records: &Records,
     walrus_sites: &WalrusSites,
@@ -80,6 +81,7 @@ pub async fn list_routes(
 ///
 /// # Errors
 /// [`Refusal::NoDeploy`], and database errors.
+#[wcdn_boxed::boxed]
 pub async fn get_manifest(
     records: &Records,
     sites: &SiteHosting,

@@ -35,6 +35,7 @@ const MAX_NAME_LENGTH: usize = 48;
 /// # Errors
 /// [`Refusal::NoSite`], both for a missing site and for another tenant's; [`Refusal::RoleMissing`] if the caller is a member whose
 /// role is too low.
+#[wcdn_boxed::boxed]
 pub async fn find(records: &Records, caller: &Caller, name: &str) -> Result<Site, Refusal> {
     let not_found = || Refusal::NoSite { site: name.chars().take(100).collect() };
     if check_name(name).is_err() {

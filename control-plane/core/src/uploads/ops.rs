@@ -48,6 +48,7 @@ use crate::{
 const UPLOAD_ID_KDF_CONTEXT: &str = "wcdn 2026 upload token";
 
 /// Receives and stores a file. Rejected uploads are recorded in the audit log.
+#[wcdn_boxed::boxed]
 pub async fn ingest(
     records: &Records,
     intake: &UploadPipeline,
@@ -72,6 +73,7 @@ fn audit_refusal<T>(
     })
 }
 
+#[wcdn_boxed::boxed]
 pub async fn upload_stream(
     records: &Records,
     intake: &UploadPipeline,
@@ -104,6 +106,7 @@ pub fn file_visible_to_uploader(view: &FileView, caller: &Caller, file: &File) -
 ///
 /// # Errors
 /// The database failed.
+#[wcdn_boxed::boxed]
 pub async fn with_storage_warning(
     records: &Records,
     publishing: &Publishing,
@@ -159,6 +162,7 @@ async fn file_of_finished_upload(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`] if the file is being deleted, was deleted, trashed, renamed or moved, has another current version, or is not stored.
+#[wcdn_boxed::boxed]
 pub async fn check_file_is_current(
     records: &Records,
     caller: &Caller,

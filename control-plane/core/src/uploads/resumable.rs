@@ -73,6 +73,7 @@ pub struct UploadWriter {
 /// Interval between progress checkpoints. Each one also renews the write lease.
 const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(2);
 
+#[wcdn_boxed::boxed]
 impl UploadPipeline {
     /// Creates an upload. Returns `None` if the ID already exists.
     ///
@@ -210,6 +211,7 @@ impl UploadPipeline {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl UploadWriter {
     /// Returns the upload's current state.
     pub fn upload_state(&self) -> &Upload {

@@ -78,6 +78,7 @@ impl From<io::Error> for SpoolError {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl Spool {
     /// Generates an unguessable entry name that contains no user input. Names sort by time.
     pub(crate) fn new_entry_name() -> String {

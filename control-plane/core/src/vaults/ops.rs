@@ -47,6 +47,7 @@ const MAX_BATCH_DELAY_S: u32 = 3600;
 /// # Errors
 /// [`Refusal::NoVault`], both for a missing vault and for another tenant's; [`Refusal::RoleMissing`] if the caller is a
 /// member whose role is too low.
+#[wcdn_boxed::boxed]
 pub async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Vault, Refusal> {
     let not_found = || Refusal::NoVault { vault: id_or_name.chars().take(100).collect() };
     // Stored text never contains NUL.

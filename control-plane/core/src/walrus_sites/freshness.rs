@@ -46,6 +46,7 @@ struct Batch {
     result: watch::Sender<Option<Arc<Snapshot>>>,
 }
 
+#[wcdn_boxed::boxed]
 impl WalrusSites {
     /// Compares the version that an edge serves with the chain.
     ///

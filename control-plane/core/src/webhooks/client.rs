@@ -82,6 +82,7 @@ const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 /// Maximum number of response body bytes to keep.
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
+#[wcdn_boxed::boxed]
 impl OutboundClient {
     pub fn new(config: &Outgoing) -> Self {
         let allow_private = config.allow_private;

@@ -20,6 +20,7 @@ use super::{
 #[derive(Clone)]
 pub struct OperatorApi(CallTimeoutMiddleware<Gate<OperatorReflection>>);
 
+#[wcdn_boxed::boxed]
 impl OperatorApi {
     pub fn new(services: &Arc<Services>) -> Self {
         let gate = Gate::new(Arc::clone(services), OperatorReflection::default());

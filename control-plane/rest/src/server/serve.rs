@@ -94,6 +94,7 @@ const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Serves until `refuse`, then finishes what runs, unless its connection is cut before.
+#[wcdn_boxed::boxed]
 pub async fn serve(
     services: Arc<Services>,
     listener: TcpListener,
@@ -113,6 +114,7 @@ pub async fn serve(
 }
 
 /// Serves another API with the connection limits, timeouts and TLS of the REST port.
+#[wcdn_boxed::boxed]
 pub async fn serve_router(
     services: Arc<Services>,
     listener: TcpListener,

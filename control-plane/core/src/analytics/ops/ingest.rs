@@ -39,6 +39,7 @@ const MAX_CLOCK_AHEAD_MS: u64 = 60_000;
 const MAX_RECORD_AGE_MS: u64 = 31 * 86_400_000;
 
 /// Stores the records of a traffic report that were not received before.
+#[wcdn_boxed::boxed]
 pub async fn ingest_report(
     records: &Records,
     request: edge::ReportTrafficRequest,

@@ -17,6 +17,7 @@ use crate::{records::Records, refusal::Refusal};
 ///
 /// # Errors
 /// [`Refusal::NoCopy`] if no mapping is known.
+#[wcdn_boxed::boxed]
 pub async fn find_alias(
     records: &Records,
     request: edge::FindCopyRequest,

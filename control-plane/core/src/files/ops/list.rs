@@ -44,6 +44,7 @@ pub async fn list(
 }
 
 /// Returns a page of the files directly under the request's prefix, and the subfolders on that page.
+#[wcdn_boxed::boxed]
 pub async fn list_folder(
     records: &Records,
     view: &FileView,

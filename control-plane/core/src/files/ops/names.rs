@@ -50,6 +50,7 @@ pub(crate) async fn notify_edges(
 ///
 /// # Errors
 /// [`Refusal::Invalid`], and database errors. An unknown name is not an error; it resolves to nothing.
+#[wcdn_boxed::boxed]
 pub async fn lookup_names(
     records: &Records,
     walrus_sites: &WalrusSites,

@@ -41,6 +41,7 @@ pub struct CordonWatcher {
 /// Polling interval for cordons set by other control planes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+#[wcdn_boxed::boxed]
 impl Cordons {
     /// Loads the cordons, and keeps polling them if the database is shared.
     ///
@@ -123,6 +124,7 @@ impl Cordons {
     }
 }
 
+#[wcdn_boxed::boxed]
 impl CordonWatcher {
     /// Returns the node's current cordon state on the first call, then waits for each change.
     ///

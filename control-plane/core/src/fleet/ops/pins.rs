@@ -77,6 +77,7 @@ pub async fn list(
 }
 
 /// One pin.
+#[wcdn_boxed::boxed]
 pub async fn get(
     records: &Records,
     nodes: &Nodes,

@@ -146,6 +146,7 @@ impl PurchaseLimits {
 }
 
 /// Adds a warning to a file that was uploaded to `vault`, if it exceeds a limit. `epochs` is the upload's own term, or 0.
+#[wcdn_boxed::boxed]
 pub async fn warn_if_unstorable(
     publishing: &Publishing,
     vault: &Vault,
@@ -166,6 +167,7 @@ pub async fn warn_if_unstorable(
 }
 
 /// Returns the warning for an S3 object that exceeds a limit. Small objects are not checked, which saves them a database query.
+#[wcdn_boxed::boxed]
 pub async fn unstorable_object_warning(
     publishing: &Publishing,
     vault: &Vault,

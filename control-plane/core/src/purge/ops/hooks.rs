@@ -125,6 +125,7 @@ pub struct HookCall<'a> {
 ///
 /// # Errors
 /// Why not, as the caller is told: nothing of a hook whose token they do not know.
+#[wcdn_boxed::boxed]
 pub async fn recognise<'a>(
     records: &'a Records,
     access: &'a AccessControl,
@@ -217,6 +218,7 @@ fn attempt(access: &AccessControl, address: Option<IpAddr>) -> Result<Attempt<'_
     access.limiter.attempt(address).map_err(|wait| Refusal::TooManyFailures { wait })
 }
 
+#[wcdn_boxed::boxed]
 impl HookCall<'_> {
     /// Does what it asks for.
     ///

@@ -40,6 +40,7 @@ const ACQUIRE_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// The request is invalid, a condition does not hold, or the object is rejected. The upload stays open.
+#[wcdn_boxed::boxed]
 pub async fn complete(
     s3: &S3Api,
     caller: &Caller,
@@ -85,6 +86,7 @@ pub async fn complete(
 }
 
 /// Returns the size of the object that a request would create, or `None` if the request is invalid or the parts cannot be read.
+#[wcdn_boxed::boxed]
 pub async fn expected_size(
     s3: &S3Api,
     vault: &Vault,

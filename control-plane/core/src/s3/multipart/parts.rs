@@ -31,6 +31,7 @@ pub const MAX_PARTS: u32 = 10_000;
 /// # Errors
 /// The payload is invalid, the object would exceed a limit, the spool is full, or the upload is no longer open. An earlier
 /// part with this number is then kept.
+#[wcdn_boxed::boxed]
 pub async fn upload_part(
     s3: &S3Api,
     caller: &Caller,
@@ -98,6 +99,7 @@ async fn receive_part(
 ///
 /// # Errors
 /// As for [`upload_part`], or the source cannot be read.
+#[wcdn_boxed::boxed]
 pub async fn copy_part(
     s3: &S3Api,
     caller: &Caller,
@@ -123,6 +125,7 @@ pub async fn copy_part(
 ///
 /// # Errors
 /// The database failed.
+#[wcdn_boxed::boxed]
 pub async fn list_parts(
     s3: &S3Api,
     vault: &Vault,

@@ -42,6 +42,7 @@ pub async fn check_copy(s3: &S3Api, caller: &Caller, from: &Vault, to: &Vault) -
     clippy::too_many_arguments,
     reason = "mirrors `put`, with a source in place of the payload"
 )]
+#[wcdn_boxed::boxed]
 pub async fn copy(
     s3: &S3Api,
     caller: &Caller,

@@ -59,6 +59,7 @@ pub fn check_upload(
 }
 
 /// Receives an object. Returns once it is durable and visible to reads.
+#[wcdn_boxed::boxed]
 pub async fn put(
     s3: &S3Api,
     caller: &Caller,

@@ -34,6 +34,7 @@ pub struct ResumableUploadParams {
 ///
 /// # Errors
 /// The upload could never be accepted as a file.
+#[wcdn_boxed::boxed]
 pub async fn start_upload(
     records: &Records,
     intake: &UploadPipeline,
@@ -78,6 +79,7 @@ pub async fn start_upload(
 ///
 /// # Errors
 /// The reason for the failure. Received bytes are kept unless the whole upload is rejected.
+#[wcdn_boxed::boxed]
 pub async fn append_part(
     records: &Records,
     caller: &Caller,
@@ -100,6 +102,7 @@ pub async fn append_part(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`], both for a missing upload and for another key's.
+#[wcdn_boxed::boxed]
 pub async fn get_upload(
     records: &Records,
     intake: &UploadPipeline,
@@ -123,6 +126,7 @@ pub async fn get_upload(
 ///
 /// # Errors
 /// A part is missing or incomplete, or the file is rejected.
+#[wcdn_boxed::boxed]
 pub async fn concatenate(
     records: &Records,
     intake: &UploadPipeline,
@@ -233,6 +237,7 @@ async fn join_parts(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`].
+#[wcdn_boxed::boxed]
 pub async fn terminate_upload(
     intake: &UploadPipeline,
     caller: &Caller,

@@ -30,6 +30,7 @@ enum ServingProgress {
 
 /// Returns once every file can be fetched from every edge by ID and by name, or as soon as one file has failed. The caller sets the
 /// deadline; the future is safe to cancel.
+#[wcdn_boxed::boxed]
 pub async fn until_served(
     records: &Records,
     nodes: &Nodes,

@@ -6,6 +6,7 @@ use wcdn_store::{StoreError, files::model::ReceivedBlob, vaults::model::VaultId}
 
 use super::{Spool, SpoolBackend, SpoolError, identity, run_blocking};
 
+#[wcdn_boxed::boxed]
 impl Spool {
     /// Marks the uploads that are missing from `uploads.spool_dir` as lost, unless the publishing job can look for them on Walrus.
     /// Returns the number of failed files.

@@ -17,6 +17,7 @@ use super::{
     shared::SharedDirectory,
 };
 
+#[wcdn_boxed::boxed]
 impl Spool {
     /// Opens the spool of a store. Must be called before any upload starts.
     ///

@@ -23,6 +23,7 @@ const READ_QUEUE: OwnerKey = OwnerKey(1);
 ///
 /// # Errors
 /// [`Refusal::Invalid`], and database errors.
+#[wcdn_boxed::boxed]
 pub async fn list_records(
     records: &Records,
     request: edge::ListReplicaRecordsRequest,

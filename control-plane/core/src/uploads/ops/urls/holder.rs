@@ -38,6 +38,7 @@ pub struct UrlHolder {
     spec: UploadSpec,
 }
 
+#[wcdn_boxed::boxed]
 impl UrlHolder {
     /// Authenticates a request by the token in its URL.
     ///
