@@ -220,7 +220,7 @@ impl CommitteeTracker {
     /// Applies the epoch of a snapshot. A committee file has none.
     async fn apply_epoch(&self, snapshot: &CommitteeSnapshot, store: &Store) {
         let CommitteeSnapshot { epoch, ends_at_ms, epoch_ms, .. } = *snapshot;
-        self.report_epoch(EpochReport::FullNode { epoch, ends_at_ms, epoch_ms });
+        self.report_epoch(EpochReport::FullNode { epoch, ends_at_ms, epoch_ms }, now_ms());
         let is_behind = self.epoch().is_some_and(|estimate| (1..estimate).contains(&epoch));
         if is_behind {
             self.read_epoch_from_fallbacks(store).await;

@@ -1,6 +1,6 @@
 //! The current Walrus epoch: reported by the full node, extrapolated without it, and corrected by storage nodes and publishers.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use prost::Message as _;
 use wcdn_store::{
@@ -16,8 +16,8 @@ use super::CommitteeTracker;
 pub(crate) enum EpochReport {
     /// The state of the chain. The end is unknown during an epoch change.
     FullNode { epoch: u32, ends_at_ms: Option<u64>, epoch_ms: u64 },
-    /// The epoch that storage nodes with more than half of the shards have reached, and the start of that query.
-    StorageNodes { epoch: u32, queried_at_ms: u64 },
+    /// The epoch that storage nodes with more than half of the shards have reached.
+    StorageNodes(u32),
     /// The epoch from which a publisher has just bought storage.
     Purchase(u32),
     /// An upper bound: a publisher found that existing storage covers a term from this epoch.
@@ -72,12 +72,17 @@ impl CommitteeTracker {
         Some(reported.or(self.shared.network.map(public_epoch_ms))?.div_ceil(1_000))
     }
 
-    /// Updates the clock from a source.
-    pub(crate) fn report_epoch(&self, report: EpochReport) {
+    /// Updates the clock from the response to a request that started at `requested_at_ms`.
+    pub(crate) fn report_epoch(&self, report: EpochReport, requested_at_ms: u64) {
         let known_epoch_ms = self.shared.network.map(public_epoch_ms);
         self.shared.clock.send_if_modified(|clock| {
             let before = *clock;
-            *clock = apply_report(before, report, known_epoch_ms, now_ms()).or(before);
+            let now_ms = now_ms();
+            if before.is_some_and(|it| predates_epoch_change(&it, report, requested_at_ms..now_ms))
+            {
+                return false;
+            }
+            *clock = apply_report(before, report, known_epoch_ms, now_ms).or(before);
             *clock != before
         });
     }
@@ -87,9 +92,9 @@ impl CommitteeTracker {
         if let Err(error) = self.adopt_saved_clock(store).await {
             tracing::warn!(%error, "cannot read the saved Walrus epoch");
         }
-        let queried_at_ms = now_ms();
+        let requested_at_ms = now_ms();
         if let Some(epoch) = self.shared.status_client.epoch().await {
-            self.report_epoch(EpochReport::StorageNodes { epoch, queried_at_ms });
+            self.report_epoch(EpochReport::StorageNodes(epoch), requested_at_ms);
         }
     }
 
@@ -157,6 +162,19 @@ fn differs_materially(saved: &EpochClock, clock: &EpochClock) -> bool {
         || saved.confirmed_at_ms.abs_diff(clock.confirmed_at_ms) > SAVE_TOLERANCE_MS
 }
 
+/// Checks whether the reported epoch ended while the request was in flight. Such a report would set the schedule back.
+fn predates_epoch_change(clock: &EpochClock, report: EpochReport, request_ms: Range<u64>) -> bool {
+    match report {
+        // It includes the end of its epoch, which shows whether it is stale.
+        EpochReport::FullNode { .. } => false,
+        EpochReport::StorageNodes(epoch)
+        | EpochReport::Purchase(epoch)
+        | EpochReport::ExistingStorage(epoch) => {
+            (clock.estimate(request_ms.start)..clock.estimate(request_ms.end)).contains(&epoch)
+        }
+    }
+}
+
 /// Returns the clock after a report, or `None` if the report is ignored.
 ///
 /// `known_epoch_ms` is the epoch length of a public network. On another network, only a full node can start the clock: a
@@ -172,7 +190,7 @@ fn apply_report(
     };
     match report {
         EpochReport::FullNode { epoch: 0, .. }
-        | EpochReport::StorageNodes { epoch: 0, .. }
+        | EpochReport::StorageNodes(0)
         | EpochReport::Purchase(0) => None,
         EpochReport::FullNode { epoch, ends_at_ms, epoch_ms } => {
             // An epoch whose change is in progress has only just begun. Keeping its first end exposes a full node that is stuck there.
@@ -186,12 +204,8 @@ fn apply_report(
             let is_stale = reported.is_overdue(now_ms) && clock.is_some_and(|it| it.epoch >= epoch);
             (!is_stale).then_some(reported)
         }
-        EpochReport::StorageNodes { epoch, queried_at_ms } => {
+        EpochReport::StorageNodes(epoch) => {
             let clock = or_started_at(epoch)?;
-            // A response from before an epoch change says nothing about that change. It would set the schedule back.
-            if (clock.estimate(queried_at_ms)..clock.estimate(now_ms)).contains(&epoch) {
-                return None;
-            }
             // Nodes that are more than one epoch behind the schedule must not postpone renewals.
             let is_stale =
                 epoch < clock.confirmed_epoch || epoch.saturating_add(1) < clock.estimate(now_ms);
@@ -238,29 +252,33 @@ mod tests {
         (clock.estimate(now_ms), clock.confirmed_epoch, clock.confirmed_at_ms / DAY_MS)
     }
 
-    fn nodes_on(day: u64, epoch: u32) -> EpochReport {
-        EpochReport::StorageNodes { epoch, queried_at_ms: day * DAY_MS }
-    }
-
     #[test]
     fn a_response_that_was_delayed_past_an_epoch_change_does_not_undo_it() {
-        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(99, 34))]), (35, 34, 90));
-        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(99, 35))]), (35, 35, 101));
-        // A later query shows that the change really is late.
-        assert_eq!(after(&[(90, CHAIN), (101, nodes_on(101, 34))]), (34, 34, 101));
+        let clock = apply_report(None, CHAIN, None, 90 * DAY_MS).unwrap();
+        let is_ignored = |report, requested_on: u64| {
+            predates_epoch_change(&clock, report, requested_on * DAY_MS..101 * DAY_MS)
+        };
+        for report in
+            [EpochReport::StorageNodes, EpochReport::Purchase, EpochReport::ExistingStorage]
+        {
+            assert!(is_ignored(report(34), 99));
+            assert!(!is_ignored(report(35), 99));
+            // A later request shows that the change really is late.
+            assert!(!is_ignored(report(34), 101));
+        }
     }
 
     #[test]
     fn a_frozen_full_node_neither_stops_the_clock_nor_confirms_it() {
         assert_eq!(after(&[(90, CHAIN), (130, CHAIN)]), (37, 34, 90));
         assert_eq!(after(&[(130, CHAIN)]), (37, 34, 100));
-        let corrected = [(90, CHAIN), (130, nodes_on(130, 37)), (131, CHAIN)];
+        let corrected = [(90, CHAIN), (130, EpochReport::StorageNodes(37)), (131, CHAIN)];
         assert_eq!(after(&corrected), (37, 37, 130));
     }
 
     #[test]
     fn storage_nodes_confirm_the_epoch_unless_they_are_far_behind() {
-        let nodes = |epoch| after(&[(90, CHAIN), (130, nodes_on(130, epoch))]);
+        let nodes = |epoch| after(&[(90, CHAIN), (130, EpochReport::StorageNodes(epoch))]);
         assert_eq!([34, 36, 39].map(nodes), [(37, 34, 90), (36, 36, 130), (39, 39, 130)]);
     }
 

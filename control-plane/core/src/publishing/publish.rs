@@ -131,6 +131,7 @@ impl PublishingLeader {
         let PublisherCandidate { name, .. } = publisher;
         let (shared, started, request_timeout) =
             (&*self.shared, Instant::now(), self.publish_timeout(upload.length));
+        let requested_at_ms = wcdn_store::now_ms();
         let result =
             timeout(request_timeout, Box::pin(self.send_to_publisher(publisher, upload, is_retry)))
                 .await;
@@ -144,11 +145,12 @@ impl PublishingLeader {
                 let is_reused = is_reused_purchase(cost, estimate);
                 // Only a new purchase ends exactly one term after the current epoch.
                 let epoch = certificate.end_epoch.saturating_sub(upload.epochs);
-                shared.committees.report_epoch(if is_reused {
+                let report = if is_reused {
                     EpochReport::ExistingStorage(epoch)
                 } else {
                     EpochReport::Purchase(epoch)
-                });
+                };
+                shared.committees.report_epoch(report, requested_at_ms);
                 if !(is_retry && is_reused) {
                     let before = shared.price.lock().observed;
                     shared.price.lock().record_purchase(cost, encoded, upload.epochs);
