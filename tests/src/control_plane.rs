@@ -209,6 +209,22 @@ impl ControlPlaneProcess {
         signal.send(self.pid());
     }
 
+    /// Sends `SIGSTOP`, and waits until every thread has stopped. On a busy host, they keep running for a while.
+    ///
+    /// # Panics
+    /// If the process has exited.
+    pub async fn suspend(&self) {
+        self.signal(Signal::Stop);
+        let threads = format!("/proc/{}/task", self.pid());
+        eventually("every thread has stopped", async || {
+            let threads = std::fs::read_dir(&threads).expect("the process is running").flatten();
+            threads
+                .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok())
+                .all(|stat| stat.contains(") T "))
+        })
+        .await;
+    }
+
     /// Returns the process ID.
     ///
     /// # Panics

@@ -150,7 +150,9 @@ impl Deployment {
     /// Jumps to a later time, which must not be in the first hour of an epoch: the control plane then allows for a late change.
     pub(super) async fn advance(&mut self, time: u64, conditions: Conditions) {
         // While the process is suspended, it cannot see the new time with the old chain, or the reverse.
-        self.signal(Signal::Stop);
+        self.process.as_ref().unwrap().suspend().await;
+        // The jump can interrupt a round or its requests. The model skips an idle epoch, so it needs an undisturbed round.
+        self.needs_round |= time / EPOCH != self.now() / EPOCH;
         if conditions != self.conditions {
             conditions.apply(self.conditions, &self.fleet).await;
             self.conditions = conditions;
