@@ -139,7 +139,6 @@ fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
         let name = MATCHED.name();
         let what = format!("requests per CPU-second, edge relative to {name}");
         figures.at_least(what, efficiency(edge) / efficiency(matched), MIN_EFFICIENCY, Unit::Times);
-        figures.key_result(KeyResult::Misses);
         let all = ran.iter().map(summary).collect::<Vec<_>>().join(", ");
         figures.detail(format!("relative to {name}, which also coalesces misses: {all}"));
 
@@ -151,6 +150,7 @@ fn figures(runs: Vec<(Target, Vec<Cold>)>) -> anyhow::Result<Figures> {
     if let Some(best) = peers.max_by(|a, b| efficiency(&a.1).total_cmp(&efficiency(&b.1))) {
         let what = "requests per CPU-second, edge relative to the best peer";
         figures.at_least(what, efficiency(edge) / efficiency(&best.1), MIN_EFFICIENCY, Unit::Times);
+        figures.key_result(KeyResult::Misses);
         figures.detail(summary(best));
     }
     let mut foreign = 0.0_f64;
