@@ -37,6 +37,10 @@ fn testing_one_crate_reuses_the_workspace_build() {
         if name == "wcdn-bench" {
             continue;
         }
+        // A procedural macro's dependencies are built for the host, where the hack would change other crates' features.
+        if name == "wcdn-boxed" {
+            continue;
+        }
         let alone = compiled(&["--package", name, WITH_TESTS]);
         // A crate cannot enable a feature of its own, so wcdn-dev itself is compiled again.
         let rebuilt: Vec<_> = alone.difference(&workspace).filter(|it| it.0 != *member).collect();
