@@ -67,7 +67,7 @@ impl ControlPlane {
         ))
     }
 
-    /// What calls need in `x-api-key`.
+    /// The API key to send in `x-api-key`.
     pub(crate) fn key(&self) -> &'static str {
         API_KEY
     }

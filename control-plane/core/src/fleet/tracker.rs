@@ -189,7 +189,7 @@ impl Tracker {
         for node in nodes {
             let Some(ago) = node.heard_ago else { continue };
             let who = NodeRegistration::unnamed(node.node, node.region, node.is_strict, node.lease);
-            // What it claims beyond the log does not count; what it had before it forgot does not, either.
+            // Ignore positions beyond the log, and positions that the edge has since lost.
             let applied = node.applied.min(node.settled);
             self.confirmed(who, applied, now.checked_sub(ago).unwrap_or(now), now);
         }

@@ -111,8 +111,8 @@ impl Peers {
         if is_stranger {
             table.make_room(self.max_peers / 4, true);
         }
-        // Strangers get their quarter even if members fill the table, because every joining node
-        // starts as a stranger.
+        // Unknown senders get their quarter even if members fill the table, because a joining node
+        // is unknown at first.
         table.make_room(self.max_peers, false);
         table.by_loopback.insert(peer.loopback, remote);
         table.by_remote.insert(remote, peer.clone());
@@ -128,7 +128,8 @@ impl Peers {
 }
 
 impl Table {
-    /// Forgets whoever was not used for longest, if there are too many, of strangers or of all.
+    /// Evicts the least recently used peer if there are `most` already. With `of_strangers`, only
+    /// peers known solely from inbound traffic count.
     fn make_room(&mut self, most: usize, of_strangers: bool) {
         let suits = |peer: &&Arc<Peer>| !of_strangers || peer.is_stranger();
         if self.by_remote.values().filter(suits).count() < most {
