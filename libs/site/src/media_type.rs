@@ -69,6 +69,30 @@ const GENERIC: [&str; 9] = [
     "application/x-www-form-urlencoded",
 ];
 
+/// Frequent types in normalized form. They need no allocation per file, and no reference count per response.
+const COMMON: [&str; 20] = [
+    "application/json",
+    "application/octet-stream",
+    "application/pdf",
+    "application/wasm",
+    "audio/mpeg",
+    "font/woff2",
+    "image/avif",
+    "image/gif",
+    "image/jpeg",
+    "image/png",
+    "image/svg+xml",
+    "image/webp",
+    "text/css; charset=utf-8",
+    "text/html; charset=utf-8",
+    "text/javascript; charset=utf-8",
+    "text/plain; charset=utf-8",
+    "video/iso.segment",
+    "video/mp2t",
+    "video/mp4",
+    "video/webm",
+];
+
 impl MediaType {
     /// Bytes of no known kind.
     pub const OCTET_STREAM: Self =
@@ -101,6 +125,9 @@ impl MediaType {
         // Written anew it may be a character longer, and it must be believed again where it is kept.
         if value.len() > MAX_DECLARED {
             return None;
+        }
+        if let Some(common) = COMMON.into_iter().find(|common| *common == value) {
+            return Some(Self::known(common));
         }
         let active = is_active(&value);
         Some(Self { value: HeaderValue::try_from(value).ok()?, active })

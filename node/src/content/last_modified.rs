@@ -2,6 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use bytes::Bytes;
 use http::HeaderValue;
 
 /// The last second that an HTTP date can express, at the end of the year 9999.
@@ -26,6 +27,15 @@ impl LastModified {
     /// Converts a protobuf field, in which 0 means that there is no date.
     pub(crate) fn from_wire(seconds: u64) -> Option<Self> {
         (seconds > 0).then(|| Self::new(seconds))
+    }
+
+    /// Moves the date and `etag` into one buffer, which halves their allocations and the reference counts that a response touches.
+    pub(crate) fn share_buffer_with(&mut self, etag: &mut HeaderValue) {
+        let mut buffer = Bytes::from([etag.as_bytes(), self.header.as_bytes()].concat());
+        for header in [etag, &mut self.header] {
+            let text = buffer.split_to(header.len());
+            *header = HeaderValue::from_maybe_shared(text).expect("the text is from a header");
+        }
     }
 
     /// Returns the date in Unix seconds.

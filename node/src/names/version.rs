@@ -310,7 +310,10 @@ impl FileVersion {
             if self.etag_suffix != 0 {
                 etag = etag::with_metadata_suffix(&etag, self.etag_suffix);
             }
-            let last_modified = LastModified::from_wire(self.last_modified_s.into());
+            let mut last_modified = LastModified::from_wire(self.last_modified_s.into());
+            if let Some(date) = &mut last_modified {
+                date.share_buffer_with(&mut etag);
+            }
             Box::new(Validators { etag, last_modified })
         })
     }

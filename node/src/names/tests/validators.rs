@@ -30,6 +30,7 @@ fn validators_survive_the_encoding_for_peers_and_checkpoints() {
     let version = FileVersion::with_details(Some(&named_file(9)), &sent).unwrap();
     assert_eq!(version.etag().to_str().unwrap(), format!("\"{}.000000ab\"", content(1)));
     assert_eq!(version.last_modified().unwrap().seconds(), 7);
+    assert_eq!(version.last_modified().unwrap().header(), "Thu, 01 Jan 1970 00:00:07 GMT");
     let decoded = Name::from_wire(&version.to_wire(key("a"))).unwrap();
     assert_eq!(FileVersion::from_target(&decoded.leads_to.unwrap()), Some(version));
 }
