@@ -110,6 +110,15 @@ impl Store {
         self.lookup(|index| Some(index.entries(&(fingerprint..=fingerprint)).first()?.offset()))
     }
 
+    /// Returns the length of the key's record, if it has only one and that starts at offset 0.
+    pub fn single_record_length(&self, key: Key) -> Option<u64> {
+        let fingerprint = index::fingerprint(key)?;
+        self.lookup(|index| match index.entries(&(fingerprint..=fingerprint)) {
+            [only] if only.offset() == 0 => Some(only.end()),
+            _ => None,
+        })
+    }
+
     /// Returns the end of the record that [`Store::read`] would use for this offset.
     pub fn record_end(&self, key: Key, offset: u64) -> Option<u64> {
         let entry = self.lookup(|index| index.find(key, &(offset..offset)).copied())?;

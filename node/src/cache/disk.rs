@@ -3,12 +3,14 @@
 //! Content is stored by object and byte offset, so a change of `fetch.slice` or `cache.memory` selects the same bytes.
 //! Every failure is a cache miss.
 
+mod inline_reads;
 mod metadata;
 pub(crate) mod metrics;
 pub(crate) mod object;
 mod policy;
 mod popularity;
 mod recent_writes;
+mod single_record;
 pub(crate) mod stream;
 mod variants;
 
@@ -19,8 +21,11 @@ use futures_util::StreamExt as _;
 use wcdn_disk::{Body, Chunk, Stats, Store, Write, WriteError};
 use wcdn_types::{BlobId, ContentId, Position};
 
-pub(crate) use self::{metadata::Stored, object::Object};
-use self::{policy::LogPolicy, popularity::Popularity, recent_writes::RecentWrites};
+pub(crate) use self::{inline_reads::InlineRead, metadata::Stored, object::Object};
+use self::{
+    inline_reads::InlineReads, policy::LogPolicy, popularity::Popularity,
+    recent_writes::RecentWrites,
+};
 use crate::{
     config,
     entry::{
@@ -37,6 +42,7 @@ pub(crate) struct DiskTier {
     log: Arc<Log>,
     popularity: Popularity,
     read_ahead: Budget,
+    pub(super) inline_reads: InlineReads,
     recent_writes: RecentWrites,
 }
 
@@ -71,8 +77,16 @@ impl DiskTier {
         let store = Store::open(settings, Arc::new(LogPolicy(Arc::clone(log))))?;
         let popularity = Popularity::new(config.memory.bytes());
         let read_ahead = Budget::new(config.memory.bytes() / 100 * READ_AHEAD_PERCENT);
+        let inline_reads = InlineReads::new(disk.timeout.duration());
         let recent_writes = RecentWrites::new();
-        let tier = Self { store, log: Arc::clone(log), popularity, read_ahead, recent_writes };
+        let tier = Self {
+            store,
+            log: Arc::clone(log),
+            popularity,
+            read_ahead,
+            inline_reads,
+            recent_writes,
+        };
         // The saved state can be ahead of the disk's checkpoint, and those events are not replayed.
         if log.removed.epoch() > 0 {
             tier.apply_removals(log.removed.export());

@@ -51,21 +51,24 @@ impl Cache {
 
     async fn restore_variants(&self, key: Key, source: &Entry) {
         let Some((disk, object)) = self.disk().zip(source_object(key)) else { return };
-        let restore = |coding| self.restore_variant(disk, object.variant(coding), source, coding);
-        join_all(Coding::ALL.map(restore)).await;
+        // Filtering first avoids allocating large futures for the many entries without variants.
+        let mut restores = Vec::new();
+        for coding in Coding::ALL {
+            let best = object.variant(coding);
+            if disk.contains_any(best) || disk.contains_any(best.provisional()) {
+                restores.push(self.restore_variant(disk, best, source, coding));
+            }
+        }
+        join_all(restores).await;
     }
 
     async fn restore_variant(&self, disk: &DiskTier, best: Object, source: &Entry, coding: Coding) {
-        let candidates = [best, best.provisional()];
-        if !candidates.iter().any(|object| disk.contains_any(*object)) {
-            return;
-        }
         let slot = source.variant_slot(coding);
         if !slot.claim() {
             return;
         }
         let mut claim = Claim { slot, is_final: false };
-        for object in candidates {
+        for object in [best, best.provisional()] {
             let Some(stored) = disk.load(object, None, |bytes| self.reserve(bytes)).await else {
                 continue;
             };

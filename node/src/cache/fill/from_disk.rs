@@ -2,11 +2,45 @@
 
 use std::{ops::Range, sync::Arc};
 
-use super::{Shared, assemble::Stop, request::FillRequest, task::Task};
+use wcdn_types::BlobId;
+
+use super::{Fills, Shared, assemble::Stop, metrics::FillResult, request::FillRequest, task::Task};
 use crate::{
-    cache::disk::{DiskTier, Object},
+    cache::disk::{DiskTier, InlineRead, Object},
     entry::{self, Entry, Key, Part, Record},
+    event_log::metrics::Tier,
 };
+
+impl Fills {
+    /// Claims a blob for [`Self::load_inline`], if it is one disk record of at most `max_length` bytes. Does no I/O.
+    ///
+    /// Concurrent requests get no claim and share a fill, so at most two reads of a blob run at once.
+    pub(crate) fn claim_inline_read(&self, id: BlobId, max_length: u64) -> Option<InlineRead<'_>> {
+        let disk = self.shared.cache.disk()?;
+        let length = disk.single_record_length(Object::blob(id))?;
+        if length == 0 || length > max_length.min(self.whole()) {
+            return None;
+        }
+        disk.inline_reads.claim(id, length)
+    }
+
+    /// Loads a small blob from disk into memory, without the task and channels of a fill. Cancel safe.
+    ///
+    /// After a failure, keep the claim while joining a fill, so that the fill does not wait for a hung disk again.
+    pub(crate) async fn load_inline(&self, read: &InlineRead<'_>) -> Option<Arc<Entry>> {
+        let Shared { cache, arriving, metrics, .. } = &*self.shared;
+        let disk = cache.disk()?;
+        let cost = entry::cost(read.length);
+        let _share = arriving.reserve_fairly(cost)?;
+        let memory = cache.reserve_by_size(cost)?;
+        let object = Object::blob(read.id);
+        let entry = Arc::new(disk.load_single_record(object, read.length, memory).await?);
+        cache.admit_with_variants(Key { id: read.id, part: Part::Whole }, &entry).await;
+        metrics.fills_total.get_or_create(&FillResult { result: "disk" }).inc();
+        // A purge may have arrived while the variants were read.
+        cache.log().admits(&read.id, entry.record().token, Tier::Fill).then_some(entry)
+    }
+}
 
 impl Task {
     /// Loads the entry from disk. Returns `None` if it is not stored completely.
@@ -19,6 +53,9 @@ impl Task {
         let Some(disk) = self.shared.cache.disk().filter(|disk| disk.contains_any(object)) else {
             return Ok(None);
         };
+        if disk.inline_reads.has_timed_out(&key.id) {
+            return Ok(None);
+        }
         let reserve = |bytes| self.make_room(bytes);
         let entry = match key.part {
             Part::Probe => self.load_length(disk).await,

@@ -48,6 +48,13 @@ pub(super) async fn open(
     if let Lookup::Hit(entry) = cache.lookup(&blob_key(id)) {
         return Ok(Content::hit(ContentId::Blob(id), entry));
     }
+    let inline_read = fills.claim_inline_read(id, disk::SMALL_BLOB);
+    if let Some(inline_read) = &inline_read
+        && let Some(entry) = fills.load_inline(inline_read).await
+    {
+        let result = CacheResult::Hit(entry.record().level);
+        return Ok(Content::entry(ContentId::Blob(id), entry, result, ServedFrom::Disk));
+    }
     if disk::may_stream(read, fills, id)
         && let Some(content) = Box::pin(disk::open_blob(read, fills, id)).await
     {

@@ -1,6 +1,6 @@
 //! Responses that stream from the disk tier: ranges, HEAD requests and large blobs.
 //!
-//! Other requests load the whole blob into memory through a cache fill.
+//! Other requests load the whole blob into memory.
 
 use wcdn_types::{BlobId, ContentId};
 

@@ -5,6 +5,7 @@ use std::{
     collections::HashSet,
 };
 
+use futures_util::future::join_all;
 use http::StatusCode;
 use wcdn_dev::Topology;
 use wcdn_node::config::Mode;
@@ -107,6 +108,25 @@ async fn ipfs_content_is_served_from_disk_until_it_is_purged() {
         fleet.operator().purge(&[cid]).await;
         assert_eq!(fleet.get(&path).await.header("x-source"), "ipfs");
     }
+    fleet.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_requests_move_a_small_blob_from_disk_into_memory() {
+    let mut fleet = DiskFleet::start(|_| {}).await;
+    let body = bytes(1, 20_000);
+    let id = fleet.store(body.clone()).await;
+    let path = format!("/cdn/{id}");
+    fill(&fleet, &path, &body).await;
+    fleet.restart(0, |_| {}).await;
+    let fetches = fleet.fetches(&id).await;
+
+    let replies = join_all((0..16).map(|_| fleet.get(&path))).await;
+    assert!(replies.iter().all(|reply| reply.complete && reply.body == body));
+    assert!(replies.iter().any(|reply| reply.header("x-source") == "disk"));
+    assert!(fleet.metric("wcdn_fills_total", "disk").await >= 1.0);
+    assert_eq!(fleet.get(&path).await.header("x-source"), "memory");
+    assert_eq!(fleet.fetches(&id).await, fetches);
     fleet.stop().await;
 }
 
