@@ -16,7 +16,6 @@ mod parts;
 pub(crate) mod payload;
 pub mod pinned;
 pub mod redis;
-pub(crate) mod s3fifo;
 pub mod scrub;
 mod sendfile;
 

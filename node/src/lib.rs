@@ -12,6 +12,7 @@
 //! - [`overload`]: work refused for lack of room
 //! - [`rendezvous`]: who comes first for a blob, agreed upon without a word
 //! - `single_flight`: request coalescing for everything except blob fills
+//! - `s3fifo`: a concurrent map with S3-FIFO eviction
 //! - `machine`: what this machine has, and how much of it the node takes
 //! - [`content`]: what is said of bytes
 //! - [`site`]: a vault as a website: which file answers a path, and what its owner says of that
@@ -84,6 +85,7 @@ pub mod preload;
 pub mod quilt;
 mod region_drain;
 pub mod rendezvous;
+mod s3fifo;
 mod secrets;
 mod self_test;
 mod single_flight;

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use wcdn_types::BlobId;
 
-use super::s3fifo::S3Fifo;
-use crate::entry::quilt_index::CachedQuiltIndex;
+use crate::{entry::quilt_index::CachedQuiltIndex, s3fifo::S3Fifo};
 
 /// Parsed indexes, by quilt.
 #[derive(Debug)]

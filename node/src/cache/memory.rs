@@ -4,8 +4,11 @@ use std::sync::Arc;
 
 use wcdn_types::BlobId;
 
-use super::{parts::Parts, s3fifo::S3Fifo};
-use crate::entry::{Entry, Key, item::ItemKey};
+use super::parts::Parts;
+use crate::{
+    entry::{Entry, Key, item::ItemKey},
+    s3fifo::S3Fifo,
+};
 
 /// Entries, without a limit of their own.
 ///

@@ -1,7 +1,6 @@
 //! A small cache of recently used entries.
 //!
-//! A hit needs only a read lock, and takes a third of the time of a hit in the file cache. This suits vaults, which are
-//! few, and where a miss costs only one lookup.
+//! A hit needs only a read lock, and eviction is coarse. This suits vaults, which are few, and where a miss costs only one lookup.
 
 use std::{
     borrow::Borrow,

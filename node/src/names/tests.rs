@@ -27,6 +27,7 @@ use crate::{
 };
 
 mod encryption;
+mod eviction;
 mod rechecks;
 mod validators;
 mod vault_replica;

@@ -14,7 +14,7 @@ use wcdn_types::{ContentId, Position};
 
 use super::variant::Variant;
 use crate::{
-    cache::{Cache, disk::Object, s3fifo::S3Fifo},
+    cache::{Cache, disk::Object},
     content::media_type,
     entry::{
         Entry, Level, Record, SLICE,
@@ -23,6 +23,7 @@ use crate::{
     },
     names::{DecryptedData, DecryptionKey, FileVersion},
     peer::images::Rejection,
+    s3fifo::S3Fifo,
 };
 
 const MAX_REJECTIONS: u64 = 16_384;
