@@ -24,6 +24,8 @@ mod from_redis;
 mod from_regions;
 mod handover;
 mod hedge;
+mod in_place;
+mod latch;
 mod limits;
 pub mod metrics;
 mod old_names;
@@ -74,8 +76,8 @@ pub use self::{
     state::Head,
 };
 use self::{
-    demand::Demand, limits::Limits, metrics::FillMetrics, reads::Reads, request::FillRequest,
-    state::State,
+    demand::Demand, latch::Latch, limits::Limits, metrics::FillMetrics, reads::Reads,
+    request::FillRequest, state::State,
 };
 pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource, stored::StoredBody};
 use super::{Cache, redis::Redis};
@@ -157,25 +159,25 @@ struct Fill {
     demand: Demand,
     /// Whether any request waits for the whole body, as one for a file in a quilt does.
     needs_whole_body: AtomicBool,
-    /// Cancelled once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
+    /// Set once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
     /// take each other for the owner would wait for each other.
-    by_itself: CancellationToken,
-    /// Cancelled when the first request with [`Priority::Viewer`] joins.
-    viewer_joined: CancellationToken,
+    by_itself: Latch,
+    /// Set when the first request with [`Priority::Viewer`] joins.
+    viewer_joined: Latch,
 }
 
 impl Fill {
     fn record_request(&self, request: &FillRequest) {
         if request.is_from_peer {
-            self.by_itself.cancel();
+            self.by_itself.set();
         }
         if request.priority == Priority::Viewer {
-            self.viewer_joined.cancel();
+            self.viewer_joined.set();
         }
     }
 
     fn priority(&self) -> Priority {
-        if self.viewer_joined.is_cancelled() { Priority::Viewer } else { Priority::Background }
+        if self.viewer_joined.is_set() { Priority::Viewer } else { Priority::Background }
     }
 }
 

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::{
-    sync::watch,
+    sync::Notify,
     time::{Instant, timeout_at},
 };
 
@@ -12,37 +13,50 @@ const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// The readers of one fill.
 #[derive(Debug, Default)]
-pub(super) struct Demand(watch::Sender<Readers>);
+pub(super) struct Demand {
+    readers: Mutex<Readers>,
+    changed: Notify,
+}
 
 #[derive(Debug, Default, Clone, Copy)]
 struct Readers {
     count: usize,
     grace_until: Option<Instant>,
+    /// Number of notifications so far. It reveals a reader that joined and left between two checks.
+    version: u64,
 }
 
 impl Demand {
     /// Adds a reader. The caller holds the lock of the fill table.
     pub(super) fn join(&self) {
-        self.0.send_if_modified(|readers| {
-            readers.count += 1;
-            readers.count == 1
-        });
+        let mut readers = self.readers.lock();
+        readers.count += 1;
+        if readers.count == 1 {
+            self.notify(readers);
+        }
     }
 
     /// Removes a reader, and restarts the grace period if its client is likely to request another range.
     pub(super) fn leave(&self, may_return: bool) {
-        self.0.send_if_modified(|readers| {
-            readers.count -= 1;
-            if may_return {
-                readers.grace_until = Some(Instant::now() + GRACE_PERIOD);
-            }
-            readers.count == 0
-        });
+        let mut readers = self.readers.lock();
+        readers.count -= 1;
+        if may_return {
+            readers.grace_until = Some(Instant::now() + GRACE_PERIOD);
+        }
+        if readers.count == 0 {
+            self.notify(readers);
+        }
     }
 
     /// Makes [`Self::abandoned`] call its closures again, because their results may have changed.
     pub(super) fn recheck(&self) {
-        self.0.send_modify(|_| ());
+        self.notify(self.readers.lock());
+    }
+
+    fn notify(&self, mut readers: MutexGuard<'_, Readers>) {
+        readers.version += 1;
+        drop(readers);
+        self.changed.notify_waiters();
     }
 
     /// Returns once the fill has no readers, the grace period is over, and `remove` has returned `true`.
@@ -54,21 +68,22 @@ impl Demand {
         reserve: impl Fn() -> Option<R>,
         remove: impl Fn(&dyn Fn() -> bool) -> bool,
     ) {
-        let mut changes = self.0.subscribe();
         loop {
-            let Readers { count, grace_until } = *changes.borrow_and_update();
+            // Created first, so that it receives every change after the read below.
+            let changed = self.changed.notified();
+            let Readers { count, grace_until, version } = *self.readers.lock();
             if count == 0 {
                 if let Some(deadline) = grace_until.filter(|it| *it > Instant::now())
                     && let Some(_reservation) = reserve()
                 {
-                    let _changed_or_expired = timeout_at(deadline, changes.changed()).await;
+                    let _changed_or_expired = timeout_at(deadline, changed).await;
                     continue;
                 }
-                if remove(&|| !changes.borrow().has_changed()) {
+                if remove(&|| self.readers.lock().version == version) {
                     return;
                 }
             }
-            changes.changed().await.expect("`self` holds the sender");
+            changed.await;
         }
     }
 }

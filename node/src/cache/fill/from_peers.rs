@@ -80,8 +80,8 @@ impl Task {
     /// Whom to ask before origins: nobody, where this node owns the blob, was asked for it itself, or
     /// does not know yet what was removed before it started.
     pub(super) fn route(&self) -> Route {
-        let may_ask = !self.fill.by_itself.is_cancelled()
-            && self.shared.cache.log().positions.trusts_caches();
+        let may_ask =
+            !self.fill.by_itself.is_set() && self.shared.cache.log().positions.trusts_caches();
         let waiting = if may_ask { self.shared.peers_for(self.fill.key) } else { Vec::new() };
         Route { waiting: waiting.into() }
     }
@@ -95,14 +95,14 @@ impl Task {
         failover: &mut Failover,
         wanted: Wanted,
     ) -> Result<Opened, Stop> {
-        if self.fill.by_itself.is_cancelled() || failover.is_alone() {
+        if self.fill.by_itself.is_set() || failover.is_alone() {
             route.clear();
         }
         let (Some(peers), Some(peer)) = (&self.shared.peers, route.waiting.pop_front()) else {
             return self.open_origin(failover, wanted).await;
         };
         let asking = Box::pin(self.open_peer(peers, peer, route, failover, &wanted));
-        if let Some(opened) = self.fill.by_itself.run_until_cancelled(asking).await {
+        if let Some(opened) = self.fill.by_itself.run_until_set(asking).await {
             return opened;
         }
         route.clear();
@@ -176,7 +176,7 @@ impl Task {
     ) -> Option<T> {
         let due = async {
             sleep(delay).await;
-            self.fill.viewer_joined.cancelled().await;
+            self.fill.viewer_joined.wait().await;
         };
         tokio::select! {
             biased;
@@ -187,10 +187,10 @@ impl Task {
 
     /// Repeats the request to `peer` when a viewer joins this background fill, so that the peer starts to hedge too.
     pub(super) async fn forward_viewer_priority(&self, peer: &Arc<Peer>) {
-        if self.fill.viewer_joined.is_cancelled() {
+        if self.fill.viewer_joined.is_set() {
             return;
         }
-        self.fill.viewer_joined.cancelled().await;
+        self.fill.viewer_joined.wait().await;
         if self.asked.get().is_none() && !self.is_from_region() {
             let got = self.fill.state.borrow().got;
             // The first request still supplies the body.

@@ -11,7 +11,6 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 use wcdn_types::{BlobId, Position};
 
 use super::{
@@ -20,6 +19,8 @@ use super::{
     error::FillError,
     failover::Failover,
     from_peers::Route,
+    in_place::pin_in_place,
+    latch::{Latch, SetOnDrop},
     task::Task,
     upstream::Download,
     verification::LONG_PROOF_PATIENCE,
@@ -40,10 +41,10 @@ use crate::{
 /// The state of one fill's lookup.
 #[derive(Default)]
 pub(super) struct RegionLookup {
-    /// Cancelled when the sources in this region have missed.
-    needed: CancellationToken,
-    /// Cancelled when aggregator requests may start.
-    released: CancellationToken,
+    /// Set when the sources in this region have missed.
+    needed: Latch,
+    /// Set when aggregator requests may start.
+    released: Latch,
     /// The response that the fill reads next.
     opened: Mutex<Option<Box<client::Download>>>,
     /// Memory for the unread bytes of that response, until the fill reserves the whole body.
@@ -175,8 +176,8 @@ impl Task {
         failover: &mut Failover,
     ) -> Result<Assembly, Stop> {
         let lookup = &self.region_lookup;
-        let mut assembling = Box::pin(self.assemble(route, failover));
-        let regions = self.shared.regions.get().filter(|_| !lookup.released.is_cancelled());
+        let mut assembling = pin_in_place(|| self.assemble(route, failover));
+        let regions = self.shared.regions.get().filter(|_| !lookup.released.is_set());
         let Some(regions) = regions else { return assembling.await };
         let mut searching = Box::pin(self.search_regions(regions));
         let copy = tokio::select! {
@@ -184,7 +185,7 @@ impl Task {
             assembled = assembling.as_mut() => match assembled {
                 // In an outage, aggregators can fail sooner than a distant region responds.
                 Err(Stop::Failed(error @ FillError::Exhausted { .. }))
-                    if lookup.needed.is_cancelled() => searching.await.ok_or(error)?,
+                    if lookup.needed.is_set() => searching.await.ok_or(error)?,
                 assembled => return assembled,
             },
             copy = searching.as_mut() => match copy {
@@ -212,8 +213,8 @@ impl Task {
     pub(super) async fn wait_for_regions(&self) -> Option<Download> {
         self.shared.regions.get()?;
         let lookup = &self.region_lookup;
-        lookup.needed.cancel();
-        lookup.released.cancelled().await;
+        lookup.needed.set();
+        lookup.released.wait().await;
         lookup.opened.lock().take().map(|download| Download::Peer(*download))
     }
 
@@ -247,8 +248,8 @@ impl Task {
     }
 
     async fn search_regions(&self, regions: &Regions) -> Option<RegionCopy> {
-        let _release = self.region_lookup.released.clone().drop_guard();
-        self.region_lookup.needed.cancelled().await;
+        let _release = SetOnDrop(&self.region_lookup.released);
+        self.region_lookup.needed.wait().await;
         if !self.may_use_regions() {
             return None;
         }
@@ -263,7 +264,7 @@ impl Task {
         let expects_miss =
             self.fill.priority() == Priority::Viewer && regions.has_missed_other_part(key);
         if is_handed_over || expects_miss {
-            self.region_lookup.released.cancel();
+            self.region_lookup.released.set();
         }
         let offer = self.release_after(regions.head_start, Box::pin(regions.find(&ask))).await?;
         let delay = regions.head_start.saturating_mul(OFFER_HEAD_STARTS);
@@ -295,7 +296,7 @@ impl Task {
         if let Some(output) = self.until_hedge_is_due(delay, step.as_mut()).await {
             return output;
         }
-        self.region_lookup.released.cancel();
+        self.region_lookup.released.set();
         step.await
     }
 

@@ -5,7 +5,7 @@ use std::{future::ready, sync::Arc};
 use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::time::{Instant, timeout_at};
 
-use super::{failover::Failover, task::Task};
+use super::{failover::Failover, in_place::pin_in_place, task::Task};
 use crate::origin::{
     Origin, Permit,
     attempt::{AttemptError, ByteRange, Download},
@@ -51,14 +51,10 @@ impl Task {
         let (pool, id) = (self.shared.pool.clone(), self.fill.key.id);
         let (origin, hashes) = (Arc::clone(permit.origin()), self.proof.get().cloned().flatten());
         let is_whole_blob = wanted.is_none();
-        let response =
-            async move { Download::open_part(permit, &id, wanted, pool.fetch(), hashes).await };
-        PendingRequest {
-            origin,
-            sent_at: Instant::now(),
-            is_whole_blob,
-            response: response.boxed(),
-        }
+        let response = pin_in_place(move || async move {
+            Download::open_part(permit, &id, wanted, pool.fetch(), hashes).await
+        });
+        PendingRequest { origin, sent_at: Instant::now(), is_whole_blob, response }
     }
 
     /// Like [`Self::open`] for a request that exists already.

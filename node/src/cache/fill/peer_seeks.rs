@@ -34,7 +34,7 @@ impl Task {
             }
         };
         let work = async { tokio::join!(seeks, self.forward_viewer_priority(&peer)) };
-        self.fill.by_itself.run_until_cancelled(Box::pin(work)).await;
+        self.fill.by_itself.run_until_set(Box::pin(work)).await;
         pending().await
     }
 
@@ -47,10 +47,10 @@ impl Task {
     }
 
     async fn follow_seeks(&self, peer: &Arc<Peer>) {
-        let mut changes = self.fill.reads.subscribe();
         let mut streams: StreamMap<Range<u64>, BoxStream<'_, Option<()>>> = StreamMap::new();
         let mut opened: Vec<Range<u64>> = Vec::new();
         while self.asked.get().is_none() {
+            let reads_changed = self.fill.reads.changed();
             let reads = self.fill.reads.newest();
             opened.retain(|read| reads.contains(read));
             let ended: Vec<_> = streams.keys().filter(|it| !reads.contains(it)).cloned().collect();
@@ -63,7 +63,7 @@ impl Task {
                 }
             }
             tokio::select! {
-                _ = changes.changed() => {}
+                () = reads_changed => {}
                 Some((read, result)) = streams.next() => {
                     streams.remove(&read);
                     if result.is_none() {

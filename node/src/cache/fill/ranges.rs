@@ -188,12 +188,12 @@ impl<'a> ParallelDownload<'a> {
     /// Downloads until the body is complete or no source is left.
     async fn run(mut self, partial: &mut PartialBody) -> Result<(), Stop> {
         let (task, mut idle_since) = (self.task, None);
-        let mut changes = task.fill.reads.subscribe();
         loop {
             task.append_received_blocks(partial).await;
             if partial.got == partial.length {
                 return Ok(());
             }
+            let reads_changed = task.fill.reads.changed();
             let (reads, now) = (task.fill.reads.newest(), Instant::now());
             // Ranges that race the whole blob fetch bytes twice, which only helps a viewer.
             if task.fill.priority() == Priority::Viewer || !self.plan.has_whole_blob_run() {
@@ -216,7 +216,7 @@ impl<'a> ParallelDownload<'a> {
                     batch.recovered.into_iter().for_each(|block| self.add_block(None, block));
                     batch.offsets.into_iter().for_each(|offset| self.plan.record_unrecovered(offset));
                 }
-                _ = changes.changed() => {}
+                () = reads_changed => {}
                 () = sleep(POLL_INTERVAL) => {}
             }
             for (id, origin) in self.plan.take_finished_runs() {

@@ -2,6 +2,7 @@
 
 use std::{
     ops::Range,
+    pin::pin,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
@@ -63,7 +64,9 @@ pub(super) struct PartialBody {
 impl PartialBody {
     /// From here on the bytes are those of another upstream.
     pub(super) fn begin_part(&mut self, upstream: Upstream) {
-        self.end_part();
+        if !self.sources.is_empty() {
+            self.end_part();
+        }
         // An incomplete block is discarded, so that a corrupt one can be attributed to one source.
         self.rows = self.rows.as_ref().map(|rows| rows.starting_at(self.got));
         self.part = (self.got > 0).then(Box::default);
@@ -167,7 +170,7 @@ impl Task {
             }
             Download::Peer(download) if download.is_cached_only() => Ok(download.next().await?),
             Download::Peer(download) => {
-                let piece = self.fill.by_itself.run_until_cancelled(download.next()).await;
+                let piece = self.fill.by_itself.run_until_set(pin!(download.next())).await;
                 Ok(piece.ok_or(Trouble::Alone)??)
             }
         }

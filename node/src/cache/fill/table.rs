@@ -10,7 +10,6 @@ use std::{
 };
 
 use tokio::{sync::watch, time::Instant};
-use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 use wcdn_types::{BlobId, CertifiedBlob, Position};
 
@@ -20,6 +19,8 @@ use super::{
     demand::Demand,
     error::FillError,
     handover::Handover,
+    in_place::pin_in_place,
+    latch::Latch,
     reads::Reads,
     request::{FillRequest, Want},
     state::State,
@@ -95,8 +96,8 @@ impl Fills {
             reads: Reads::default(),
             demand: Demand::default(),
             needs_whole_body: AtomicBool::new(request.want == Want::Whole),
-            by_itself: CancellationToken::new(),
-            viewer_joined: CancellationToken::new(),
+            by_itself: Latch::default(),
+            viewer_joined: Latch::default(),
         });
         fill.record_request(request);
         let reader = Reader::new(Arc::clone(&fill), request);
@@ -104,7 +105,7 @@ impl Fills {
         let task = Task::new(Arc::clone(&self.shared), fill, request, charge, handover);
         let span = tracing::info_span!("fill", blob = %key.id);
         // A future of this size is moved several times on its way into a task.
-        self.shared.tasks.spawn(Box::pin(task.run().instrument(span)));
+        self.shared.tasks.spawn(pin_in_place(|| task.run()).instrument(span));
         Ok(Joined::Reader { reader, collapsed: false })
     }
 
