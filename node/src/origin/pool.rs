@@ -172,8 +172,11 @@ impl Pool {
     /// The origins in the order in which they should be asked for `id`, whose length may be
     /// known.
     pub fn ranked(&self, id: &BlobId, length: Option<u64>) -> Vec<Arc<Origin>> {
-        let now = Instant::now();
         let origins = self.shared.origins.load();
+        if let [only] = origins.as_slice() {
+            return vec![Arc::clone(only)];
+        }
+        let now = Instant::now();
         let candidates: Vec<_> =
             origins.iter().map(|origin| origin.candidate(id, length, now)).collect();
         let order = balance::order(&candidates, self.shared.fetch.spread);

@@ -37,7 +37,8 @@ impl Quantile {
             self.total = self.counts.iter().sum();
         }
         let ms = time.as_secs_f64() * 1e3;
-        let bucket = (0..BUCKETS - 1).find(|n| ms <= bound_ms(*n)).unwrap_or(BUCKETS - 1);
+        let steps = ms.log2() * STEPS;
+        let bucket = (0..BUCKETS - 1).find(|n| steps <= *n as f64).unwrap_or(BUCKETS - 1);
         self.counts[bucket] += 1;
         self.total += 1;
     }
