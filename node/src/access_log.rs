@@ -1,16 +1,16 @@
 //! A line for each request, apart from the program's own log.
 
 mod line;
+mod queue;
 mod writer;
 
 use std::{
+    borrow::Cow,
     io,
     net::IpAddr,
+    ops::Range,
     path::PathBuf,
-    sync::{
-        Arc,
-        mpsc::{SyncSender, sync_channel},
-    },
+    sync::Arc,
     thread::JoinHandle,
     time::{Duration, SystemTime},
 };
@@ -20,7 +20,11 @@ use prometheus_client::metrics::counter::Counter;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::line::without_link;
-use self::writer::{Output, write_lines};
+use self::{
+    line::RecordRef,
+    queue::LineQueue,
+    writer::{Output, write_lines},
+};
 #[doc(hidden)]
 pub use crate::config::LogFormat as Format;
 use crate::config::{self, LogFormat};
@@ -36,19 +40,17 @@ pub struct AccessLog {
 
 #[derive(Debug)]
 struct Shared {
-    queue: SyncSender<Message>,
+    queue: Arc<LineQueue>,
+    format: LogFormat,
     writer: Mutex<Option<JoinHandle<()>>>,
     dropped: Counter,
     sample: f64,
 }
 
-/// What the writer is told.
-#[derive(Debug)]
-enum Message {
-    /// Write this.
-    Line(Box<Record>),
-    /// Write what came before, and end.
-    Close,
+impl Drop for Shared {
+    fn drop(&mut self) {
+        self.queue.close();
+    }
 }
 
 /// What is logged, where and how.
@@ -127,9 +129,6 @@ impl Settings {
     }
 }
 
-/// Lines that may wait for the disk.
-const QUEUE: usize = 8_192;
-
 impl AccessLog {
     /// Opens the target and starts its writer, which counts the lines it must drop.
     ///
@@ -141,13 +140,19 @@ impl AccessLog {
             Target::Stdout => Output::Stdout,
             Target::File(path) => Output::open(path)?,
         };
-        let (queue, lines) = sync_channel(QUEUE);
+        let queue = Arc::new(LineQueue::default());
+        let lines = Arc::clone(&queue);
         let count = dropped.clone();
         let writer = std::thread::Builder::new()
             .name("access-log".into())
-            .spawn(move || write_lines(lines, output, settings.format, &count))?;
-        let shared =
-            Shared { queue, writer: Mutex::new(Some(writer)), dropped, sample: settings.sample };
+            .spawn(move || write_lines(&lines, output, &count))?;
+        let shared = Shared {
+            queue,
+            format: settings.format,
+            writer: Mutex::new(Some(writer)),
+            dropped,
+            sample: settings.sample,
+        };
         Ok(Self { shared: Some(Arc::new(shared)) })
     }
 
@@ -158,11 +163,16 @@ impl AccessLog {
 
     /// Hands a line to the writer, if this request is among those logged.
     pub fn write(&self, record: Record) {
+        self.enqueue(&RecordRef::from(&record));
+    }
+
+    /// Formats the line on the caller's thread, whose CPU cache still holds the fields.
+    fn enqueue(&self, record: &RecordRef<'_>) {
         let Some(shared) = &self.shared else { return };
         if record.status < 500 && shared.sample < 1.0 && rand::random::<f64>() >= shared.sample {
             return;
         }
-        if shared.queue.try_send(Message::Line(Box::new(record))).is_err() {
+        if !shared.queue.try_push(&record.line(shared.format)) {
             shared.dropped.inc();
         }
     }
@@ -171,7 +181,8 @@ impl AccessLog {
     pub fn close(&self) {
         let Some(shared) = &self.shared else { return };
         let Some(writer) = shared.writer.lock().take() else { return };
-        if shared.queue.send(Message::Close).is_err() || writer.join().is_err() {
+        shared.queue.close();
+        if writer.join().is_err() {
             tracing::error!("the access log writer panicked");
         }
     }
@@ -181,19 +192,49 @@ impl AccessLog {
 #[derive(Debug)]
 pub(crate) struct Pending {
     log: AccessLog,
-    record: Record,
     began: tokio::time::Instant,
+    time: SystemTime,
+    client: IpAddr,
+    /// The text that the ranges below refer to.
+    text: FieldText,
+    method: Range<usize>,
+    path: Range<usize>,
+    request_id: Range<usize>,
+    user_agent: Range<usize>,
+    site: Option<Range<usize>>,
+    vault: Option<Range<usize>>,
+    referrer: Option<String>,
+    protocol: &'static str,
+    status: u16,
+    cache: &'static str,
+    source: &'static str,
+}
+
+/// Several text fields in one allocation.
+#[derive(Debug)]
+struct FieldText(String);
+
+impl FieldText {
+    fn push(&mut self, field: &str) -> Range<usize> {
+        let start = self.0.len();
+        self.0.push_str(field);
+        start..self.0.len()
+    }
+
+    fn get(&self, field: &Range<usize>) -> &str {
+        self.0.get(field.clone()).unwrap_or_default()
+    }
 }
 
 impl Pending {
     /// Records the site that the request is for.
     pub(crate) fn set_site(&mut self, site: &str) {
-        self.record.site = Some(site.to_owned());
+        self.site = Some(self.text.push(site));
     }
 
     /// Records the ID of the vault that the request is for.
     pub(crate) fn set_vault(&mut self, vault: &str) {
-        self.record.vault = Some(vault.to_owned());
+        self.vault = Some(self.text.push(vault));
     }
 
     /// Begins a record, if anything is logged.
@@ -209,33 +250,30 @@ impl Pending {
         }
         let path = head.uri.path_and_query().map_or("", |path| path.as_str());
         let referrer = head.headers.get(http::header::REFERER).and_then(|it| it.to_str().ok());
-        let record = Record {
+        let agent = head.headers.get(http::header::USER_AGENT);
+        let agent = agent.map(http::HeaderValue::as_bytes).unwrap_or_default();
+        // Only the strict conversion has a fast path for ASCII.
+        let agent = std::str::from_utf8(agent)
+            .map_or_else(|_| String::from_utf8_lossy(agent), Cow::Borrowed);
+        let mut text = FieldText(String::with_capacity(320));
+        Some(Box::new(Self {
+            log: log.clone(),
+            began,
+            time: SystemTime::now(),
+            client,
+            method: text.push(line::bounded(head.method.as_str(), 32)),
+            path: text.push(line::bounded(&without_link(path), 1_024)),
+            request_id: text.push(request_id),
+            user_agent: text.push(line::bounded(&agent, 256)),
+            text,
             site: None,
             vault: None,
             referrer: referrer.and_then(line::referrer_origin),
-            time: SystemTime::now(),
-            client,
-            method: line::bounded(head.method.as_str(), 32),
-            path: line::bounded(&without_link(path), 1_024),
-            protocol: format!("{:?}", head.version),
+            protocol: line::protocol_name(head.version),
             status: 0,
-            bytes: 0,
-            micros: 0,
-            cache: "-".into(),
-            source: String::new(),
-            request_id: request_id.to_owned(),
-            user_agent: line::bounded(
-                &head
-                    .headers
-                    .get(http::header::USER_AGENT)
-                    .map_or_else(Default::default, |value| {
-                        String::from_utf8_lossy(value.as_bytes())
-                    }),
-                256,
-            ),
-            completed: false,
-        };
-        Some(Box::new(Self { log: log.clone(), record, began }))
+            cache: "-",
+            source: "",
+        }))
     }
 
     /// Notes what the response is.
@@ -245,19 +283,33 @@ impl Pending {
         cache: Option<&'static str>,
         source: &'static str,
     ) -> Box<Self> {
-        self.record.status = status.as_u16();
-        cache.unwrap_or("-").clone_into(&mut self.record.cache);
-        source.clone_into(&mut self.record.source);
+        self.status = status.as_u16();
+        self.cache = cache.unwrap_or("-");
+        self.source = source;
         self
     }
 
     /// Writes the record: the response has ended.
-    pub(crate) fn ended(mut self: Box<Self>, bytes: u64, completed: bool) {
-        self.record.bytes = bytes;
-        self.record.completed = completed;
+    pub(crate) fn ended(&self, bytes: u64, completed: bool) {
         let elapsed: Duration = self.began.elapsed();
-        self.record.micros = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);
-        self.log.write(self.record);
+        self.log.enqueue(&RecordRef {
+            time: self.time,
+            client: self.client,
+            method: self.text.get(&self.method),
+            path: self.text.get(&self.path),
+            site: self.site.as_ref().map(|site| self.text.get(site)),
+            vault: self.vault.as_ref().map(|vault| self.text.get(vault)),
+            referrer: self.referrer.as_deref(),
+            protocol: self.protocol,
+            status: self.status,
+            bytes,
+            micros: u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX),
+            cache: self.cache,
+            source: self.source,
+            request_id: self.text.get(&self.request_id),
+            user_agent: self.text.get(&self.user_agent),
+            completed,
+        });
     }
 }
 

@@ -23,6 +23,10 @@ fn record(path: &str, user_agent: &str, status: u16) -> Record {
     }
 }
 
+fn formatted(format: Format, record: &Record) -> String {
+    String::from_utf8(RecordRef::from(record).line(format)).unwrap()
+}
+
 fn settings(path: PathBuf, format: Format, sample: f64) -> Settings {
     Settings { target: Target::File(path), format, sample }
 }
@@ -34,7 +38,7 @@ fn started(settings: Settings) -> io::Result<AccessLog> {
 #[test]
 fn the_combined_format_is_what_log_tools_read() {
     assert_eq!(
-        Format::Clf.line(&record("/cdn/x", "curl/8", 200)),
+        formatted(Format::Clf, &record("/cdn/x", "curl/8", 200)),
         "127.0.0.1 - - [24/Nov/2026:12:00:00 +0000] \"GET /cdn/x HTTP/1.1\" 200 42 \"-\" \
          \"curl/8\" 1.5ms HIT memory r-1\n"
     );
@@ -42,12 +46,28 @@ fn the_combined_format_is_what_log_tools_read() {
 
 proptest! {
     #[test]
+    fn clf_addresses_times_and_numbers_match_the_standard_formatters(
+        client in any::<IpAddr>(),
+        seconds in 0..5_000_000_000_u64,
+        bytes in any::<u64>(),
+    ) {
+        let time = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        let base = record("/\"ü", "a\\", 200);
+        let record = Record { client, time, bytes, micros: 9_960, completed: false, ..base };
+        let time = jiff::Timestamp::try_from(time).unwrap().strftime("%d/%b/%Y:%H:%M:%S +0000");
+        let request = r#""GET /\"\xc3\xbc HTTP/1.1""#;
+        let end = r#""-" "a\\" 10.0ms HIT memory r-1 cut"#;
+        let expected = format!("{client} - - [{time}] {request} 200 {bytes} {end}\n");
+        prop_assert_eq!(formatted(Format::Clf, &record), expected);
+    }
+
+    #[test]
     fn a_record_is_one_line_whatever_the_viewer_sent(path in any::<String>(), agent in any::<String>()) {
         let record = record(&path, &agent, 200);
-        let json = Format::Json.line(&record);
+        let json = formatted(Format::Json, &record);
         prop_assert_eq!(json.lines().count(), 1);
         prop_assert_eq!(serde_json::from_str::<Record>(&json).unwrap(), record.clone());
-        let clf = Format::Clf.line(&record);
+        let clf = formatted(Format::Clf, &record);
         let text = clf.strip_suffix('\n').unwrap();
         prop_assert!(text.bytes().all(|byte| (b' '..=b'~').contains(&byte)));
     }
@@ -55,7 +75,7 @@ proptest! {
     #[test]
     fn what_is_cut_stays_text(text in any::<String>(), most in 0usize..20) {
         let cut = line::bounded(&text, most);
-        prop_assert!(cut.len() <= most && text.starts_with(&cut));
+        prop_assert!(cut.len() <= most && text.starts_with(cut));
     }
 }
 
@@ -85,7 +105,7 @@ fn only_the_origin_of_a_referrer_is_logged() {
         ("https://a.example%2Fsecret", "-"),
     ] {
         let record = Record { referrer: line::referrer_origin(url), ..record("/", "curl/8", 200) };
-        assert!(Format::Clf.line(&record).contains(&format!(" 42 \"{logged}\" ")), "{url}");
+        assert!(formatted(Format::Clf, &record).contains(&format!(" 42 \"{logged}\" ")), "{url}");
     }
 }
 
@@ -152,8 +172,44 @@ async fn a_log_that_was_rotated_goes_on_in_the_new_file() {
 #[test]
 fn json_has_no_character_that_a_terminal_obeys() {
     let agent = "a\u{9b}31m\u{202e}b\u{200b}\u{7f}\u{feff}\u{e0001}ü";
-    let line = Format::Json.line(&record("/", agent, 200));
+    let line = formatted(Format::Json, &record("/", agent, 200));
     assert!(line.contains("a\\u009b31m\\u202eb\\u200b\\u007f\\ufeff\\udb40\\udc01ü"), "{line}");
     let read: serde_json::Value = serde_json::from_str(&line).unwrap();
     assert!(read.to_string().contains(agent), "nothing is lost");
+}
+
+#[test]
+fn a_json_line_is_the_serialized_record() {
+    for text in [None, Some("text".to_owned())] {
+        let base = record("/", "curl/8", 200);
+        let record = Record { site: text.clone(), vault: text.clone(), referrer: text, ..base };
+        let expected = serde_json::to_string(&record).unwrap();
+        assert_eq!(formatted(Format::Json, &record), format!("{expected}\n"));
+    }
+}
+
+#[test]
+fn a_full_or_closed_queue_rejects_lines() {
+    let lines = LineQueue::default();
+    let mut batch = Vec::new();
+    assert!(lines.try_push(&vec![b'\n'; queue::MAX_QUEUED_BYTES]));
+    assert!(!lines.try_push(b"full\n"));
+    assert!(lines.drain_into(&mut batch, Duration::ZERO).is_continue());
+    assert!(lines.try_push(b"last\n"));
+    lines.close();
+    assert!(!lines.try_push(b"closed\n"));
+    assert!(lines.drain_into(&mut batch, Duration::ZERO).is_break());
+    assert_eq!(&batch[queue::MAX_QUEUED_BYTES..], b"last\n");
+}
+
+#[test]
+fn a_partly_written_line_is_kept_for_the_next_write() {
+    let dropped = Counter::default();
+    let mut batch = b"one\ntwo\nthree\nfour\n".to_vec();
+    let mut disk = io::Cursor::new([0_u8; 5]);
+    let write = |lines: &[u8]| io::Write::write(&mut disk, lines);
+    assert!(writer::write_batch(&mut batch, write, &dropped).is_err());
+    assert_eq!(disk.get_ref(), b"one\nt");
+    assert_eq!(batch, b"wo\n");
+    assert_eq!(dropped.get(), 2);
 }

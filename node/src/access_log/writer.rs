@@ -2,30 +2,24 @@
 
 use std::{
     fs::{File, OpenOptions},
-    io::{self, BufWriter, Write},
+    io::{self, Write},
     os::unix::fs::MetadataExt,
     path::PathBuf,
-    sync::mpsc::{Receiver, RecvTimeoutError},
     time::{Duration, SystemTime},
 };
 
 use prometheus_client::metrics::counter::Counter;
-use tokio::time::Instant;
 
-use super::Message;
-use crate::config::LogFormat;
+use super::queue::{BATCH_BYTES, LineQueue};
 
 /// Where lines are written.
 pub(super) enum Output {
     Stdout,
-    File { path: PathBuf, file: BufWriter<File> },
+    File { path: PathBuf, file: File },
 }
 
 /// How long a line may wait in the buffer, and a moved file be written to.
 const FLUSH: Duration = Duration::from_millis(200);
-
-/// Time for which lines collect in the queue. Filling the queue in this time takes over a million requests per second.
-const BATCH_DELAY: Duration = Duration::from_millis(5);
 
 /// How often the program's log says that lines are lost.
 const COMPLAINT: Duration = Duration::from_secs(60);
@@ -33,20 +27,18 @@ const COMPLAINT: Duration = Duration::from_secs(60);
 impl Output {
     pub(super) fn open(path: PathBuf) -> io::Result<Self> {
         let file = OpenOptions::new().create(true).append(true).open(&path)?;
-        Ok(Self::File { path, file: BufWriter::new(file) })
+        Ok(Self::File { path, file })
     }
 
-    fn write(&mut self, line: &str) -> io::Result<()> {
+    /// Writes a prefix of `lines`, and returns its length.
+    fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
         match self {
-            Self::Stdout => io::stdout().lock().write_all(line.as_bytes()),
-            Self::File { file, .. } => file.write_all(line.as_bytes()),
-        }
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        match self {
-            Self::Stdout => io::stdout().lock().flush(),
-            Self::File { file, .. } => file.flush(),
+            // A pipe that is shared with other writers keeps only short writes in one piece.
+            Self::Stdout => {
+                let line = first_line(lines);
+                io::stdout().lock().write_all(line).map(|()| line.len())
+            }
+            Self::File { file, .. } => file.write(lines),
         }
     }
 
@@ -55,7 +47,7 @@ impl Output {
         let Self::File { path, file } = self else {
             return Ok(());
         };
-        let open = file.get_ref().metadata()?;
+        let open = file.metadata()?;
         let there = path.metadata().map(|there| (there.dev(), there.ino()));
         if there.is_ok_and(|there| there == (open.dev(), open.ino())) {
             return Ok(());
@@ -66,49 +58,52 @@ impl Output {
 }
 
 /// Writes lines until there can be no more.
-pub(super) fn write_lines(
-    lines: Receiver<Message>,
-    mut output: Output,
-    format: LogFormat,
-    dropped: &Counter,
-) {
+pub(super) fn write_lines(queue: &LineQueue, mut output: Output, dropped: &Counter) {
     let mut complained: Option<SystemTime> = None;
-    let mut flushed = Instant::now();
+    let mut batch = Vec::new();
     loop {
-        let left = FLUSH.saturating_sub(flushed.elapsed());
-        if left.is_zero() {
-            flushed = Instant::now();
-            complain(output.flush().and_then(|()| output.follow()), &mut complained);
+        let flow = queue.drain_into(&mut batch, FLUSH);
+        let written = write_batch(&mut batch, |lines| output.write(lines), dropped);
+        if flow.is_break() {
+            if let Err(error) = written {
+                tracing::warn!(%error, "cannot flush the access log");
+            }
+            return;
         }
-        let outcome = match receive(&lines, left) {
-            Ok(Message::Line(record)) => {
-                let written = output.write(&format.line(&record));
-                if written.is_err() {
-                    dropped.inc();
-                }
-                written
-            }
-            Err(RecvTimeoutError::Timeout) => Ok(()),
-            Ok(Message::Close) | Err(RecvTimeoutError::Disconnected) => {
-                if let Err(error) = output.flush() {
-                    tracing::warn!(%error, "cannot flush the access log");
-                }
-                return;
-            }
-        };
-        complain(outcome, &mut complained);
+        complain(written.and_then(|()| output.follow()), &mut complained);
+        // Release the memory of a backlog.
+        batch.shrink_to(4 * BATCH_BYTES);
     }
 }
 
-/// Returns the next message. If it had to wait for that, it lets more arrive first: a request that finds this thread
-/// waiting on the queue must wake it, which costs more than writing the line.
-fn receive(lines: &Receiver<Message>, timeout: Duration) -> Result<Message, RecvTimeoutError> {
-    if let Ok(message) = lines.try_recv() {
-        return Ok(message);
-    }
-    let message = lines.recv_timeout(timeout)?;
-    std::thread::park_timeout(BATCH_DELAY);
-    Ok(message)
+/// Writes and empties `batch`. After an error, the rest of the current line stays in `batch`, so that the next call
+/// completes it. Later lines are dropped and counted.
+pub(super) fn write_batch(
+    batch: &mut Vec<u8>,
+    mut write: impl FnMut(&[u8]) -> io::Result<usize>,
+    dropped: &Counter,
+) -> io::Result<()> {
+    let mut rest = batch.as_slice();
+    let error = loop {
+        if rest.is_empty() {
+            batch.clear();
+            return Ok(());
+        }
+        match write(rest) {
+            Ok(0) => break io::Error::from(io::ErrorKind::WriteZero),
+            Ok(length) => rest = &rest[length..],
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => break error,
+        }
+    };
+    let (unfinished, lost) = rest.split_at(first_line(rest).len());
+    dropped.inc_by(lost.split_inclusive(|byte| *byte == b'\n').count() as u64);
+    *batch = unfinished.to_vec();
+    Err(error)
+}
+
+fn first_line(lines: &[u8]) -> &[u8] {
+    lines.split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default()
 }
 
 /// Tells the program's log of an error, unless it did so a moment ago.
