@@ -94,7 +94,9 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
         // Add the bytes first, so that a collector that sees the request sees them too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
         if sums.requests.fetch_add(count.requests, Release) == 0 {
-            self.dirty[self.others.shard_index(id)].lock().push(Arc::clone(sums));
+            // Hashing the address avoids reading the ID's strings, which are rarely in the CPU cache.
+            let shard = self.others.shard_index(&Arc::as_ptr(sums));
+            self.dirty[shard].lock().push(Arc::clone(sums));
         }
     }
 

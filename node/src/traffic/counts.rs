@@ -53,7 +53,7 @@ impl<K: Hash + Eq + Clone> ShardedCounts<K> {
     }
 
     /// Returns the shard index of a key.
-    pub(super) fn shard_index(&self, key: &K) -> usize {
+    pub(super) fn shard_index(&self, key: &impl Hash) -> usize {
         usize::try_from(self.hasher.hash_one(key) % SHARDS as u64).unwrap_or_default()
     }
 
