@@ -158,7 +158,7 @@ impl ResponseHeaders {
 
     /// Returns the headers of a 304 for which no content was read.
     pub(super) fn for_revalidation(facts: &Facts) -> HeaderMap {
-        let mut headers = HeaderMap::new();
+        let mut headers = HeaderMap::with_capacity(12);
         validators(&mut headers, facts.validator().cloned(), facts.lasts());
         if facts.about.age() > 0 {
             headers.insert(AGE, HeaderValue::from(facts.about.age()));
