@@ -34,6 +34,9 @@ const QUICK_OBJECTS: usize = 10_000;
 /// Visits in a round at half load, per second of `--seconds`. A round at full load has twice as many.
 const VISITS_PER_SECOND: u128 = 400;
 
+/// Length of Traffic Server's additional warm-up, relative to the common one.
+const PRELOAD_FACTOR: usize = 3;
+
 pub(crate) fn measure(plan: &Plan, is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     ensure!(
         SERVERS.iter().any(|target| plan.targets.contains(target)),
@@ -71,16 +74,18 @@ struct Entrant<'a> {
 
 impl Bench<'_> {
     fn run(&self, plan: &Plan) -> anyhow::Result<Vec<Outcome>> {
-        let servers = self.start_servers(plan)?;
         // An even number, so that each round resumes half of its sessions.
         let per_round = usize::try_from(plan.time.as_millis() * VISITS_PER_SECOND / 1_000)?;
         let per_round = per_round.max(1).next_multiple_of(2);
         let objects = self.library.objects.len();
         let warm_up_visits = objects / REQUESTS_PER_VISIT;
-        let visits = workload::visits(objects, warm_up_visits + 3 * per_round * plan.rounds);
-        let (warm_up, measured) = visits.split_at(warm_up_visits);
+        let common_visits = warm_up_visits + 3 * per_round * plan.rounds;
+        let visits = workload::visits(objects, common_visits + PRELOAD_FACTOR * warm_up_visits);
+        let (common, preload) = visits.split_at(common_visits);
+        let (warm_up, measured) = common.split_at(warm_up_visits);
         let (full_load, half_load) = measured.split_at(2 * per_round * plan.rounds);
 
+        let servers = self.start_servers(plan, preload)?;
         let mut entrants = Vec::new();
         for server in &servers {
             for (name, port) in server.listeners() {
@@ -91,7 +96,7 @@ impl Bench<'_> {
                 entrants.push(Entrant {
                     server,
                     browsers,
-                    outcome: Outcome::new(server.target(), name),
+                    outcome: Outcome::new(server.target(), name, self.library.memory_budget_mib()),
                 });
             }
         }
@@ -106,7 +111,7 @@ impl Bench<'_> {
         Ok(entrants.into_iter().map(|entrant| entrant.outcome).collect())
     }
 
-    fn start_servers(&self, plan: &Plan) -> anyhow::Result<Vec<Server>> {
+    fn start_servers(&self, plan: &Plan, preload: &[Visit]) -> anyhow::Result<Vec<Server>> {
         let around =
             Surroundings { origin: self.origin.port, sizes: &[], certificate: &self.certificate };
         let mut servers = Vec::new();
@@ -119,6 +124,7 @@ impl Bench<'_> {
             server
                 .fill(self.library)
                 .with_context(|| format!("cannot fill the cache of {name}"))?;
+            server.preload_memory(self.library, preload).context(name)?;
         }
         Ok(servers)
     }

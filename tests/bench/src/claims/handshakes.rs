@@ -10,7 +10,6 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::names::pin;
 use crate::{
     best_peer::{Ratio, Series},
     cpu::{self, Stopwatch},
@@ -82,8 +81,6 @@ fn run_rounds(plan: &Plan, servers: &mut [Server]) -> anyhow::Result<()> {
     for server in &mut *servers {
         runtime.block_on(server.run_round(WARM_UP_HANDSHAKES))?;
         server.samples.clear();
-        // Traffic Server widens its own CPU affinity at startup.
-        pin(server.running.pid())?;
     }
     let count = plan.time.as_millis().max(1) * HANDSHAKES_PER_MILLI;
     for round in 1..=plan.rounds {

@@ -19,8 +19,11 @@ use crate::{
 ///
 /// An origin's `Cache-Control` is reason enough to keep an answer (`required_headers`). Objects are kept
 /// in memory up to 32 MiB, beyond which none is asked for here.
+///
+/// Event threads set their own CPU affinity, which overrides `taskset`. Mode 4 binds the first one to CPU 0.
 const RECORDS: &str = "CONFIG proxy.config.exec_thread.autoconfig INT 0\n\
     CONFIG proxy.config.exec_thread.limit INT 1\n\
+    CONFIG proxy.config.exec_thread.affinity INT 4\n\
     CONFIG proxy.config.accept_threads INT 0\n\
     CONFIG proxy.config.task_threads INT 1\n\
     CONFIG proxy.config.cache.ram_cache.size INT 1073741824\n\

@@ -52,16 +52,18 @@ impl Sample {
 pub(super) struct Outcome {
     target: Target,
     pub(super) name: &'static str,
+    budget_mib: f64,
     pub(super) full_load: Vec<Sample>,
     pub(super) half_load: Vec<Sample>,
     pub(super) logged_tiers: Tiers,
 }
 
 impl Outcome {
-    pub(super) fn new(target: Target, name: &'static str) -> Self {
+    pub(super) fn new(target: Target, name: &'static str, budget_mib: usize) -> Self {
         Self {
             target,
             name,
+            budget_mib: budget_mib as f64,
             full_load: Vec::new(),
             half_load: Vec::new(),
             logged_tiers: Tiers::new(),
@@ -74,6 +76,14 @@ impl Outcome {
 
     fn samples(&self) -> impl Iterator<Item = &Sample> {
         self.full_load.iter().chain(&self.half_load)
+    }
+
+    fn peak_memory_mib(&self) -> f64 {
+        self.samples().map(Sample::memory_mib).fold(0.0, f64::max)
+    }
+
+    fn budget_warning(&self) -> &'static str {
+        if self.peak_memory_mib() > self.budget_mib { " (**over the memory budget**)" } else { "" }
     }
 
     fn cpu(&self) -> Series {
@@ -93,7 +103,8 @@ impl Outcome {
             ""
         };
         let micros = Rounds(samples.iter().map(micros).collect());
-        Series { target: self.target, label: format!("{}{warning}", self.name), micros }
+        let label = format!("{}{warning}{}", self.name, self.budget_warning());
+        Series { target: self.target, label, micros }
     }
 
     fn tiers(&self) -> Tiers {
@@ -173,16 +184,16 @@ fn memory(outcomes: &[Outcome], library: &Library, is_quick: bool) -> Figures {
     figures.context("budget, not enforced by the kernel", budget, Unit::MiB);
     figures.detail(format!("{} objects, {} MiB", library.objects.len(), library.total_mib()));
     for outcome in outcomes {
-        let mib = outcome.samples().map(Sample::memory_mib).fold(0.0, f64::max);
+        let mib = outcome.peak_memory_mib();
         // An idle process nearly fills the budget of a quick run.
         if outcome.target == Target::Edge && !is_quick {
             figures.at_most(outcome.name, mib, budget, Unit::MiB);
         } else {
             figures.context(outcome.name, mib, Unit::MiB);
         }
-        if outcome.target == Target::Nginx {
-            figures.detail("with its page cache, which is trimmed before each round".to_owned());
-        }
+        let percent = 100.0 * mib / budget;
+        let scope = if outcome.target == Target::Nginx { ", with its page cache" } else { "" };
+        figures.detail(format!("{percent:.0}% of the budget{scope}{}", outcome.budget_warning()));
     }
     figures
 }

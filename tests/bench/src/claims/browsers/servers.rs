@@ -16,10 +16,7 @@ use super::{
     workload::{Library, Object, SHARDS, Visit},
 };
 use crate::{
-    claims::{
-        disk::{directory, wait_for_disk},
-        names::pin,
-    },
+    claims::disk::{directory, wait_for_disk},
     control_plane::ControlPlane,
     cpu,
     edge::{Edge, Setup},
@@ -33,7 +30,7 @@ use crate::{
 
 /// Each memory cache's share of the budget. The rest is for code, connections, indexes and the edge's names.
 const EDGE_CACHE_PERCENT: usize = 75;
-const TRAFFIC_SERVER_CACHE_PERCENT: usize = 85;
+const TRAFFIC_SERVER_CACHE_PERCENT: usize = 90;
 
 /// A limit that holds every name. Only the memory in use counts toward the budget.
 const NAMES_MIB: usize = 160;
@@ -45,7 +42,10 @@ const MIB: f64 = 1_048_576.0;
 const PAGE_SIZE: usize = 4_096;
 
 /// The approximate size of the key and the headers in an nginx cache file.
-const NGINX_FILE_HEADER: usize = 512;
+const NGINX_FILE_HEADER: usize = 600;
+
+/// The part of nginx's budget that is left for the growth of its processes during a round.
+const NGINX_HEADROOM_MIB: f64 = 3.0;
 
 /// A running server.
 pub(super) enum Server {
@@ -156,12 +156,22 @@ impl Server {
             Self::Edge { edge, .. } => fill_edge(edge, &paths)?,
             Self::Nginx(peer) | Self::Ats(peer) => {
                 paced::read(peer.running.port(), &paths, FILL_CLIENTS, None)?;
-                // Traffic Server widens its own CPU affinity at startup.
-                pin(self.pid())?;
             }
         }
         // Dirty pages cannot be evicted, and their writeback would disturb a round.
         Ok(syncfs(File::open(std::env::temp_dir())?)?)
+    }
+
+    /// Sends `visits` to Traffic Server, whose RAM cache fills far more slowly than the other servers'.
+    ///
+    /// Its seen filter admits an object on a repeated request, and starts with only 127 slots. Disabling the filter
+    /// would fill the cache sooner, but lower its final hit rate.
+    pub(super) fn preload_memory(&self, library: &Library, visits: &[Visit]) -> anyhow::Result<()> {
+        let Self::Ats(peer) = self else { return Ok(()) };
+        let fetches = visits.iter().flat_map(|visit| &visit.fetches);
+        let paths: Vec<String> = fetches.map(|fetch| library.objects[fetch.rank].path()).collect();
+        paced::read(peer.running.port(), &paths, FILL_CLIENTS, None)?;
+        Ok(())
     }
 
     /// Evicts nginx's files for `visits` from the page cache, except for the most popular objects that fit its budget.
@@ -173,26 +183,19 @@ impl Server {
         visits: &[Visit],
     ) -> anyhow::Result<Option<PageCache>> {
         let Self::Nginx(peer) = self else { return Ok(None) };
-        let available_mib = library.memory_budget_mib() as f64 - self.process_mib();
-        let mut mib = 0.0;
-        let mut resident = 0;
-        for object in &library.objects {
-            let file_size = (NGINX_FILE_HEADER + object.bytes.len()).next_multiple_of(PAGE_SIZE);
-            let file_mib = file_size as f64 / MIB;
-            if mib + file_mib > available_mib {
-                break;
-            }
-            mib += file_mib;
-            resident += 1;
-        }
+        let available_mib =
+            library.memory_budget_mib() as f64 - self.process_mib() - NGINX_HEADROOM_MIB;
+        let file_mib: Vec<f64> = library.objects.iter().map(nginx_file_mib).collect();
         let fetches = visits.iter().flat_map(|visit| &visit.fetches);
         let ranks: BTreeSet<usize> = fetches.map(|fetch| fetch.rank).collect();
+        let resident = resident_files(&file_mib, &ranks, available_mib);
         for &rank in &ranks {
             let path = peer.nginx_cache_file(&library.objects[rank].path());
             let file = File::open(&path).with_context(|| format!("cannot open {path:?}"))?;
             let advice = if rank < resident { Advice::WillNeed } else { Advice::DontNeed };
             fadvise(&file, 0, None, advice)?;
         }
+        let mib = file_mib[..resident].iter().sum();
         Ok(Some(PageCache { mib, evicted: ranks.range(resident..).count() }))
     }
 
@@ -239,6 +242,28 @@ impl Server {
     }
 }
 
+fn nginx_file_mib(object: &Object) -> f64 {
+    (NGINX_FILE_HEADER + object.bytes.len()).next_multiple_of(PAGE_SIZE) as f64 / MIB
+}
+
+/// Returns how many of the most popular files fit in `available_mib`, next to the other files that a round reads.
+///
+/// They always get half of the space, so that a very long round exceeds the budget instead of starting cold.
+fn resident_files(file_mib: &[f64], requested: &BTreeSet<usize>, available_mib: f64) -> usize {
+    let mut resident_mib = 0.0;
+    let mut read_mib: f64 = requested.iter().map(|rank| file_mib[*rank]).sum();
+    for (rank, &mib) in file_mib.iter().enumerate() {
+        resident_mib += mib;
+        if requested.contains(&rank) {
+            read_mib -= mib;
+        }
+        if resident_mib + read_mib.min(available_mib / 2.0) > available_mib {
+            return rank;
+        }
+    }
+    file_mib.len()
+}
+
 fn fill_edge(edge: &Edge, paths: &[String]) -> anyhow::Result<()> {
     for batch in paths.chunks(FILL_BATCH) {
         paced::read(edge.port, batch, FILL_CLIENTS, None)?;
@@ -251,4 +276,17 @@ fn fill_edge(edge: &Edge, paths: &[String]) -> anyhow::Result<()> {
     wait_until("the disk cache holds every object", || {
         edge.metric("wcdn_disk_records", "").is_ok_and(|records| records >= paths.len() as f64)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_cache_reserves_up_to_half_of_the_budget_for_a_rounds_reads() {
+        let files = [1.0; 100];
+        assert_eq!(resident_files(&files, &BTreeSet::from([0, 1]), 10.0), 10);
+        assert_eq!(resident_files(&files, &BTreeSet::from([0, 1, 50, 60]), 10.0), 8);
+        assert_eq!(resident_files(&files, &(0..100).collect(), 10.0), 5);
+    }
 }
