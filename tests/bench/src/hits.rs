@@ -1,5 +1,6 @@
 //! Hot hits: every target in turn, round by round, so that a drifting machine hurts all alike.
 
+mod nginx_buffers;
 mod outcome;
 mod question;
 pub(crate) mod row;
@@ -86,6 +87,9 @@ pub(crate) fn run(plan: &Plan) -> anyhow::Result<(Vec<Figures>, Vec<Cell>)> {
     let mut field = Field::start(plan)?;
     let mut absences = std::mem::take(&mut field.absences);
     let mut contests = field.contests(plan, &mut absences)?;
+    for contest in &mut contests {
+        nginx_buffers::select(contest, plan, &field).context("cannot tune nginx's buffers")?;
+    }
     let mut cells = Vec::new();
     for round in 0..plan.rounds {
         eprintln!("hits: round {} of {}", round + 1, plan.rounds);
@@ -160,7 +164,7 @@ impl Field {
                 let target = running.target();
                 let question = match row.impossible_for(target) {
                     Some(why) => Err(anyhow::anyhow!(why)),
-                    None => examiner.question(*row, running, body),
+                    None => examiner.question(*row, running.url(row.door(), body), body),
                 };
                 match question {
                     Ok(question) => contests.push(Contest { row: *row, target: running, question }),
@@ -180,8 +184,7 @@ impl Contest<'_> {
         if round == 0 {
             self.load(plan, &field.certificate, WARM_UP)?;
         }
-        // Large bodies yield few responses, and wrk's TLS handshakes must stay a small part of the total.
-        let factor = if self.row.is_large() || self.row == Row::Tls { 2 } else { 1 };
+        let factor = self.row.time_factor();
         let fetches = field.origin.fetches()?;
         let (_, client_before) = cpu::of_this_and_ended()?;
         let (stopwatch, busy) = (Stopwatch::start(self.target.pid()), cpu::busy(0)?);

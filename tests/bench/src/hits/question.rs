@@ -11,7 +11,7 @@ use wcdn_tests::client::{Client, Protocol};
 use crate::{
     body::Body,
     hits::row::{PIECE, Row},
-    target::{Door, Running, certificate::Certificate},
+    target::{Door, certificate::Certificate},
 };
 
 /// A request, as a load generator is given it.
@@ -54,13 +54,7 @@ impl Examiner {
     ///
     /// # Errors
     /// When the target does not answer it as it should: that says how.
-    pub(crate) fn question(
-        &self,
-        row: Row,
-        target: &Running,
-        body: &Body,
-    ) -> anyhow::Result<Question> {
-        let url = target.url(row.door(), body);
+    pub(crate) fn question(&self, row: Row, url: String, body: &Body) -> anyhow::Result<Question> {
         let header = match row {
             Row::NotModified => Some(("If-None-Match", self.tag(&url)?)),
             Row::Range => Some(("Range", format!("bytes={}-{}", PIECE.0, PIECE.1))),

@@ -120,6 +120,17 @@ impl Row {
         matches!(self, Self::Hot1m | Self::Hot10m | Self::Tls1m | Self::Tls10m)
     }
 
+    /// Returns the length of a round, as a multiple of `--seconds`.
+    pub(crate) const fn time_factor(self) -> u32 {
+        match self {
+            // Data that is still in socket buffers when a round ends was encrypted, but is not counted.
+            Self::Tls10m => 6,
+            // Large bodies yield few responses, and wrk's TLS handshakes must stay a small part of the total.
+            Self::Hot1m | Self::Hot10m | Self::Tls1m | Self::Tls => 2,
+            _ => 1,
+        }
+    }
+
     /// Why a target cannot be asked this, if that is known before it is tried.
     pub(crate) const fn impossible_for(self, target: Target) -> Option<&'static str> {
         match (self, target) {

@@ -19,7 +19,7 @@ pub(super) fn edge(ports: Ports, around: &Surroundings<'_>) -> String {
 }
 
 /// `tcp_nopush` is off: on, bodies of 100 KiB stall over loopback. Ranges are forced, or it serves none of
-/// what an origin does not call `Accept-Ranges`.
+/// what an origin does not call `Accept-Ranges`. `ssl_buffer_size` defaults to the largest TLS record.
 pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> String {
     let Ports { plain, http2, tls, .. } = ports;
     format!(
@@ -35,6 +35,8 @@ pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> Str
          ssl_certificate {chain}; ssl_certificate_key {key}; ssl_protocols TLSv1.3;\n\
          location / {{ proxy_pass http://o; proxy_http_version 1.1; proxy_set_header Connection \"\";\n\
          proxy_cache z; proxy_cache_valid 200 1h; proxy_cache_lock on; proxy_force_ranges on; }}\n\
+         location /medium-buffers/ {{ proxy_pass http://o/; output_buffers 1 128k; http2_chunk_size 16k;\n\
+         proxy_cache z; proxy_cache_valid 200 1h; }}\n\
          location /large-buffers/ {{ proxy_pass http://o/; output_buffers 2 1m;\n\
          proxy_cache z; proxy_cache_valid 200 1h; }} }}\n}}\n",
         home = home.display(),
