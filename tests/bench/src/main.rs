@@ -52,7 +52,7 @@ struct Args {
     /// Rounds of `browsers`, `handshakes` and `hits`. In `hits`, the first three run every server; the rest run the edge and the two best peers.
     #[arg(long, default_value_t = 11)]
     rounds: usize,
-    /// Seconds of load for each workload, server and round; doubled for large bodies and for HTTP/1.1 over TLS.
+    /// Seconds of load for each workload, server and round; longer for large bodies and for HTTP/1.1 over TLS.
     /// In `browsers` and `handshakes`, it scales the number of connections in a round.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
@@ -90,9 +90,12 @@ struct Args {
     /// Save all results to this file as JSON after each scenario.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// Continue an interrupted run: keep the results in the --save file, and run only missing or failed scenarios.
+    /// Keep the results in the --save file, if it exists, and run only missing or failed scenarios.
     #[arg(long, requires = "save")]
     resume: bool,
+    /// With --resume, measure the named scenarios again and replace their saved results.
+    #[arg(long, requires = "resume", requires = "scenarios")]
+    rerun: bool,
     #[command(subcommand)]
     role: Option<Role>,
 }
@@ -314,7 +317,7 @@ fn measure(args: &Args) -> anyhow::Result<()> {
     let all = Scenario::value_variants();
     let scenarios = if args.scenarios.is_empty() { all } else { &args.scenarios };
     let mut report = match &args.save {
-        Some(file) if args.resume => Report::load(file)?,
+        Some(file) if args.resume => Report::new().resume(file)?,
         _ => Report::new(),
     };
     let save = |report: &Report| -> anyhow::Result<()> {
@@ -327,7 +330,8 @@ fn measure(args: &Args) -> anyhow::Result<()> {
     println!("{}\n{}\n", machine::description(), target::peer_versions());
     for scenario in scenarios {
         let (name, started) = (scenario.name(), Instant::now());
-        if report.is_measured(&name) {
+        if report.is_measured(&name) && !args.rerun {
+            println!("{name} is already measured; --rerun replaces its results");
             continue;
         }
         // One failure must not cost the results of the other scenarios.

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,24 @@ impl Report {
         }
     }
 
-    pub(crate) fn load(file: &Path) -> anyhow::Result<Self> {
+    /// Returns the run that is saved in `file`, or this new run if there is none.
+    pub(crate) fn resume(self, file: &Path) -> anyhow::Result<Self> {
+        if !file.try_exists()? {
+            return Ok(self);
+        }
+        let saved = Self::load(file)?;
+        // The page lists one set of versions for all results.
+        ensure!(
+            saved.peers == self.peers,
+            "{} was measured with {}, but the peers are now {}; save to another file",
+            file.display(),
+            saved.peers,
+            self.peers
+        );
+        Ok(saved)
+    }
+
+    fn load(file: &Path) -> anyhow::Result<Self> {
         let json = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         serde_json::from_slice(&json).with_context(|| format!("cannot parse {}", file.display()))
     }
@@ -212,6 +229,22 @@ mod tests {
         let svg = fs::read_to_string(folder.path().join(CHART_FILE)).unwrap();
         assert!(svg.contains(">1.37x<") && !svg.contains("Purge"), "{svg}");
         assert_eq!(svg.matches("not measured").count(), 10, "{svg}");
+    }
+
+    #[test]
+    fn a_run_is_assembled_from_invocations_with_the_same_peers() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("run.json");
+        for name in ["hits", "disk", "hits"] {
+            let mut report = Report::default().resume(&file).unwrap();
+            report.add(name.into(), Duration::ZERO, vec![Figures::new(name)]);
+            report.save(&file).unwrap();
+        }
+        let report = Report::default().resume(&file).unwrap();
+        assert!(report.is_measured("hits") && report.is_measured("disk"));
+        assert_eq!(report.tables().count(), 2);
+        let upgraded = Report { peers: "nginx 2".into(), ..Report::default() };
+        upgraded.resume(&file).unwrap_err();
     }
 
     #[test]

@@ -4,12 +4,13 @@ use std::{
     fs,
     io::{self, Read, Write},
     net::{TcpListener, TcpStream},
+    panic::catch_unwind,
     path::Path,
     process::Command,
     time::Duration,
 };
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -31,8 +32,10 @@ const EDGE: &str = "127.0.0.1:4510";
 const TIMEOUT: Duration = Duration::from_secs(3_600);
 
 pub(crate) fn measure(baseline: &str) -> anyhow::Result<Vec<Figures>> {
-    let before = run_cpu_seconds(baseline)?;
-    let now = run_cpu_seconds("HEAD")?;
+    let old = Checkout::new(baseline)?;
+    // HEAD is built first, because it is more likely to fail.
+    let now = run_cpu_seconds(Checkout::new("HEAD")?)?;
+    let before = run_cpu_seconds(old)?;
     let mut figures =
         Figures::new("first-run: `make run` in a clean clone, until its first response");
     figures.at_most(format!("CPU time, relative to {baseline}"), now / before, 0.8, Unit::Times);
@@ -43,21 +46,27 @@ pub(crate) fn measure(baseline: &str) -> anyhow::Result<Vec<Figures>> {
 /// Compares the CPU time of `make build`, and then the two edges that it built.
 pub(crate) fn measure_build(baseline: &str) -> anyhow::Result<Vec<Figures>> {
     let edges = tempfile::tempdir()?;
-    let old_edge = edges.path().join("baseline");
+    // This copy is kept for `proof --baseline-edge`.
+    let old_edge = std::env::current_exe()?.with_file_name("wcdn-node-baseline");
     let new_edge = edges.path().join("current");
-    let before = build_cpu_seconds(baseline, &old_edge)?;
-    let now = build_cpu_seconds("HEAD", &new_edge)?;
+    let old = Checkout::new(baseline)?;
+    let now = build_cpu_seconds(Checkout::new("HEAD")?, &new_edge)?;
+    let before = build_cpu_seconds(old, &old_edge)?;
     let mut figures = Figures::new("build: `make build` in a clean clone");
     figures.at_most(format!("CPU time, relative to {baseline}"), now / before, 0.7, Unit::Times);
     figures.detail(format!("{now:.0} s and {before:.0} s"));
     // A failure here must not discard the result of two long builds.
-    let misses = proof::baseline::compare(&old_edge, &new_edge, false)
+    let misses = catch_unwind(|| proof::baseline::compare(&old_edge, &new_edge, false))
+        .unwrap_or_else(|_| Err(anyhow!("the comparison panicked")))
         .unwrap_or_else(|error| Figures::failed("build: verified misses", &error));
     Ok(vec![figures, misses])
 }
 
 /// A clean clone, which is deleted with its build when dropped.
-struct Checkout(TempDir);
+struct Checkout {
+    folder: TempDir,
+    commit: String,
+}
 
 impl Checkout {
     fn new(commit: &str) -> anyhow::Result<Self> {
@@ -67,11 +76,11 @@ impl Checkout {
         run(clone, "git", &["checkout", "--detach", commit])?;
         // Otherwise, only the first commit would pay for the downloads that both need.
         run(clone, "cargo", &["fetch", "--locked"])?;
-        Ok(Self(folder))
+        Ok(Self { folder, commit: commit.to_owned() })
     }
 
     fn make(&self, goal: &str) -> Command {
-        let clone = self.0.path();
+        let clone = self.folder.path();
         let mut command = Command::new("make");
         command.arg(goal).current_dir(clone);
         // The build must inherit neither a cache nor the arguments of `make bench`.
@@ -84,7 +93,7 @@ impl Checkout {
 impl Drop for Checkout {
     fn drop(&mut self) {
         // The background build of `make run` still writes for a moment after `make` exits.
-        let clone = self.0.path();
+        let clone = self.folder.path();
         let what = format!("{} is deleted", clone.display());
         if let Err(error) = process::wait_until(&what, || fs::remove_dir_all(clone).is_ok()) {
             eprintln!("{error}");
@@ -93,19 +102,20 @@ impl Drop for Checkout {
 }
 
 /// Runs `make build`, and keeps only its `wcdn-node`, as the file `edge`.
-fn build_cpu_seconds(commit: &str, edge: &Path) -> anyhow::Result<f64> {
-    let checkout = Checkout::new(commit)?;
+fn build_cpu_seconds(checkout: Checkout, edge: &Path) -> anyhow::Result<f64> {
+    let commit = &checkout.commit;
     let (_, before) = cpu::of_this_and_ended()?;
     let status = checkout.make("build").stdout(io::stderr()).status()?;
     ensure!(status.success(), "`make build` failed at {commit}");
     let (_, after) = cpu::of_this_and_ended()?;
-    fs::copy(checkout.0.path().join("target/release/wcdn-node"), edge)?;
+    eprintln!("build: {commit} used {:.0} CPU-seconds", after - before);
+    fs::copy(checkout.folder.path().join("target/release/wcdn-node"), edge)?;
     Ok(after - before)
 }
 
-fn run_cpu_seconds(commit: &str) -> anyhow::Result<f64> {
+fn run_cpu_seconds(checkout: Checkout) -> anyhow::Result<f64> {
     drop(TcpListener::bind(EDGE).with_context(|| format!("{EDGE} is in use; stop wcdn-dev"))?);
-    let checkout = Checkout::new(commit)?;
+    let commit = &checkout.commit;
     let mut make = Process::start(&mut checkout.make("run"))?;
     let started = Instant::now();
     while probe().is_err() {
