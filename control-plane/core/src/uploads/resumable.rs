@@ -18,7 +18,7 @@ use super::{
     Checksum, UploadPipeline, UploadSpec, UploadStream,
     early_hashing::EarlyHashState,
     identity::UploadProgress,
-    spool::Spool,
+    spool::{Spool, syncer::EntrySyncer},
     spool_writer::{SpoolWriter, next_chunk},
     writers::WriterGuard,
 };
@@ -249,6 +249,7 @@ impl UploadWriter {
         let (lease, stall_timeout) = (self.lease.clone(), self.intake.0.stall_timeout);
         let mut writer = SpoolWriter::new(&spool, &name, Some(&lease), offset)
             .sealed(self.intake.sealer_of(&name)?, self.upload.sealed_bytes);
+        let mut syncer = EntrySyncer::new(&spool, &name, offset);
         let mut last_checkpoint = Instant::now();
         let outcome = loop {
             let next = tokio::select! {
@@ -277,11 +278,16 @@ impl UploadWriter {
                 break Err(error.into());
             }
             self.notify_hasher(writer.written_bytes());
+            // Bytes that may still fail the checksum are not worth writing to disk yet.
+            if checksum.is_none() {
+                syncer.on_progress(writer.written_bytes()).await?;
+            }
             if last_checkpoint.elapsed() >= LEASE_RENEW_INTERVAL {
                 // Do not checkpoint bytes that may still fail the checksum.
                 if checksum.is_none() {
+                    syncer.wait().await?;
                     writer.flush().await?;
-                    spool.sync(&name).await?;
+                    syncer.sync(writer.written_bytes()).await?;
                     writer.checkpoint(&mut self.upload);
                 }
                 self.save_progress(true).await?;
@@ -300,7 +306,7 @@ impl UploadWriter {
             }
         }
         self.notify_hasher(writer.written_bytes());
-        spool.sync(&name).await?;
+        syncer.sync(writer.written_bytes()).await?;
         writer.checkpoint(&mut self.upload);
         if is_last && outcome.is_ok() && self.upload.length.is_none() {
             self.upload.length = Some(self.upload.received);

@@ -14,6 +14,7 @@ mod restored;
 mod rows;
 pub(super) mod sealed;
 mod shared;
+pub(super) mod syncer;
 
 use std::{fs::File, io, ops::Range, sync::Arc};
 
