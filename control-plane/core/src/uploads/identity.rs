@@ -102,7 +102,7 @@ const MAX_EARLY_SPLIT_FILES: usize = 64;
 /// Largest file that is hashed in memory.
 const MAX_IN_MEMORY_BYTES: u64 = 8 << 20;
 
-/// Total memory budget of all threads. Each uses a fifteenth of its file's size.
+/// Total memory budget of all threads.
 const MEMORY_BUDGET: u64 = 256 << 20;
 
 impl ContentHasher {
@@ -201,7 +201,9 @@ impl ContentHasher {
     /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
     fn permits_per_thread(&self, length: u64) -> u32 {
         let share = (MEMORY_BUDGET / u64::from(self.cores)).max(1);
-        let needed = u32::try_from((length / 15).div_ceil(share)).unwrap_or(u32::MAX);
+        // See `Hashing`. Below 220 MiB, each thread also has a read-ahead buffer.
+        let memory = (length / 15).max((length / 6).min(20 << 20));
+        let needed = u32::try_from(memory.div_ceil(share)).unwrap_or(u32::MAX);
         needed.clamp(1, self.cores)
     }
 

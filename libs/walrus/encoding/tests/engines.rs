@@ -152,7 +152,8 @@ impl Place for Arriving {
 
 #[test]
 fn rows_are_taken_as_soon_as_they_are_there_and_no_sooner() {
-    for size in [2, 130] {
+    // With 258 bytes per symbol, a step of columns refills its read-ahead buffer.
+    for size in [2, 130, 258] {
         let blob = Bytes::from(random(7, 1_021).repeat(full(size) / 1_021));
         let (there, length) = (Arc::new(AtomicUsize::new(0)), blob.len());
         let place =

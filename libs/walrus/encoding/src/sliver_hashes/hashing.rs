@@ -75,7 +75,8 @@ impl<T> Turn<T> {
 /// A blob whose hashes are being computed, by as many threads as take turns.
 ///
 /// Memory beyond the input: half of the blob's size, unless it is [elsewhere](Self::elsewhere), and for each
-/// thread a fifteenth of it and a few hundred kilobytes.
+/// thread a fifteenth of it and a few hundred kilobytes. For a blob below 220 MiB that is elsewhere, each thread also has a
+/// read-ahead buffer: a tenth of the blob, and at most 5.3 MiB.
 #[derive(Debug)]
 pub struct Hashing {
     encoding: Encoding,

@@ -54,6 +54,30 @@ const HASHED: usize = BANDS * SLIVERS_PER_PART;
 /// Bytes of a symbol beyond which rows are read one by one: eight would be a fortieth of the blob, beside their cells.
 const LONG: usize = 128;
 
+/// Size up to which a read from a row is widened to later columns. Smaller reads are dominated by the system call.
+const READ_AHEAD_BYTES: usize = 16 << 10;
+
+/// Buffer for the source symbols of adjacent columns.
+struct ColumnBuffer {
+    bytes: Vec<u8>,
+    /// Columns per read: a multiple of the cells' width that divides [`SLIVERS_PER_PART`].
+    span: usize,
+    /// Bytes from one row to the next. Zero without read-ahead, when all rows reuse the same bytes.
+    stride: usize,
+}
+
+impl ColumnBuffer {
+    fn new(source: &BlobSource, size: usize) -> Self {
+        let fitting = match source {
+            BlobSource::Memory(_) => 0,
+            BlobSource::Place(_) => READ_AHEAD_BYTES / size,
+        };
+        let span = 1_usize << fitting.clamp(width(size), SLIVERS_PER_PART).ilog2();
+        let stride = if span > width(size) { span * size } else { 0 };
+        Self { bytes: vec![0; (ROWS - 1) * stride + span * size + SLACK], span, stride }
+    }
+}
+
 /// A blob whose hashes are being computed.
 #[derive(Debug)]
 pub(crate) struct Wide<L: Lanes> {
@@ -116,8 +140,8 @@ impl<L: Lanes> Wide<L> {
         let mut recovery = Vec::new();
         let mut band =
             self.bands.get(step).map(|band| (band, CrossTreeBuilder::new(&self.trees, 0)));
-        for first in (step * SLIVERS_PER_PART..(step + 1) * SLIVERS_PER_PART).step_by(cells.width())
-        {
+        let end = ((step + 1) * SLIVERS_PER_PART).min(ROWS);
+        for first in (step * SLIVERS_PER_PART..end).step_by(cells.width()) {
             pause();
             let is_there = self.read_rows(first, &mut cells, &mut rows);
             if is_there {
@@ -185,17 +209,28 @@ impl<L: Lanes> Wide<L> {
         is_there
     }
 
-    /// Reads the symbols of columns in the rows of the source; whether there are any but zeros.
-    fn read_columns(&self, columns: Range<usize>, cells: &mut Cells, line: &mut [u8]) -> bool {
+    /// Reads the symbols of columns in the rows of the source; whether there are any but zeros. A step must read its
+    /// columns in order, because `buffer` holds those that were read ahead.
+    fn read_columns(
+        &self,
+        columns: Range<usize>,
+        cells: &mut Cells,
+        buffer: &mut ColumnBuffer,
+    ) -> bool {
         let (size, mut is_zero) = (self.size, true);
-        let source = columns.start.min(COLUMNS)..columns.end.min(COLUMNS);
-        let extra = columns.start.max(COLUMNS) - COLUMNS..columns.end.max(COLUMNS) - COLUMNS;
+        let consumed = columns.start % buffer.span;
+        let end = (columns.start + buffer.span).min(CODE);
+        let source = columns.start.min(COLUMNS)..end.min(COLUMNS);
+        let extra = columns.start.max(COLUMNS) - COLUMNS..end.max(COLUMNS) - COLUMNS;
         for row in 0..ROWS {
-            let (from_source, rest) = line.split_at_mut(source.len() * size);
-            self.source.read(((row * COLUMNS + source.start) * size) as u64, from_source);
-            self.read_recovery(row, extra.start, &mut rest[..extra.len() * size]);
+            let line = &mut buffer.bytes[row * buffer.stride..];
+            if consumed == 0 {
+                let (from_source, rest) = line.split_at_mut(source.len() * size);
+                self.source.read(((row * COLUMNS + source.start) * size) as u64, from_source);
+                self.read_recovery(row, extra.start, &mut rest[..extra.len() * size]);
+            }
             for lane in 0..cells.width() {
-                cells.set(row, lane, &line[lane * size..]);
+                cells.set(row, lane, &line[(consumed + lane) * size..]);
             }
             is_zero = is_zero && cells.are_zero(row, 0, columns.len());
         }
@@ -222,12 +257,12 @@ impl<L: Lanes> Wide<L> {
     fn hash_part(&self, part: usize, pause: &mut dyn FnMut()) {
         let columns = part * SLIVERS_PER_PART..((part + 1) * SLIVERS_PER_PART).min(CODE);
         let (mut cells, mut code) = (Cells::new(self.size), Code::new(ROWS, self.size));
-        let mut line = vec![0; cells.width() * self.size + SLACK];
+        let mut buffer = ColumnBuffer::new(&self.source, self.size);
         let mut growing = CrossTreeBuilder::new(&self.trees, HASHED);
         for first in columns.step_by(cells.width()) {
             let strip = first..(first + cells.width()).min(CODE);
             pause();
-            let is_there = self.read_columns(strip.clone(), &mut cells, &mut line);
+            let is_there = self.read_columns(strip.clone(), &mut cells, &mut buffer);
             if is_there {
                 code.extend(&mut cells, pause);
             }
