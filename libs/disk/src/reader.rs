@@ -113,6 +113,8 @@ impl Drop for PooledBuffer {
 
 /// Serves reads until the store stops.
 pub(crate) fn run(shared: &Shared) {
+    #[cfg(target_os = "linux")]
+    use_batch_scheduling();
     let mut scratch = Buffer::zeroed(MAX_EXTENT + 2 * BLOCK);
     loop {
         let mut requests = shared.reads.requests.lock();
@@ -129,6 +131,18 @@ pub(crate) fn run(shared: &Shared) {
             drop(reply.send(chunk));
         }
     }
+}
+
+/// Stops this thread from preempting others when it wakes. It keeps its share of the CPU.
+///
+/// A busy worker then queues several reads and sends their responses together, instead of being interrupted twice for each.
+/// If a container runtime rejects the call, reads only cost more CPU.
+#[cfg(target_os = "linux")]
+#[expect(unsafe_code, reason = "rustix does not wrap `sched_setscheduler`")]
+fn use_batch_scheduling() {
+    let parameters = libc::sched_param { sched_priority: 0 };
+    // SAFETY: The pointer is valid during the call, and the kernel only reads through it.
+    unsafe { libc::sched_setscheduler(0, libc::SCHED_BATCH, &raw const parameters) };
 }
 
 /// Serves one read on the calling thread.
