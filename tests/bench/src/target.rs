@@ -192,6 +192,8 @@ impl Target {
             Self::Varnish => {
                 let config = file("varnish.vcl", config::varnish(around))?;
                 command.arg(program("varnishd")?).args(config::VARNISH).arg("-n").arg(home);
+                // After misses, the worker may not exit until this timeout, a minute by default.
+                command.args(["-p", "cli_timeout=5"]);
                 command.args(["-a", &format!("127.0.0.1:{}", ports.plain), "-f"]).arg(config);
             }
             Self::Haproxy | Self::Haproxy64k => {

@@ -45,7 +45,7 @@ const PAGE_SIZE: usize = 4_096;
 const NGINX_FILE_HEADER: usize = 600;
 
 /// The part of nginx's budget that is left for the growth of its processes during a round.
-const NGINX_HEADROOM_MIB: f64 = 3.0;
+const NGINX_HEADROOM_MIB: f64 = 6.0;
 
 /// A running server.
 pub(super) enum Server {
