@@ -159,8 +159,8 @@ struct Fill {
     demand: Demand,
     /// Whether any request waits for the whole body, as one for a file in a quilt does.
     needs_whole_body: AtomicBool,
-    /// Set once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
-    /// take each other for the owner would wait for each other.
+    /// Set when a peer requests this fill. The fill then queries no peers, because two edges that
+    /// each consider the other the owner would deadlock.
     by_itself: Latch,
     /// Set when the first request with [`Priority::Viewer`] joins.
     viewer_joined: Latch,

@@ -18,8 +18,8 @@ pub(super) fn edge(ports: Ports, around: &Surroundings<'_>) -> String {
     )
 }
 
-/// `tcp_nopush` is off: on, bodies of 100 KiB stall over loopback. Ranges are forced, or it serves none of
-/// what an origin does not call `Accept-Ranges`. `ssl_buffer_size` defaults to the largest TLS record.
+/// `tcp_nopush` is off, because it stalls 100 KiB bodies over loopback. Ranges are forced, because nginx otherwise
+/// requires `Accept-Ranges` from the origin. `ssl_buffer_size` defaults to the largest TLS record.
 pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> String {
     let Ports { plain, http2, tls, .. } = ports;
     format!(
