@@ -169,6 +169,24 @@ async fn a_log_that_was_rotated_goes_on_in_the_new_file() {
     assert!(std::fs::read_to_string(path).unwrap().contains("/new"));
 }
 
+#[tokio::test]
+async fn deleting_the_log_on_a_full_disk_resumes_logging() {
+    let home = tempfile::tempdir().unwrap();
+    let path = home.path().join("access.log");
+    std::os::unix::fs::symlink("/dev/full", &path).unwrap();
+    let log = started(settings(path.clone(), Format::Json, 1.0)).unwrap();
+    log.write(record("/old", "", 200));
+    std::fs::remove_file(&path).unwrap();
+    let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
+    while !path.exists() {
+        assert!(tokio::time::Instant::now() < deadline, "the file was not reopened");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    log.write(record("/new", "", 200));
+    log.close();
+    assert!(std::fs::read_to_string(path).unwrap().contains("/new"));
+}
+
 #[test]
 fn json_has_no_character_that_a_terminal_obeys() {
     let agent = "a\u{9b}31m\u{202e}b\u{200b}\u{7f}\u{feff}\u{e0001}ü";

@@ -70,7 +70,9 @@ pub(super) fn write_lines(queue: &LineQueue, mut output: Output, dropped: &Count
             }
             return;
         }
-        complain(written.and_then(|()| output.follow()), &mut complained);
+        // Also after a failed write: a deleted log frees a full disk only once it is closed.
+        let reopened = output.follow();
+        complain(written.and(reopened), &mut complained);
         // Release the memory of a backlog.
         batch.shrink_to(4 * BATCH_BYTES);
     }
