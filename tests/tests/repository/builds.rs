@@ -53,6 +53,15 @@ fn testing_one_crate_reuses_the_workspace_build() {
 }
 
 #[test]
+fn microbenchmarks_reuse_the_release_build() {
+    let release = compiled(&[&PROGRAMS[..], &["-pwcdn-bench", "--edges=normal,build"]].concat());
+    let benches = compiled(&["-pwcdn-bench", WITH_TESTS]);
+    let is_shared = |package: &str| release.iter().any(|it| it.0 == package);
+    let rebuilt: Vec<_> = benches.difference(&release).filter(|it| is_shared(&it.0)).collect();
+    assert!(rebuilt.is_empty(), "add their other features to tests/bench: {rebuilt:#?}");
+}
+
+#[test]
 fn release_builds_have_no_test_features() {
     let release = tree("{f}", &[&PROGRAMS[..], &["--edges=normal"]].concat());
     assert!(!release.keys().any(|package| package.starts_with("wcdn-workspace-hack ")));
