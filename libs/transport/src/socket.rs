@@ -23,6 +23,12 @@ use tokio::{
 
 use crate::log_target;
 
+/// Bytes that a connection buffers for one write. It is small because no memory budget accounts for it.
+///
+/// With segmentation offload, the kernel handles up to 64 KiB, including headers, as one packet. A write of a full
+/// 64 KiB would pass through the network stack twice.
+pub(crate) const WRITE_BATCH: usize = 64_000;
+
 /// A socket that is reset on drop if its [`ResetFlag`] is set.
 ///
 /// After a normal close, the kernel keeps sending its buffer. A slow client could hold megabytes for hours that

@@ -14,7 +14,7 @@ use tokio::{
 };
 use tokio_rustls::server::TlsStream;
 
-use crate::socket::RawSocket;
+use crate::socket::{RawSocket, WRITE_BATCH};
 
 /// Maximum plaintext bytes in a TLS record (RFC 8446 §5.1).
 const MAX_RECORD: usize = 16 << 10;
@@ -37,7 +37,8 @@ pub(crate) struct TlsWriter<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TlsWriter<S> {
-    pub(crate) fn new(stream: TlsStream<S>) -> Self {
+    pub(crate) fn new(mut stream: TlsStream<S>) -> Self {
+        stream.get_mut().1.set_buffer_limit(Some(WRITE_BATCH));
         Self { stream, deferred: Vec::new() }
     }
 
@@ -185,6 +186,20 @@ mod tests {
         let mut received = Vec::new();
         tokio::try_join!(writing, reader.read_to_end(&mut received)).unwrap();
         assert!(received == sent);
+    }
+
+    #[tokio::test]
+    async fn a_full_batch_fits_in_one_offloaded_packet() {
+        let (mut writer, mut reader) = connect(1 << 20).await;
+        // Consume the session tickets.
+        writer.write_u8(0).await.unwrap();
+        writer.flush().await.unwrap();
+        reader.read_u8().await.unwrap();
+
+        writer.write_all(&vec![1; 100_000]).await.unwrap();
+        let sent = reader.get_mut().0.read(&mut vec![0; 200_000]).await.unwrap();
+        // 44 Ethernet segments fit in 64 KiB.
+        assert_eq!(sent.div_ceil(1_460), 44, "{sent} bytes were sent");
     }
 
     #[tokio::test]

@@ -15,10 +15,7 @@ use std::{
 use hyper::rt::{Read, ReadBufCursor, Write};
 use parking_lot::Mutex;
 
-use crate::streams::Streams;
-
-/// Buffer size. It is small because no memory budget accounts for it.
-const CAPACITY: usize = 64 << 10;
+use crate::{socket::WRITE_BATCH, streams::Streams};
 
 /// A stream with batched writes. Clones share the stream.
 #[derive(Debug)]
@@ -104,9 +101,9 @@ impl<S: Write + Unpin, T> Buffered<S, T> {
 
     fn push(&mut self, bytes: &[u8]) -> usize {
         if self.bytes.is_empty() {
-            self.bytes.reserve_exact(CAPACITY);
+            self.bytes.reserve_exact(WRITE_BATCH);
         }
-        let taken = bytes.len().min(CAPACITY - self.bytes.len());
+        let taken = bytes.len().min(WRITE_BATCH - self.bytes.len());
         self.bytes.extend_from_slice(&bytes[..taken]);
         taken
     }
@@ -159,7 +156,7 @@ impl<S: Write + Unpin, T> Write for WriteBuffer<S, T> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let mut buffered = self.0.lock();
-        if buffered.is_full || buffered.bytes.len() == CAPACITY {
+        if buffered.is_full || buffered.bytes.len() == WRITE_BATCH {
             ready!(buffered.send(cx))?;
         }
         buffered.has_unsent = true;
@@ -260,7 +257,7 @@ mod tests {
     #[tokio::test]
     async fn slow_reader_gets_all_bytes_in_order() {
         let (mut client, server) = duplex(1_000);
-        let numbers = 0..u64::try_from(CAPACITY).unwrap() / 2;
+        let numbers = 0..u64::try_from(WRITE_BATCH).unwrap() / 2;
         let sent: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
         let stream = WriteBuffer::<_, ()>::new(TokioIo::new(server), Arc::default());
         let mut writer = TokioIo::new(stream.clone());
