@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Each memory cache's share of the budget. The rest is for code, connections, indexes and the edge's names.
-const EDGE_CACHE_PERCENT: usize = 65;
+const EDGE_CACHE_PERCENT: usize = 60;
 const TRAFFIC_SERVER_CACHE_PERCENT: usize = 90;
 
 /// A limit that holds every name. Only the memory in use counts toward the budget.
