@@ -3,6 +3,7 @@
 mod chart;
 
 use std::{
+    collections::BTreeMap,
     fmt::{self, Write as _},
     fs,
     path::Path,
@@ -31,6 +32,9 @@ const TABLE_HEADER: &str = "| Measurement | Result | Target | Details |\n|---|--
 pub(crate) struct Report {
     date: String,
     machine: String,
+    /// This machine, if the run started on a different one.
+    #[serde(skip)]
+    other_machine: Option<String>,
     peers: String,
     /// The command that started the run, then those that resumed it.
     commands: Vec<String>,
@@ -42,6 +46,9 @@ pub(crate) struct Report {
 struct Scenario {
     name: String,
     seconds: u64,
+    /// The machine that measured it, if the run started on a different one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_machine: Option<String>,
     tables: Vec<Figures>,
 }
 
@@ -69,7 +76,8 @@ impl Report {
             saved.peers,
             self.peers
         );
-        Ok(saved)
+        let other_machine = (self.machine != saved.machine).then_some(self.machine);
+        Ok(Self { other_machine, ..saved })
     }
 
     fn load(file: &Path) -> anyhow::Result<Self> {
@@ -87,7 +95,8 @@ impl Report {
         self.commands.push(format!("wcdn-bench{arguments}"));
         self.commands.dedup();
         self.scenarios.retain(|scenario| scenario.name != name);
-        self.scenarios.push(Scenario { name, seconds: took.as_secs(), tables });
+        let other_machine = self.other_machine.clone();
+        self.scenarios.push(Scenario { name, seconds: took.as_secs(), other_machine, tables });
     }
 
     /// Returns whether a scenario has run without errors.
@@ -116,6 +125,16 @@ impl Report {
         self.scenarios.iter().flat_map(|scenario| &scenario.tables)
     }
 
+    fn scenarios_on_other_machines(&self) -> BTreeMap<&str, Vec<&str>> {
+        let mut names = BTreeMap::<&str, Vec<&str>>::new();
+        for scenario in &self.scenarios {
+            if let Some(machine) = &scenario.other_machine {
+                names.entry(machine).or_default().push(&scenario.name);
+            }
+        }
+        names
+    }
+
     fn key_row(&self, result: KeyResult) -> Option<&Row> {
         self.tables().find_map(|table| table.key_row(result))
     }
@@ -140,7 +159,7 @@ impl Report {
     }
 
     fn page(&self, names: &[String]) -> Result<String, fmt::Error> {
-        let Self { date, machine, peers, commands, scenarios } = self;
+        let Self { date, machine, peers, commands, scenarios, .. } = self;
         let minutes = scenarios.iter().map(|scenario| scenario.seconds).sum::<u64>().div_ceil(60);
         let commands = commands.join("`, resumed with `");
         let verdicts: Vec<bool> = self.tables().flat_map(Figures::verdicts).collect();
@@ -156,6 +175,9 @@ impl Report {
              - Hardware: {machine}.\n\
              - Peers: {peers}.\n"
         );
+        for (machine, names) in self.scenarios_on_other_machines() {
+            writeln!(page, "- **Different hardware** for `{}`: {machine}.", names.join("`, `"))?;
+        }
         let find = |name: &String| scenarios.iter().find(|scenario| scenario.name == *name);
         let missing = names.iter().filter(|name| find(name).is_none());
         let missing: Vec<&str> = missing.map(String::as_str).collect();
@@ -245,6 +267,22 @@ mod tests {
         assert_eq!(report.tables().count(), 2);
         let upgraded = Report { peers: "nginx 2".into(), ..Report::default() };
         upgraded.resume(&file).unwrap_err();
+    }
+
+    #[test]
+    fn the_page_names_scenarios_that_were_measured_on_different_hardware() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("run.json");
+        for (machine, name) in [("x86", "hits"), ("Arm", "disk"), ("Arm", "s3"), ("x86", "id")] {
+            let new = Report { machine: machine.into(), ..Report::default() };
+            let mut report = new.resume(&file).unwrap();
+            report.add(name.into(), Duration::ZERO, Vec::new());
+            report.save(&file).unwrap();
+        }
+        let page = Report::load(&file).unwrap().page(&[]).unwrap();
+        assert!(page.contains("- Hardware: x86."), "{page}");
+        assert!(page.contains("- **Different hardware** for `disk`, `s3`: Arm."), "{page}");
+        assert_eq!(page.matches("Different hardware").count(), 1, "{page}");
     }
 
     #[test]
