@@ -25,6 +25,8 @@ pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
     let ids = store(&rest, "video", &body).await?;
     let blobs = ids.iter().map(|&id| Blob { id, size: SIZE, body: body.clone() }).collect();
     let network = Network { fleet, blobs, reads: &[Read::Seek], rounds };
+    // The two files are on different storage nodes, so a silent node would delay only one of them.
+    network.remove_silent_nodes();
     network.warm_up().await?;
 
     let mut seconds = [Rounds::default(), Rounds::default()];
@@ -43,7 +45,7 @@ pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
     network.fleet.stop().await;
     let [plain, encrypted] = seconds.map(|rounds| rounds.median());
     let mut figures = Figures::new(format!("encryption: first byte of a cold seek in {SIZE}"));
-    figures.context("unencrypted, with mainnet latency", plain, Unit::Seconds);
+    figures.context("unencrypted, with mainnet latency and no silent nodes", plain, Unit::Seconds);
     figures.at_most("relative to unencrypted", encrypted / plain, 1.2, Unit::Times);
     Ok(figures)
 }

@@ -22,7 +22,11 @@ pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
     let single = Box::pin(time_seeks(ByteSize::new(0), "/blobId", rounds)).await?;
     let split = Box::pin(time_seeks(PART_SIZE, "/parts/1/blobId", rounds)).await?;
     let mut figures = Figures::new(format!("large-files: first byte of a cold seek in {SIZE}"));
-    figures.context("one blob, with mainnet latency", single.median(), Unit::Seconds);
+    figures.context(
+        "one blob, with mainnet latency and no silent nodes",
+        single.median(),
+        Unit::Seconds,
+    );
     figures.at_most("relative to one blob", split.median() / single.median(), 1.1, Unit::Times);
     figures.spread(&split.relative_to(&single));
     Ok(figures)
@@ -44,6 +48,8 @@ async fn time_seeks(part_size: ByteSize, id_pointer: &str, rounds: u16) -> anyho
     let id: BlobId = id.with_context(|| format!("the file has no {id_pointer}"))?.parse()?;
     let blobs = vec![Blob { id, size: SIZE, body }];
     let network = Network { fleet, blobs, reads: &[Read::Seek], rounds };
+    // The two files are on different storage nodes, so a silent node would delay only one of them.
+    network.remove_silent_nodes();
     network.warm_up().await?;
 
     let mut seconds = Rounds::default();
