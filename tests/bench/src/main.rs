@@ -177,8 +177,6 @@ enum Scenario {
     Variants,
     /// CPU time and output size of image resizing, compared with libvips.
     Resize,
-    /// CPU time of `make run` in a clean clone until its first response. Skipped with --quick.
-    FirstRun,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
     /// Query latency of a large audit log, on SQLite and PostgreSQL.
@@ -199,6 +197,8 @@ enum Scenario {
     Forecast,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
+    /// CPU time of `make run` in a clean clone until its first response. Skipped with --quick.
+    FirstRun,
     /// CPU time of `make build` in a clean clone, and verified misses, relative to --baseline. Skipped with --quick.
     Build,
 }
