@@ -42,8 +42,9 @@ impl Output {
         }
     }
 
-    /// Opens the file again if its path leads elsewhere by now, as after a rotation.
-    fn follow(&mut self) -> io::Result<()> {
+    /// Reopens the path if the file was moved or deleted. The `unfinished` line is then dropped and counted, because
+    /// its start may be in the old file.
+    fn follow(&mut self, unfinished: &mut Vec<u8>, dropped: &Counter) -> io::Result<()> {
         let Self::File { path, file } = self else {
             return Ok(());
         };
@@ -53,6 +54,10 @@ impl Output {
             return Ok(());
         }
         *self = Self::open(path.clone())?;
+        if !unfinished.is_empty() {
+            unfinished.clear();
+            dropped.inc();
+        }
         Ok(())
     }
 }
@@ -71,7 +76,7 @@ pub(super) fn write_lines(queue: &LineQueue, mut output: Output, dropped: &Count
             return;
         }
         // Also after a failed write: a deleted log frees a full disk only once it is closed.
-        let reopened = output.follow();
+        let reopened = output.follow(&mut batch, dropped);
         complain(written.and(reopened), &mut complained);
         // Release the memory of a backlog.
         batch.shrink_to(4 * BATCH_BYTES);
@@ -115,5 +120,29 @@ fn complain(outcome: io::Result<()>, complained: &mut Option<SystemTime>) {
     if !complained.as_ref().is_some_and(is_recent) {
         *complained = Some(SystemTime::now());
         tracing::warn!(%error, "cannot write the access log; dropping lines");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unfinished_line_is_dropped_only_when_the_log_is_reopened() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("access.log");
+        let mut output = Output::open(path.clone()).unwrap();
+        let dropped = Counter::default();
+        let mut unfinished = b"200}\n".to_vec();
+        output.follow(&mut unfinished, &dropped).unwrap();
+        assert_eq!(unfinished, b"200}\n");
+
+        // The second rotation has no line to drop.
+        for _ in 0..2 {
+            std::fs::remove_file(&path).unwrap();
+            output.follow(&mut unfinished, &dropped).unwrap();
+            assert!(unfinished.is_empty());
+            assert_eq!(dropped.get(), 1);
+        }
     }
 }
