@@ -10,6 +10,7 @@ use wcdn_walrus::{BaseUrl, Encoding};
 
 use super::{request_each, store_small};
 use crate::{
+    cpu::Stopwatch,
     edge::{Edge, Setup},
     figures::{Figures, Rounds, Unit},
 };
@@ -31,29 +32,49 @@ struct Workload<'a> {
     ids: &'a [BlobId],
 }
 
+/// The results of one binary.
+#[derive(Default)]
+struct Samples {
+    per_second: Rounds,
+    cpu_micros: Rounds,
+}
+
 impl Workload<'_> {
     fn compare(&self, baseline: &Path, current: &Path, rounds: usize) -> anyhow::Result<Figures> {
         // Warms up the simulator.
-        self.misses_per_second(baseline)?;
-        let mut before = Rounds::default();
-        let mut now = Rounds::default();
+        self.run_round(baseline, &mut Samples::default())?;
+        let mut before = Samples::default();
+        let mut now = Samples::default();
         let mut order = [(baseline, &mut before), (current, &mut now)];
         for _ in 0..rounds {
-            for (binary, rates) in &mut order {
-                rates.0.push(self.misses_per_second(binary)?);
+            for (binary, samples) in &mut order {
+                self.run_round(binary, samples)?;
             }
             order.reverse();
         }
-        let ratio = now.relative_to(&before);
+        let ratio = now.per_second.relative_to(&before.per_second);
         let mut figures = Figures::new("proof: the edge, relative to the baseline's edge");
         figures.at_least("verified 10 kB misses per second", ratio.median(), 2.0, Unit::Times);
         figures.spread(&ratio);
-        figures.detail(format!("{:.0}/s and {:.0}/s", now.median(), before.median()));
+        figures.detail(format!(
+            "{:.0}/s and {:.0}/s",
+            now.per_second.median(),
+            before.per_second.median()
+        ));
+        // The rate also depends on the client and the simulator, which share the CPUs with the edge.
+        let cpu_ratio = now.cpu_micros.relative_to(&before.cpu_micros);
+        figures.context("the edge's CPU time per miss", cpu_ratio.median(), Unit::Times);
+        figures.spread(&cpu_ratio);
+        figures.detail(format!(
+            "{:.0} µs and {:.0} µs",
+            now.cpu_micros.median(),
+            before.cpu_micros.median()
+        ));
         Ok(figures)
     }
 
     /// Starts an edge with an empty cache, and requests each blob once.
-    fn misses_per_second(&self, binary: &Path) -> anyhow::Result<f64> {
+    fn run_round(&self, binary: &Path, samples: &mut Samples) -> anyhow::Result<()> {
         let simulator = self.fleet.cluster.standin().context("the fleet has no simulator")?;
         let origins = simulator.aggregator_urls.iter().filter_map(BaseUrl::port).collect();
         let nodes: Vec<_> = simulator.storage_node_urls.iter().map(BaseUrl::to_string).collect();
@@ -61,9 +82,12 @@ impl Workload<'_> {
         let setup = Setup { origins, tables: &tables, is_pinned: false };
         let edge = Edge::launch_binary(binary, &[], &setup, None)?;
         let url = format!("http://127.0.0.1:{}", edge.port);
+        let cpu = Stopwatch::start(edge.process().pid());
         let misses = self.runtime.block_on(request_each(&Client::default(), &url, self.ids));
         let failed = misses.unverified;
         ensure!(failed == 0, "{} did not verify {failed} misses", binary.display());
-        Ok(misses.per_second)
+        samples.per_second.0.push(misses.per_second);
+        samples.cpu_micros.0.push(cpu.seconds()? * 1e6 / self.ids.len() as f64);
+        Ok(())
     }
 }
