@@ -25,7 +25,7 @@ pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
     let ids = store(&rest, "video", &body).await?;
     let blobs = ids.iter().map(|&id| Blob { id, size: SIZE, body: body.clone() }).collect();
     let network = Network { fleet, blobs, reads: &[Read::Seek], rounds };
-    // The two files are on different storage nodes, so a silent node would delay only one of them.
+    // The two seeks read from different storage nodes, so a silent node could delay only one of them.
     network.remove_silent_nodes();
     network.warm_up().await?;
 

@@ -48,7 +48,7 @@ async fn time_seeks(part_size: ByteSize, id_pointer: &str, rounds: u16) -> anyho
     let id: BlobId = id.with_context(|| format!("the file has no {id_pointer}"))?.parse()?;
     let blobs = vec![Blob { id, size: SIZE, body }];
     let network = Network { fleet, blobs, reads: &[Read::Seek], rounds };
-    // The two files are on different storage nodes, so a silent node would delay only one of them.
+    // The two seeks read from different storage nodes, so a silent node could delay only one of them.
     network.remove_silent_nodes();
     network.warm_up().await?;
 
