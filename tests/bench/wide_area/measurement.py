@@ -98,9 +98,11 @@ def median(values: list[float]) -> float:
     return quantile(values, 0.5)
 
 
-def wait_until(what: str, condition: Callable[[], bool], interval: float = 0.02) -> None:
-    deadline = time.monotonic() + TIMEOUT
+def wait_until(
+    what: str, condition: Callable[[], bool], interval: float = 0.02, timeout: float = TIMEOUT
+) -> None:
+    deadline = time.monotonic() + timeout
     while not condition():
         if time.monotonic() > deadline:
-            raise BenchError(f"timed out after {TIMEOUT} s waiting until {what}")
+            raise BenchError(f"timed out after {timeout} s waiting until {what}")
         time.sleep(interval)

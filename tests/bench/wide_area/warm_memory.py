@@ -13,6 +13,9 @@ VAULT = "library"
 
 TARGET_MIB = 64
 
+# The control plane paces its scan of a vault, so a slow CPU can exceed the default timeout.
+LOAD_TIMEOUT = 3600
+
 # Time for the allocator to release the memory that loading used.
 SETTLE_SECONDS = 5
 
@@ -46,7 +49,7 @@ def warm_memory(deployment: Deployment, settings: Settings) -> Iterator[Table]:
 
     started = time.monotonic()
     deployment.cli("vaults", "update", VAULT, "--keep-warm")
-    wait_until("the edge has every name", has_names, interval=2)
+    wait_until("the edge has every name", has_names, interval=2, timeout=LOAD_TIMEOUT)
     seconds = time.monotonic() - started
     time.sleep(SETTLE_SECONDS)
     table = Table(f"{count} unbatched warm files on one edge")
