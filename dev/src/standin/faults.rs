@@ -137,7 +137,7 @@ pub struct Faults {
     pub missing_first: u64,
     /// Storage nodes: flip a bit in this byte of metadata.
     pub flip_bit_at: Option<usize>,
-    /// Storage nodes: have hashes, and no slivers yet.
+    /// Storage nodes: return 404 for slivers. Hashes and symbols are still served.
     pub without_slivers: bool,
     /// Storage nodes: respond to `/v1/health` with 503. Other faults do not affect that route.
     pub unhealthy: bool,
