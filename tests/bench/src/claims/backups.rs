@@ -42,6 +42,9 @@ const RECOVERY_RATIO: f64 = 3.0;
 const REQUEST_INTERVAL: Duration = Duration::from_millis(20);
 const WARM_UP: Duration = Duration::from_secs(3);
 
+/// Number of idle samples. The lowest p99 counts, because one stall in the baseline would hide the cost of the snapshot.
+const IDLE_SAMPLES: u32 = 3;
+
 /// The control plane repeats its first census after this multiple of its duration, and then every ten minutes.
 const CENSUS_PAUSE_FACTOR: u32 = 20;
 
@@ -52,6 +55,12 @@ const TIMEOUT: Duration = Duration::from_secs(1_800);
 struct Latencies {
     uploads: Vec<f64>,
     purges: Vec<f64>,
+}
+
+/// The p99 latencies without a snapshot, in milliseconds.
+struct IdleP99 {
+    upload: f64,
+    purge: f64,
 }
 
 pub(crate) fn measure(files: u32, is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -86,7 +95,7 @@ pub(crate) fn measure(files: u32, is_quick: bool) -> anyhow::Result<Vec<Figures>
 }
 
 /// Times requests after the startup jobs, and before backups are enabled.
-async fn measure_idle(deployment: &Deployment, time: Duration) -> anyhow::Result<Latencies> {
+async fn measure_idle(deployment: &Deployment, time: Duration) -> anyhow::Result<IdleP99> {
     let started = Instant::now();
     for job in ["census", "round"] {
         wait_until(job, async || Ok(last_renewal_job(deployment, job).await > 0.0)).await?;
@@ -98,19 +107,19 @@ async fn measure_idle(deployment: &Deployment, time: Duration) -> anyhow::Result
     }
     deployment.operator().sees(1).await;
     time_requests(deployment, sleep(WARM_UP)).await;
-    let census = last_renewal_job(deployment, "census").await;
-    let (idle, ()) = time_requests(deployment, sleep(time)).await;
-    if last_renewal_job(deployment, "census").await == census {
-        return Ok(idle);
+    let mut lowest = IdleP99 { upload: f64::INFINITY, purge: f64::INFINITY };
+    for _ in 0..IDLE_SAMPLES {
+        let (mut sample, ()) = time_requests(deployment, sleep(time)).await;
+        lowest.upload = lowest.upload.min(quantile(&mut sample.uploads, 0.99));
+        lowest.purge = lowest.purge.min(quantile(&mut sample.purges, 0.99));
     }
-    // No third census follows, except in a small store, where each is short.
-    Ok(time_requests(deployment, sleep(time)).await.0)
+    Ok(lowest)
 }
 
 /// Enables backups, and times requests until the first snapshot is stored and verified.
 async fn measure_snapshot(
     deployment: &Deployment,
-    idle: Latencies,
+    idle: IdleP99,
     figures: &mut Figures,
 ) -> anyhow::Result<()> {
     let store = deployment.open_store().await;
@@ -139,11 +148,10 @@ async fn measure_snapshot(
     }
     store.close().await;
 
-    for (what, mut idle, mut busy) in
-        [("upload", idle.uploads, busy.uploads), ("purge", idle.purges, busy.purges)]
+    for (what, idle_p99, mut busy) in
+        [("upload", idle.upload, busy.uploads), ("purge", idle.purge, busy.purges)]
     {
         ensure!(!busy.is_empty(), "the snapshot was too short to measure; raise --files");
-        let idle_p99 = quantile(&mut idle, 0.99);
         let busy_p99 = quantile(&mut busy, 0.99);
         let label = format!("{what} p99 during the snapshot, relative to idle");
         figures.at_most(label, busy_p99 / idle_p99, LATENCY_RATIO, Unit::Times);
