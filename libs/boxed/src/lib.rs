@@ -10,7 +10,7 @@ use proc_macro::TokenStream;
 use quote::{ToTokens as _, format_ident, quote};
 use syn::{
     Block, FnArg, ImplItem, Item, Lifetime, ParenthesizedGenericArguments, Pat, Receiver,
-    ReceiverKind, ReturnType, Signature, Stmt, TypeFnPtr, TypeReference, Visibility,
+    ReceiverKind, ReturnType, Signature, Stmt, Type, TypeFnPtr, TypeReference, Visibility,
     parse_macro_input, parse_quote,
     spanned::Spanned as _,
     visit_mut::{self, VisitMut},
@@ -19,6 +19,9 @@ use syn::{
 /// Makes an `async fn` return a boxed `Send` future. On an `impl` block, it applies to every `pub async fn`.
 ///
 /// Each call costs one allocation. Generic functions are compiled in their callers anyway, and are not supported.
+///
+/// All arguments share one elided lifetime. Name a lifetime if a by-value argument is invariant in it, or if the result
+/// borrows from only one argument. If a method consumes a `self` that borrows, put the attribute on its `impl` block.
 #[proc_macro_attribute]
 pub fn boxed(_: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = parse_macro_input!(item as Item);
@@ -33,6 +36,10 @@ pub fn boxed(_: TokenStream, item: TokenStream) -> TokenStream {
                     && method.sig.asyncness.is_some()
                 {
                     box_function(&mut method.sig, &mut method.block);
+                    if method.sig.receiver().is_some() && may_borrow(&block.self_ty) {
+                        let bounds = method.sig.generics.make_where_clause();
+                        bounds.predicates.push(parse_quote!(Self: 'future));
+                    }
                 }
             }
         }
@@ -85,34 +92,32 @@ fn capture((index, argument): (usize, &mut FnArg)) -> Stmt {
 }
 
 /// Declares `'future`, which every borrow in the arguments outlives.
+///
+/// Elided lifetimes become `'future` instead of getting a bound. In a function with a lifetime bound, the compiler does not
+/// reuse its proofs that types are `Send`, and repeating them can take seconds per function.
 fn add_future_lifetime(signature: &mut Signature) {
-    let mut elided = ElidedLifetimes::default();
     for argument in &mut signature.inputs {
-        elided.visit_fn_arg_mut(argument);
+        ElidedLifetimes.visit_fn_arg_mut(argument);
     }
-    let has_receiver = signature.receiver().is_some();
-    let generics = &mut signature.generics;
-    for lifetime in elided.0 {
-        generics.params.push(parse_quote!(#lifetime));
-    }
-    for lifetime in generics.lifetimes_mut() {
+    for lifetime in signature.generics.lifetimes_mut() {
         lifetime.bounds.push(parse_quote!('future));
     }
-    generics.params.push(parse_quote!('future));
-    if has_receiver {
-        generics.make_where_clause().predicates.push(parse_quote!(Self: 'future));
-    }
+    signature.generics.params.push(parse_quote!('future));
 }
 
-/// A visitor that names elided lifetimes, and collects the names.
-#[derive(Default)]
-struct ElidedLifetimes(Vec<Lifetime>);
+/// Returns whether a type has generic arguments, such as `Job<'_>`.
+fn may_borrow(self_type: &Type) -> bool {
+    let Type::Path(self_type) = self_type else { return true };
+    self_type.path.segments.iter().any(|segment| !segment.arguments.is_none())
+}
+
+/// A visitor that replaces elided lifetimes with `'future`.
+struct ElidedLifetimes;
 
 impl VisitMut for ElidedLifetimes {
     fn visit_lifetime_mut(&mut self, lifetime: &mut Lifetime) {
         if lifetime.ident == "_" {
-            lifetime.ident = format_ident!("borrow{}", self.0.len());
-            self.0.push(lifetime.clone());
+            *lifetime = parse_quote!('future);
         }
     }
 
@@ -123,9 +128,9 @@ impl VisitMut for ElidedLifetimes {
         visit_mut::visit_receiver_mut(self, receiver);
     }
 
+    // The referent keeps its lifetimes: they outlive the reference anyway, and `&mut` cannot shorten them.
     fn visit_type_reference_mut(&mut self, reference: &mut TypeReference) {
-        reference.lifetime.get_or_insert_with(|| parse_quote!('_));
-        visit_mut::visit_type_reference_mut(self, reference);
+        self.visit_lifetime_mut(reference.lifetime.get_or_insert_with(|| parse_quote!('_)));
     }
 
     // The lifetimes in `Fn(&T)` and `fn(&T)` belong to the callback.

@@ -2,13 +2,14 @@
 
 use std::{
     fmt::Display,
-    pin::pin,
+    pin::{Pin, pin},
     sync::Mutex,
     task::{Context, Poll, Waker},
 };
 
 use wcdn_boxed::boxed;
 
+type BoxFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 type Events = Mutex<Vec<&'static str>>;
 
 /// A guard that records its release.
@@ -44,6 +45,11 @@ async fn total(words: &[&str], mut sum: usize, weigh: fn(&str) -> usize) -> Box<
     Box::new(sum)
 }
 
+#[boxed]
+async fn remove(words: &mut Vec<&str>, unwanted: Option<&str>) {
+    words.retain(|word| Some(*word) != unwanted);
+}
+
 fn finish<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(output) => output,
@@ -68,4 +74,15 @@ fn arguments_can_borrow_and_the_result_is_coerced() {
     let future = total(&words, 1, str::len);
     assert_eq!(size_of_val(&future), size_of::<Box<dyn Display>>());
     assert_eq!(finish(future).to_string(), "10");
+}
+
+#[test]
+fn borrows_end_with_the_future_and_need_no_lifetime_bound() {
+    // A function with a lifetime bound cannot be coerced to a pointer that is generic over that lifetime.
+    let remove: for<'a> fn(&'a mut Vec<&str>, Option<&'a str>) -> BoxFuture<'a> = remove;
+    let mut words: Vec<&'static str> = vec!["walrus", "cdn"];
+    let unwanted = String::from("cdn");
+    finish(remove(&mut words, Some(&unwanted)));
+    drop(unwanted);
+    assert_eq!(words, ["walrus"]);
 }

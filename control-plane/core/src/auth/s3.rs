@@ -67,13 +67,13 @@ impl AccessControl {
     /// # Errors
     /// The refusal to return to the caller: [`Refusal::KeyMissing`] without a signature, and [`Refusal::KeyUnknown`] for
     /// both an unknown access key ID and a wrong signature.
-    pub async fn admit_signed(
+    pub async fn admit_signed<'a>(
         &self,
         records: &Records,
         headers: &HeaderMap,
         address: Option<IpAddr>,
         operation: Operation,
-        signature: Option<Signature<'_>>,
+        signature: Option<Signature<'a>>,
         per_minute: u32,
     ) -> Result<Caller, Refusal> {
         let mut author = unidentified_author(headers, address);
