@@ -102,7 +102,7 @@ async fn measure_idle(deployment: &Deployment, time: Duration) -> anyhow::Result
     }
     // Wait for the second census too, unless it starts well after the measurement.
     let census_time = started.elapsed();
-    if census_time * CENSUS_PAUSE_FACTOR < 2 * (WARM_UP + time) {
+    if census_time * CENSUS_PAUSE_FACTOR < 2 * (WARM_UP + time * IDLE_SAMPLES) {
         sleep(census_time * (CENSUS_PAUSE_FACTOR + 2)).await;
     }
     deployment.operator().sees(1).await;
