@@ -122,7 +122,7 @@ async fn the_first_request_for_a_blob_that_is_too_large_supplies_its_first_slice
     let fleet = Fleet::with(with_slices).await;
     let blob = store(&fleet, 4, 9 * MIB).await;
     // Only the request for the whole blob can succeed: requests for ranges, rows and symbols time out.
-    fleet.fault_all(json!({"latency_ms": 1_000, "dead_rows": 1.0})).await;
+    fleet.fault_all(json!({"latency_ms": 3_000, "dead_rows": 1.0})).await;
     // If the hashes arrived during the lookup in other regions, the edge would know the length and request only ranges.
     fleet.fault_storage_nodes(json!({"dead_rows": 1.0, "hold_at": 0})).await;
     let release_hashes = async {
