@@ -52,7 +52,11 @@ impl Workshop {
             fs::create_dir_all(programs.join(folder)).expect("a folder");
         }
         for name in ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"] {
-            fs::copy(program(name), programs.join("out").join(name)).expect("it is built");
+            let stripped = programs.join("out").join(name);
+            if !stripped.exists() {
+                // Symbols are about a third of a debug binary, and buildah copies and hashes each file several times.
+                self.run(Command::new("strip").arg("-o").arg(stripped).arg(program(name)));
+            }
         }
         let mut build = self.build(&deploy::file("Dockerfile"), target);
         build
@@ -116,7 +120,8 @@ impl Workshop {
     }
 
     fn run(&self, command: &mut Command) {
-        let output = command.stdin(Stdio::null()).output().expect("buildah is installed");
+        let output =
+            command.stdin(Stdio::null()).output().expect("buildah and strip are installed");
         assert_eq!(deploy::told(output), "");
     }
 }

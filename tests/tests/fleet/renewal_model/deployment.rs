@@ -93,7 +93,8 @@ impl Deployment {
             topology.control_plane = true;
             topology.epoch_duration = Duration::from_secs(EPOCH);
             let control = &mut topology.control;
-            control.walrus.refresh_interval = Span::millis(40);
+            // Each refresh makes several gRPC calls. A shorter interval takes CPU time from the model and from other tests.
+            control.walrus.refresh_interval = Span::millis(150);
             control.alerts.interval = Span::millis(250);
             control.sites.retained_deploys = 2;
             control.storing.epochs = default_epochs;
