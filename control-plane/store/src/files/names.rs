@@ -266,15 +266,17 @@ fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> 
             row.bind(vault.clone()).bind(name.clone()).bind(pending);
         },
     );
+    // CROSS JOIN sets SQLite's join order. Otherwise it scans every file or version for a long list of names.
     select.push(") ").push(select!(
-        "moved m JOIN files f ON f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
-         JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id AND r.number = \
+        "moved m CROSS JOIN files f CROSS JOIN vaults v CROSS JOIN versions r CROSS JOIN blobs b \
+         WHERE f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
+         AND v.id = f.vault AND b.id = r.blob AND r.file = f.id AND r.number = \
          (SELECT s.number FROM versions s JOIN blobs b ON b.id = s.blob \
          WHERE s.file = f.id AND s.number <= f.current AND (",
         is_served_by_id!(),
         " OR m.pending = 1 AND ",
         is_served_from_spool!(),
-        ") ORDER BY s.number DESC LIMIT 1) JOIN blobs b ON b.id = r.blob"
+        ") ORDER BY s.number DESC LIMIT 1)"
     ));
     select
 }

@@ -402,6 +402,22 @@ async fn no_statement_looks_through_all_files(on: Backend) {
     }
 }
 
+/// SQLite's plan can depend on the length of a `VALUES` list.
+#[tokio::test]
+async fn sqlite_looks_up_large_batches_of_names_by_index() {
+    let (_fresh, store) = query_plan::seeded(Backend::Sqlite).await;
+    let mut writer = store.write().await.unwrap();
+    for count in [100, 200, ROWS] {
+        let names = vec![("vlt_1".to_owned(), b"a.txt".to_vec()); count];
+        let statement = name_targets_statement(&writer, &names);
+        let steps = query_plan::explain(&mut writer, statement).await.steps;
+        let has_step = |expected: &str| steps.iter().any(|step| step == expected);
+        assert!(has_step("SCAN m"), "{count} names: {steps:#?}");
+        let by_name = "SEARCH f USING INDEX files_name (vault=? AND name=?)";
+        assert!(has_step(by_name), "{count} names: {steps:#?}");
+    }
+}
+
 async fn a_pending_version_is_announced_beside_the_certified_one(on: Backend) {
     let scene = scene(on).await;
     scene.store.set_serves_pending(true).await.unwrap();
