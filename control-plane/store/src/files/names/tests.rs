@@ -411,10 +411,14 @@ async fn sqlite_looks_up_large_batches_of_names_by_index() {
         let names = vec![("vlt_1".to_owned(), b"a.txt".to_vec()); count];
         let statement = name_targets_statement(&writer, &names);
         let steps = query_plan::explain(&mut writer, statement).await.steps;
-        let has_step = |expected: &str| steps.iter().any(|step| step == expected);
-        assert!(has_step("SCAN m"), "{count} names: {steps:#?}");
+        let scans: Vec<&String> = steps
+            .iter()
+            .filter(|step| step.starts_with("SCAN ") || step.contains("AUTOMATIC"))
+            .filter(|step| !step.contains("CONSTANT ROWS") && !step.contains("VALUES CLAUSE"))
+            .collect();
+        assert_eq!(scans, ["SCAN m"], "{count} names: {steps:#?}");
         let by_name = "SEARCH f USING INDEX files_name (vault=? AND name=?)";
-        assert!(has_step(by_name), "{count} names: {steps:#?}");
+        assert!(steps.iter().any(|step| step == by_name), "{count} names: {steps:#?}");
     }
 }
 
