@@ -169,7 +169,8 @@ impl Report {
             "# Benchmarks\n\n\
              {summary}\n\
              ## Full run\n\n\
-             This page is generated from one run, which met {met} of {count} targets. The \
+             This page is generated from a run that met {met} of {count} targets. A resumed run \
+             keeps its earlier results, which can come from earlier commits. The \
              [benchmark README](../../tests/bench/README.md) describes each scenario and how to run it.\n\n\
              - Command: `{commands}`, on {date}, for {minutes} minutes.\n\
              - Hardware: {machine}.\n\
