@@ -123,8 +123,8 @@ impl Internals {
     /// # Errors
     /// When the store refuses.
     pub async fn add_files(&self, vault: &str, count: u32) -> Result<(), StoreError> {
-        /// Less than what a statement has time for.
-        const PIECE: u32 = 50_000;
+        /// Rows per statement. A slow host must insert them within the statement timeout.
+        const PIECE: u32 = 10_000;
         const BLOB: [u8; 32] = [7; 32];
         let id = VaultId::new(now_ms());
         let mut tx = self.0.records.store.write().await?;
