@@ -161,7 +161,7 @@ impl Report {
     fn page(&self, names: &[String]) -> Result<String, fmt::Error> {
         let Self { date, machine, peers, commands, scenarios, .. } = self;
         let minutes = scenarios.iter().map(|scenario| scenario.seconds).sum::<u64>().div_ceil(60);
-        let commands = commands.join("`, resumed with `");
+        let command = commands.first().map_or("wcdn-bench", String::as_str);
         let verdicts: Vec<bool> = self.tables().flat_map(Figures::verdicts).collect();
         let (count, met) = (verdicts.len(), verdicts.iter().filter(|met| **met).count());
         let summary = self.summary()?;
@@ -169,13 +169,16 @@ impl Report {
             "# Benchmarks\n\n\
              {summary}\n\
              ## Full run\n\n\
-             This page is generated from a run that met {met} of {count} targets. A resumed run \
-             keeps its earlier results, which can come from earlier commits. The \
+             This page is generated from a run that met {met} of {count} targets. The \
              [benchmark README](../../tests/bench/README.md) describes each scenario and how to run it.\n\n\
-             - Command: `{commands}`, on {date}, for {minutes} minutes.\n\
+             - Command: `{command}`, started on {date}. The scenarios took {minutes} minutes.\n\
              - Hardware: {machine}.\n\
              - Peers: {peers}.\n"
         );
+        if commands.len() > 1 {
+            page += "- **The run was resumed**, so its results can come from different commits. \
+                     The `--save` file lists every command.\n";
+        }
         for (machine, names) in self.scenarios_on_other_machines() {
             writeln!(page, "- **Different hardware** for `{}`: {machine}.", names.join("`, `"))?;
         }
@@ -268,6 +271,16 @@ mod tests {
         assert_eq!(report.tables().count(), 2);
         let upgraded = Report { peers: "nginx 2".into(), ..Report::default() };
         upgraded.resume(&file).unwrap_err();
+    }
+
+    #[test]
+    fn the_page_shows_the_first_command_and_says_whether_the_run_was_resumed() {
+        let mut report = Report { commands: vec!["wcdn-bench hits".into()], ..Report::default() };
+        assert!(!report.page(&[]).unwrap().contains("The run was resumed"));
+        report.commands.push("wcdn-bench disk --resume".into());
+        let page = report.page(&[]).unwrap();
+        assert!(page.contains("- Command: `wcdn-bench hits`,"), "{page}");
+        assert!(page.contains("The run was resumed") && !page.contains("disk --resume"), "{page}");
     }
 
     #[test]
