@@ -31,7 +31,7 @@ pub(super) async fn raw(fleet: &Fleet, request: &[u8]) -> String {
 
 #[tokio::test]
 async fn whoever_sends_a_large_body_hears_why_it_is_refused() {
-    let fleet = Fleet::with(|topology| topology.control_plane = true).await;
+    let fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let control_plane = fleet.cluster.control_plane().expect("a control plane");
     let key = format!("x-api-key: {}\r\ncontent-type: application/json\r\n", control_plane.key);
     let length = 20_000_000;
@@ -54,7 +54,7 @@ async fn whoever_sends_a_large_body_hears_why_it_is_refused() {
 
 #[tokio::test]
 async fn over_http2_nobody_is_told_to_stop_before_they_could_hear_why() {
-    let fleet = Fleet::with(|topology| topology.control_plane = true).await;
+    let fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let mut line = Line::open(fleet.cluster.control_plane().unwrap().http, &[]).await;
     let mut head = get(Some("x"), "/api/v1/files", &[]);
     // The second of both methods that every table begins with: POST.

@@ -137,7 +137,11 @@ pub(crate) async fn is_whole(mut body: Incoming) -> bool {
 async fn responses_that_run_are_cut_by_a_block_and_by_nothing_else() {
     let data = tempfile::tempdir().unwrap();
     let length = 24 << 20;
-    let (fleet, operator) = fleet(data.path(), |topology| topology.max_body = length).await;
+    let (fleet, operator) = fleet(data.path(), |topology| {
+        topology.regions = 1;
+        topology.max_body = length;
+    })
+    .await;
     // More than the sockets and windows between the two hold.
     let id = fleet.store(Bytes::from(vec![7; length])).await;
     let other = fleet.store(Bytes::from(vec![8; length])).await;

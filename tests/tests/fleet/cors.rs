@@ -88,11 +88,11 @@ async fn a_page_may_read_that_there_are_too_many_connections() {
         answer
     };
     let full = |topology: &mut Topology| topology.edge.limits.max_connections = 1;
-    let open = Fleet::with(full).await;
+    let open = Fleet::single(full).await;
     let _held = connect(&open).await;
     let answer = answers(&open, "https://evil.example").await;
     assert!(answer.contains("\r\naccess-control-allow-origin: *\r\n"), "{answer}");
-    let some = Fleet::with(|topology| {
+    let some = Fleet::single(|topology| {
         full(topology);
         listed(topology);
     })

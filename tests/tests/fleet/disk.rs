@@ -57,10 +57,10 @@ fn sliceable_encoding() -> Encoding {
 }
 
 impl DiskFleet {
-    /// Starts the fleet, and waits until every edge is connected and its disk is ready.
+    /// Starts the fleet, by default with one edge, and waits until every edge is connected and its disk is ready.
     async fn start(change: impl FnOnce(&mut Topology)) -> Self {
         let data = tempfile::tempdir().unwrap();
-        let fleet = Fleet::with(|topology| {
+        let fleet = Fleet::single(|topology| {
             topology.control_plane = true;
             topology.max_body = 64 << 20;
             enable_disk(&mut topology.edge, data.path());

@@ -150,7 +150,7 @@ async fn no_reachable_aggregator_fails_although_the_blob_is_cached() {
 
 #[tokio::test]
 async fn each_faulty_aggregator_is_named_with_its_fault() {
-    let (fleet, _) = start(|_| {}).await;
+    let (fleet, _) = start(|it| it.regions = 1).await;
     fleet.fault(0, json!({"status": 502})).await;
     fleet.fault(1, json!({"ignore_ranges": true})).await;
     let report = doctor(&fleet, &[]).await;
@@ -166,7 +166,7 @@ async fn each_faulty_aggregator_is_named_with_its_fault() {
 
 #[tokio::test]
 async fn blob_of_another_network_is_not_reported_as_an_outage() {
-    let (fleet, _) = start(|_| {}).await;
+    let (fleet, _) = start(|it| it.regions = 1).await;
     // One ID in 64 starts with a hyphen.
     let missing = BlobId::from_bytes([0xf8; 32]).to_string();
     assert!(missing.starts_with('-'));
@@ -176,7 +176,7 @@ async fn blob_of_another_network_is_not_reported_as_an_outage() {
 
 #[tokio::test]
 async fn unreachable_storage_nodes_and_publishers_fail() {
-    let (fleet, _) = start(|_| {}).await;
+    let (fleet, _) = start(|it| it.regions = 1).await;
     fleet.fault_storage_nodes(json!({"refuse": true})).await;
     fault_publisher(&fleet, json!({"refuse": true})).await;
     let report = doctor(&fleet, &[]).await;
@@ -232,6 +232,7 @@ async fn a_stopped_region_a_dead_redis_and_an_unreachable_full_node_are_reported
 async fn a_skewed_clock_fails() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, _) = start(|topology| {
+        topology.regions = 1;
         topology.data = Some(data.path().to_owned());
     })
     .await;
@@ -239,7 +240,7 @@ async fn a_skewed_clock_fails() {
     fleet.cluster.stop_control_plane().await;
     seat.set_clock(3_600);
     let _process = seat.start().await;
-    Operator::new(seat.grpc, &seat.key).sees(3).await;
+    Operator::new(seat.grpc, &seat.key).sees(1).await;
     let report = doctor_at(seat.grpc, &seat.key, &[]).await;
     report.assert("fail", "clock", "us-west-1", "behind the control plane");
     report.assert("warn", "read", "us-west", "no known blob");

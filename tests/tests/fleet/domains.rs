@@ -284,6 +284,7 @@ async fn certificates_are_renewed_on_request_and_survive_a_cluster_key_rotation(
     let (dns, authority) = (NameServer::start().await, Authority::start().await);
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, _, _certificate) = start(&dns, |topology| {
+        topology.regions = 1;
         topology.data = Some(data.path().to_owned());
         topology.control.sites.check_interval = Span::secs(1);
         let acme = &mut topology.control.sites.acme;

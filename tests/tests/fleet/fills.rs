@@ -45,7 +45,7 @@ async fn a_herd_after_one_blob_costs_one_fetch() {
 
 #[tokio::test]
 async fn a_large_blob_streams_before_it_is_complete_and_its_end_waits_for_the_check() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(2, 3_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"stall_at": 2_000_000})).await;
@@ -80,7 +80,7 @@ async fn a_small_fill_survives_its_first_viewer() {
 
 #[tokio::test]
 async fn a_large_fill_that_nobody_waits_for_is_given_up() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(4, 6_000_000)).await;
     fleet.fault_all(json!({"stall_at": 1_500_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -143,7 +143,7 @@ async fn a_look_at_the_length_of_a_large_blob_is_not_given_up() {
 
 #[tokio::test]
 async fn a_client_that_asks_for_much_and_leaves_does_not_empty_the_cache() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
@@ -197,7 +197,7 @@ async fn a_client_that_reads_a_little_of_many_blobs_does_not_empty_the_cache() {
 
 #[tokio::test]
 async fn a_viewer_that_leaves_does_not_hurt_the_others() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(5, 4_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"latency_ms": 100})).await;

@@ -35,7 +35,7 @@ pub(crate) async fn fleet(change: impl FnOnce(&mut Topology)) -> Fleet {
 
 #[tokio::test]
 async fn every_origin_is_asked_again_and_again_and_what_it_answered_is_told() {
-    let fleet = fleet(|_| {}).await;
+    let fleet = fleet(|it| it.regions = 1).await;
     let operator = fleet.operator();
     eventually("each was asked 20 times", || async {
         operator.health().await.iter().all(|health| health.probes.len() == 20)
@@ -73,7 +73,11 @@ async fn control_plane_metrics(fleet: &Fleet) -> String {
 
 #[tokio::test]
 async fn what_is_known_outlasts_a_restart() {
-    let mut fleet = fleet(|topology| topology.control.health.eject = false).await;
+    let mut fleet = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.health.eject = false;
+    })
+    .await;
     fleet.fault(0, json!({"status": 500})).await;
     fleet.operator().sees_origin("aggregator-1", OriginState::Unhealthy).await;
     let before = fleet.operator().health_of("aggregator-1").await;
@@ -89,11 +93,16 @@ async fn what_is_known_outlasts_a_restart() {
 async fn each_way_to_fail_has_its_reason() {
     // Rounds are made by hand.
     let with_short_timeout = fleet(|topology| {
+        topology.regions = 1;
         topology.control.health.timeout = Span::secs(2);
         topology.control.health.interval = Span::secs(600);
     })
     .await;
-    let fleet = fleet(|topology| topology.control.health.interval = Span::secs(600)).await;
+    let fleet = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.health.interval = Span::secs(600);
+    })
+    .await;
     let (operator, blob) = (fleet.operator(), fleet.store(bytes(1, 100)).await);
     for (fault, result, reason) in [
         (json!({"latency_ms": 9_000}), "timeout", "no response within 2s"),
@@ -137,6 +146,7 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
     let topology = Topology::for_tests();
     let blob = wcdn_walrus::blob_id(topology.encoding, std::slice::from_ref(&body)).unwrap();
     let fleet = fleet(|topology| {
+        topology.regions = 1;
         topology.control.health.interval = Span::secs(600);
         topology.control.health.known_blob = Some(blob);
     })
@@ -211,7 +221,11 @@ async fn a_list_of_operators_is_fetched_from_where_it_is_published() {
         "http://127.0.0.1:1": {"operator": "A"}, "http://127.0.0.2:2": {"operator": "B"}
     }}}"#;
     let publisher = ScriptedOrigin::start(move |_| script::ok(list.as_bytes())).await;
-    let fleet = fleet(|topology| topology.control.health.interval = Span::secs(600)).await;
+    let fleet = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.health.interval = Span::secs(600);
+    })
+    .await;
     let source = Source::Url(format!("{}/operators.json", publisher.url()));
     let told = fleet.operator().refresh(source).await.unwrap_err();
     assert!(told.message().contains("no default list of Walrus operators"), "{told}");

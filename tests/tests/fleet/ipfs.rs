@@ -8,10 +8,19 @@ mod removal;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::json;
-use wcdn_dev::ipfs::MaliciousDagKind;
+use wcdn_dev::{Topology, ipfs::MaliciousDagKind};
 use wcdn_ipfs::Cid;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{Fleet, bytes, client::Reply, ipfs::version_0};
+
+/// Starts one edge and the IPFS gateways.
+async fn single_edge(change: impl FnOnce(&mut Topology)) -> Fleet {
+    Fleet::single(|topology| {
+        topology.ipfs = true;
+        change(topology);
+    })
+    .await
+}
 
 async fn asked(fleet: &Fleet, path: &str, header: (&str, &str)) -> Reply {
     let url = fleet.edge(0, path);
@@ -20,7 +29,7 @@ async fn asked(fleet: &Fleet, path: &str, header: (&str, &str)) -> Reply {
 
 #[tokio::test]
 async fn a_file_is_kept_once_by_whichever_version_of_its_cid_it_is_asked_for() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let body = bytes(1, 600_000);
     let cid = fleet.ipfs().add_file(&body);
     let first = fleet.get(&format!("/ipfs/{cid}")).await;
@@ -41,7 +50,7 @@ async fn a_file_is_kept_once_by_whichever_version_of_its_cid_it_is_asked_for() {
 
 #[tokio::test]
 async fn folder_is_served_as_a_website_with_redirects_and_ipfs_path_headers() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let (page, style) = (Bytes::from("<!doctype html><h1>Hello"), Bytes::from("h1 { color: red }"));
     let files = [("index.html", page.clone()), ("look/\u{fc} b.css", style.clone())];
     let folder = fleet.ipfs().add_folder(&files);
@@ -67,7 +76,7 @@ async fn folder_is_served_as_a_website_with_redirects_and_ipfs_path_headers() {
 
 #[tokio::test]
 async fn a_folder_without_a_page_is_a_list() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     // What is called as a page would be is a folder.
     let files =
         [("a&b.txt", bytes(1, 10)), ("sub/c.txt", bytes(2, 10)), ("index.html/d", bytes(3, 10))];
@@ -96,7 +105,7 @@ async fn a_folder_without_a_page_is_a_list() {
 
 #[tokio::test]
 async fn each_of_thousands_of_files_in_a_folder_is_found() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let names: Vec<String> = (0..5_000).map(|n| format!("{n}.txt")).collect();
     let mut files: Vec<_> =
         names.iter().map(|name| (name.as_str(), Bytes::from(name.clone()))).collect();
@@ -114,7 +123,7 @@ async fn each_of_thousands_of_files_in_a_folder_is_found() {
 
 #[tokio::test]
 async fn range_and_head_requests_work_cold_and_cached() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     for (seed, (range, part)) in (0..).zip([
         ("bytes=0-9", 0..10),
         ("bytes=262140-262149", 262_140..262_150),
@@ -142,7 +151,7 @@ async fn range_and_head_requests_work_cold_and_cached() {
 
 #[tokio::test]
 async fn matching_etag_returns_304_without_a_gateway_request() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let cid = fleet.ipfs().add_file(&bytes(1, 5_000));
     let path = format!("/ipfs/{cid}");
     for etag in [format!("\"{cid}\""), format!("W/\"{cid}\""), format!("\"x\", \"{cid}\"")] {
@@ -162,7 +171,7 @@ async fn matching_etag_returns_304_without_a_gateway_request() {
 
 #[tokio::test]
 async fn raw_format_returns_the_verifiable_block() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let folder = fleet.ipfs().add_folder(&[("a.txt", bytes(1, 10))]);
     let block = fleet.get(&format!("/ipfs/{folder}?format=raw")).await;
     assert_eq!(block.status, StatusCode::OK, "{block:?}");
@@ -178,7 +187,7 @@ async fn raw_format_returns_the_verifiable_block() {
 
 #[tokio::test]
 async fn filename_sets_content_disposition_and_root_service_worker_is_rejected() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let cid = fleet.ipfs().add_file(b"%PDF-1.7 and so on");
     let named =
         fleet.get(&format!("/ipfs/{cid}?filename=r%C3%A9sum%C3%A9.pdf&download=true")).await;
@@ -191,7 +200,7 @@ async fn filename_sets_content_disposition_and_root_service_worker_is_rejected()
 
 #[tokio::test]
 async fn invalid_cid_is_400_and_unknown_cid_is_404() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     for path in ["/ipfs/bafynonsense", "/ipfs/x/y", "/ipfs/QmShort"] {
         assert_eq!(fleet.get(path).await.status, StatusCode::BAD_REQUEST, "{path}");
     }
@@ -207,7 +216,7 @@ async fn invalid_cid_is_400_and_unknown_cid_is_404() {
 
 #[tokio::test]
 async fn suffix_range_does_not_fetch_the_whole_file() {
-    let fleet = Fleet::with_ipfs(|topology| topology.edge.fetch.slice = ByteSize::mib(1)).await;
+    let fleet = single_edge(|topology| topology.edge.fetch.slice = ByteSize::mib(1)).await;
     let body = bytes(2, 24_000_000);
     let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_file(&body)));
     let end = fleet.client.range(&url, "bytes=-100").await;
@@ -220,7 +229,7 @@ async fn suffix_range_does_not_fetch_the_whole_file() {
 
 #[tokio::test]
 async fn a_file_larger_than_memory_is_streamed_and_a_part_costs_its_part() {
-    let fleet = Fleet::with_ipfs(|topology| {
+    let fleet = single_edge(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
@@ -248,7 +257,7 @@ fn assert_cut(reply: &Reply, truth: &[u8], what: &str) {
 
 #[tokio::test]
 async fn malicious_dags_are_rejected_or_aborted() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let parts = |n: u8| [vec![1; 100_000], vec![n; 100_000]].concat();
     for (graph, truth) in [
         (MaliciousDagKind::LargeBlock, Vec::new()),
@@ -269,7 +278,7 @@ async fn malicious_dags_are_rejected_or_aborted() {
 
 #[tokio::test]
 async fn range_of_an_enormous_file_is_served() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let endless = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Endless);
     let url = fleet.edge(0, &format!("/ipfs/{endless}"));
     let part = fleet.client.range(&url, "bytes=1000000000000-1000000000009").await;
@@ -280,7 +289,7 @@ async fn range_of_an_enormous_file_is_served() {
 
 #[tokio::test]
 async fn entry_names_cannot_escape_the_folder_and_the_first_duplicate_wins() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let folder: Cid = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Names);
     let page = fleet.get(&format!("/ipfs/{folder}/")).await;
     let page = String::from_utf8_lossy(&page.body);
@@ -291,7 +300,7 @@ async fn entry_names_cannot_escape_the_folder_and_the_first_duplicate_wins() {
 
 #[tokio::test]
 async fn an_unsupported_hash_affects_only_its_own_entry() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let field = |tag: u8, data: &[u8]| [&[tag, u8::try_from(data.len()).unwrap()], data].concat();
     let entry = |name: &[u8], hash: Vec<u8>| {
         let cid = [&b"\x01\x55"[..], &hash].concat();
@@ -308,7 +317,7 @@ async fn an_unsupported_hash_affects_only_its_own_entry() {
 #[tokio::test]
 async fn accept_selects_a_block_and_an_index_page_has_the_etag_of_its_folder() {
     const RAW: &str = "application/vnd.ipld.raw";
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let page = Bytes::from([&b"<html>"[..], &[b' '; 10_000], b"caf\xE9"].concat());
     let folder = fleet.ipfs().add_folder(&[("index.html", page.clone())]);
     let path = format!("/ipfs/{folder}/");
@@ -328,7 +337,7 @@ async fn accept_selects_a_block_and_an_index_page_has_the_etag_of_its_folder() {
 
 #[tokio::test]
 async fn a_range_is_served_although_a_block_outside_it_is_missing() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let body = bytes(1, 600_000);
     let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_file(&body)));
     let middle = fleet.ipfs().add_file(&body.slice(1 << 18..2 << 18));

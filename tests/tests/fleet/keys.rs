@@ -138,7 +138,7 @@ async fn viewers_with_keys_behind_one_address_have_misses_of_their_own() {
     let relay = Relay::bind().await.unwrap();
     let url = format!("http://{}", relay.address());
     let origin = OriginSpec::new("aggregator-1".parse().unwrap(), url.parse().unwrap());
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.origin_ways = vec![vec![origin]];
         topology.edge.fetch.head_timeout = Span::secs(600);
         topology.control_plane = true;
@@ -190,7 +190,7 @@ async fn a_key_is_neither_passed_on_nor_written_down_nor_part_of_what_is_cached(
     .await;
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("access.log");
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         by_key(topology);
         topology.edge.access_log.to = path.clone();
         let name = "scripted".parse().unwrap();

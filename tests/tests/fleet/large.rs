@@ -114,7 +114,7 @@ async fn one_whose_beginning_is_not_to_be_had_is_of_no_kind_that_browsers_would_
     let page = b"<script>alert(1)</script>".repeat(200_000);
     let (total, answer) = (page.len(), move |head: &str| without_beginning(&page, head));
     let origin = ScriptedOrigin::start(answer).await;
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         small_memory(topology);
         let spec = OriginSpec::new("broken".parse().unwrap(), origin.url().parse().unwrap());
         topology.origin_ways = vec![vec![spec]];

@@ -50,7 +50,7 @@ async fn connect(fleet: &Fleet, from: IpAddr) -> TcpStream {
 async fn logged(change: impl FnOnce(&mut Topology), requests: &[&[u8]]) -> Vec<String> {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("access.log");
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.access_log.to = path.clone();
         change(topology);
     })
@@ -172,7 +172,7 @@ async fn connections_of_a_proxy_are_not_one_clients() {
 #[tokio::test]
 async fn an_http2_client_turned_away_is_told_so_in_its_own_words() {
     use wcdn_tests::frames::{Line, kind};
-    let fleet = Fleet::with(|topology| topology.edge.limits.max_connections = 1).await;
+    let fleet = Fleet::single(|topology| topology.edge.limits.max_connections = 1).await;
     let _held = connect(&fleet, neighbour(1)).await;
     eventually("it is connected", || async { fleet.metric("wcdn_connections", "").await == 1.0 })
         .await;

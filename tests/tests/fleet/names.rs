@@ -18,7 +18,6 @@ mod version_deletion;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use wcdn_dev::Topology;
 use wcdn_proto::{ContentId, Span, pb::admin::v1::Change};
 use wcdn_tests::{Fleet, client::Reply};
 
@@ -81,7 +80,7 @@ pub(crate) async fn filled(
     }
     let mut there = Vec::new();
     for id in &ids {
-        there.push(owner.sees(id, "certified", 3).await);
+        there.push(owner.sees(id, "certified", fleet.cluster.edges().len()).await);
     }
     fleet.operator().barrier().await;
     there
@@ -153,8 +152,11 @@ async fn no_edge_serves_the_old_name_after_a_move_is_confirmed() {
 
 #[tokio::test]
 async fn named_url_serves_the_same_file_as_its_id_even_from_a_quilt() {
-    let soon = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::millis(50);
-    let (fleet, owner) = uploads::fleet(soon).await;
+    let (fleet, owner) = uploads::fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.quilt_delay = Span::millis(50);
+    })
+    .await;
     for (vault, style) in [("alone", "h1 { color: red }"), ("shared", "h1 { color: blue }")] {
         owner.has_vault(json!({"name": vault, "batch": vault == "shared"})).await;
         let there = filled(&fleet, &owner, vault, &[("a.css", style)]).await;

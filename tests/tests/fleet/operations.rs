@@ -8,7 +8,7 @@ use wcdn_tests::{Fleet, bytes, eventually, relay::Relay};
 
 #[tokio::test]
 async fn a_ready_edge_says_so_and_tells_its_metrics() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let admin = fleet.cluster.edges()[0].admin_url.clone();
     for path in ["/livez", "/readyz"] {
         assert_eq!(fleet.client.get(&format!("{admin}{path}")).await.status, StatusCode::OK);
@@ -61,7 +61,7 @@ async fn draining_finishes_what_runs_and_refuses_what_is_new() {
 #[tokio::test]
 async fn a_drain_ends_at_its_deadline_even_if_a_viewer_does_not() {
     let fleet =
-        Fleet::with(|topology| topology.edge.limits.drain_timeout = Span::millis(300)).await;
+        Fleet::single(|topology| topology.edge.limits.drain_timeout = Span::millis(300)).await;
     let id = fleet.store(bytes(2, 5_000_000)).await;
     fleet.fault_all(json!({"stall_at": 2_000_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));

@@ -25,7 +25,7 @@ const SHORT_TIMEOUT: Span = Span::secs(3);
 
 /// Starts a fleet and shortens only the timeouts that the faults need, because they can also hit a healthy origin.
 async fn fleet_for(faults: &[&Value]) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         if faults.iter().any(|it| it["latency_ms"].is_u64()) {
             topology.edge.fetch.head_timeout = SHORT_TIMEOUT;
         }
@@ -179,7 +179,7 @@ async fn all_origins_down_serves_what_is_cached_and_names_those_tried_otherwise(
 
 #[tokio::test]
 async fn one_origin_alone_is_not_believed_that_a_blob_is_gone() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for bad in 0..3 {
         fleet.fault_all(json!({})).await;
         let body = bytes(bad as u64, 3_000);
@@ -228,7 +228,7 @@ async fn before(origins: &[&ScriptedOrigin], change: impl FnOnce(&mut Topology))
         OriginSpec::new(name, origin.url().parse().unwrap())
     });
     let specs: Vec<_> = specs.collect();
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         topology.edge.origins = specs;
         change(topology);
     })

@@ -166,14 +166,14 @@ async fn a_blocked_pin_is_withheld_and_ready_again_when_it_is_unblocked() {
 #[tokio::test]
 async fn a_pinned_quilt_serves_its_files() {
     let data = tempfile::tempdir().unwrap();
-    let (fleet, operator) = fleet(data.path(), |_| {}).await;
+    let (fleet, operator) = fleet(data.path(), |it| it.regions = 1).await;
     let files = [("a.txt", bytes(6, 700), "text/plain"), ("b.txt", bytes(7, 900), "text/plain")];
     let (quilt, stored) = fleet.store_quilt(&files).await;
     let patch = stored["storedQuiltBlobs"][0]["quiltPatchId"].as_str().unwrap();
     operator.hold(&[patch]).await;
     let fetched = fleet.fetches(&quilt).await;
     for (name, body, _) in files {
-        let url = fleet.edge(1, &format!("/cdn/{quilt}/{name}"));
+        let url = fleet.edge(0, &format!("/cdn/{quilt}/{name}"));
         assert_eq!(fleet.client.get(&url).await.body, body);
     }
     assert_eq!(fleet.fetches(&quilt).await, fetched);
@@ -184,6 +184,7 @@ async fn a_pinned_quilt_serves_its_files() {
 async fn a_blob_too_large_to_be_held_whole_is_named_as_such() {
     let data = tempfile::tempdir().unwrap();
     let (fleet, operator) = fleet(data.path(), |topology| {
+        topology.regions = 1;
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })

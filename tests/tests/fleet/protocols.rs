@@ -123,7 +123,7 @@ async fn status(fleet: &Fleet, block: &[u8]) -> Option<u16> {
 
 #[tokio::test]
 async fn a_request_over_http2_names_one_host() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for (block, expected) in [
         (get(Some("edge.example"), "/status", &[]), 200),
         (get(None, "/status", &[("host", "edge.example")]), 200),
@@ -181,7 +181,7 @@ async fn browsers_are_told_over_tls_alone_to_come_by_it() {
 async fn a_certificate_is_exchanged_under_load_and_nothing_is_dropped() {
     let (first, second) = (Issued::new(), Issued::new());
     let deployed = Deployed::new(&first);
-    let fleet = Fleet::with(|topology| deployed.serve(topology)).await;
+    let fleet = Fleet::single(|topology| deployed.serve(topology)).await;
     let body = bytes(5, 50_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.tls(&format!("/cdn/{id}"));
@@ -345,7 +345,7 @@ async fn a_drain_answers_who_has_just_connected_over_tls() {
 async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.limits.min_send_rate = wcdn_proto::ByteSize::mib(1);
         deployed.serve(topology);
         topology.max_body = 64 << 20;
@@ -371,7 +371,7 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
 
 #[tokio::test]
 async fn an_idle_http2_connection_is_told_to_go() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), "/status", &[]);
     line.send(&frame(kind::HEADERS, END, 1, &block)).await.unwrap();

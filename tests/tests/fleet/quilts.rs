@@ -81,7 +81,7 @@ async fn the_list_of_files_is_the_aggregators() {
 
 #[tokio::test]
 async fn a_name_that_is_not_there_is_404_without_asking_again() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, _) = fleet.store_quilt(&files()).await;
     for _ in 0..3 {
         let reply = fleet.get(&format!("/cdn/{quilt}/nothing")).await;

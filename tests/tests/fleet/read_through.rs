@@ -44,7 +44,7 @@ async fn three_hundred_viewers_at_nine_nodes_cost_three_fetches() {
 
 #[tokio::test]
 async fn a_node_that_does_not_own_a_blob_has_it_from_the_one_that_does() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|it| it.regions = 1).await;
     let id = fleet.store(bytes(3, 60_000)).await;
     let [owner, second, third] = owners(&id)[..] else { panic!("three nodes") };
     let reply = get(&fleet, third, &id, 3, 60_000).await;
@@ -70,7 +70,7 @@ async fn a_node_that_does_not_own_a_blob_has_it_from_the_one_that_does() {
 
 #[tokio::test]
 async fn parts_of_a_cold_blob_and_files_of_a_quilt_come_through_its_owner_too() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|it| it.regions = 1).await;
     let id = fleet.store(bytes(4, 2_000_000)).await;
     let third = owners(&id)[2];
     let url = fleet.edge(third, &format!("/cdn/{id}"));
@@ -93,7 +93,7 @@ async fn parts_of_a_cold_blob_and_files_of_a_quilt_come_through_its_owner_too() 
 
 #[tokio::test]
 async fn a_blob_that_nobody_has_is_asked_for_by_its_owner_alone() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|it| it.regions = 1).await;
     let id = storm::any_blob();
     for edge in 0..NODES {
         let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{id}"))).await;
@@ -106,7 +106,11 @@ async fn a_blob_that_nobody_has_is_asked_for_by_its_owner_alone() {
 #[tokio::test]
 async fn only_the_owner_writes_to_redis_and_redis_is_asked_first() {
     let redis = Redis::start().await;
-    let fleet = peered(|topology| redis.serve(topology)).await;
+    let fleet = peered(|topology| {
+        topology.regions = 1;
+        redis.serve(topology);
+    })
+    .await;
     let id = fleet.store(bytes(7, 60_000)).await;
     let [_, second, third] = owners(&id)[..] else { panic!("three nodes") };
     assert_eq!(get(&fleet, third, &id, 7, 60_000).await.header("x-source"), "peer");
@@ -120,7 +124,7 @@ async fn only_the_owner_writes_to_redis_and_redis_is_asked_first() {
 
 #[tokio::test]
 async fn a_purge_while_nodes_read_through_each_other_leaves_nothing_old() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|it| it.regions = 1).await;
     let (seed, length) = (8, 3_000_000);
     let operator = fleet.operator();
     let id = fleet.store(bytes(seed, length)).await;
@@ -144,7 +148,7 @@ async fn a_purge_while_nodes_read_through_each_other_leaves_nothing_old() {
 
 #[tokio::test]
 async fn a_block_while_nodes_read_through_each_other_ends_it_everywhere() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|it| it.regions = 1).await;
     let operator = fleet.operator();
     // The owner resumes from another origin after each stall. Two stalls leave 5 s for the block; one leaves 1 s.
     let id = fleet.store(bytes(9, 5_000_000)).await;
@@ -202,6 +206,7 @@ async fn a_blob_is_checked_once_in_the_whole_network() {
 #[tokio::test]
 async fn slices_of_a_large_blob_are_fetched_once_in_a_region() {
     let fleet = peered(|topology| {
+        topology.regions = 1;
         topology.edge.cache.memory = ByteSize::mib(24);
         topology.edge.fetch.slice = ByteSize::new(64 << 10);
     })

@@ -15,9 +15,9 @@ use wcdn_tests::{
     redis::{Redis, record_key, slice_key},
 };
 
-/// Two nodes of each region before one Redis.
+/// Two nodes of each region before one Redis. There is one region by default.
 async fn fleet(redis: &Redis, change: impl FnOnce(&mut Topology)) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         topology.edges_per_region = 2;
         redis.serve(topology);
         change(topology);
@@ -58,7 +58,7 @@ async fn what_one_node_filled_another_serves_from_redis() {
 #[tokio::test]
 async fn a_blob_of_many_slices_comes_whole_and_in_parts() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |_| {}).await;
+    let fleet = fleet(&redis, |it| it.regions = 3).await;
     let body = bytes(2, 3_500_000);
     let id = shared(&fleet, &redis, 2, body.len()).await;
     let fetched = fleet.fetches(&id).await;
@@ -192,7 +192,7 @@ async fn what_another_node_attested_is_checked_again_now_and_then() {
 #[tokio::test]
 async fn a_restarted_redis_is_given_back_what_nodes_hold() {
     let mut redis = Redis::start().await;
-    let fleet = fleet(&redis, |_| {}).await;
+    let fleet = fleet(&redis, |it| it.regions = 3).await;
     let mut ids = Vec::new();
     for seed in 20..25 {
         ids.push(shared(&fleet, &redis, seed, 30_000).await);
@@ -225,7 +225,6 @@ async fn a_restarted_redis_is_given_back_what_nodes_hold() {
 async fn a_redis_hit_renews_the_ttl() {
     let redis = Redis::start().await;
     let fleet = fleet(&redis, |topology| {
-        topology.regions = 1;
         topology.edge.redis.ttl = wcdn_proto::Span::secs(8);
     })
     .await;

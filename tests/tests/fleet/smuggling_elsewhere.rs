@@ -10,7 +10,7 @@ use crate::smuggling::{BYE, HIDDEN, is_refused, is_the_last, statuses};
 
 #[tokio::test]
 async fn the_control_plane_is_as_strict() {
-    let fleet = Fleet::with(|topology| topology.control_plane = true).await;
+    let fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let rest = fleet.cluster.control_plane().unwrap().http;
     let ask = |lines: &str, body: &str| {
         format!("POST /api/v1/barrier HTTP/1.1\r\nhost: x\r\n{lines}\r\n{body}")
@@ -46,7 +46,7 @@ async fn the_control_plane_is_as_strict() {
 
 #[tokio::test]
 async fn what_would_be_another_line_over_http_1_is_refused_over_http_2() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for (path, name, value) in [
         ("/status", "transfer-encoding", "chunked"),
         ("/status", "connection", "close"),

@@ -19,6 +19,7 @@ const ENDPOINTS: [(&str, Dialect); 2] = [("tusky-v1", Dialect::V1), ("tusky-v2",
 
 async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
     uploads::fleet(|topology| {
+        topology.regions = 1;
         topology.tusky = true;
         change(topology);
     })
@@ -55,7 +56,7 @@ async fn send_all(upload: &mut Upload, content: &Bytes) {
 
 #[tokio::test]
 async fn files_stored_through_tusky_are_served_from_walrus_in_every_region() {
-    let (fleet, uploader) = fleet(|_| {}).await;
+    let (fleet, uploader) = fleet(|it| it.regions = 3).await;
     let mut files = Vec::new();
     for (seed, (name, _)) in (0..).zip(ENDPOINTS) {
         uploader.has_vault(json!({"name": name, "backend": name})).await;
@@ -96,7 +97,7 @@ async fn file_waits_and_shows_the_cause_while_tusky_rejects_it() {
         let file = uploader.upload_to("papers", &seed.to_string(), &bytes(seed, 5_000)).await;
         uploader.is_told(&file, why).await;
         fault(&first(&fleet), json!({})).await;
-        uploader.sees(&file, "certified", 3).await;
+        uploader.sees(&file, "certified", 1).await;
     }
 }
 
@@ -111,7 +112,7 @@ async fn unresponsive_tusky_does_not_delay_other_vaults() {
         uploader.upload_to("papers", &seed.to_string(), &bytes(seed, 5_000)).await;
     }
     let file = uploader.upload_to("photos", "a", &bytes(12, 5_000)).await;
-    uploader.sees(&file, "certified", 3).await;
+    uploader.sees(&file, "certified", 1).await;
 }
 
 #[tokio::test]
@@ -128,7 +129,7 @@ async fn uncertified_file_fails_and_can_then_go_to_a_publisher() {
     let done = uploader.ask(Method::PATCH, "/vaults/papers", "application/json", patch).await;
     assert_eq!(done.status, StatusCode::OK, "{done:?}");
     uploader.upload_to("papers", "again", &content).await;
-    let file = uploader.sees(&file, "certified", 3).await;
+    let file = uploader.sees(&file, "certified", 1).await;
     assert_eq!(file["publisher"], "publisher-1");
 }
 
@@ -143,7 +144,7 @@ async fn a_control_plane_that_starts_again_sends_nothing_twice() {
     fleet.start_control_plane().await;
     let http = fleet.cluster.control_plane().unwrap().http;
     uploader.api = format!("http://{http}/api/v1");
-    uploader.sees(&file, "certified", 3).await;
+    uploader.sees(&file, "certified", 1).await;
     let tusky = through(&uploader, ENDPOINTS[0], &uploader.key);
     let vaults = tusky.vaults(None).await.unwrap().items;
     assert_eq!(vaults.iter().map(|vault| vault.name.as_str()).collect::<Vec<_>>(), ["papers"]);

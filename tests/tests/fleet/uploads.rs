@@ -71,8 +71,11 @@ async fn a_file_is_in_every_region_a_moment_after_it_was_uploaded() {
 #[tokio::test]
 async fn small_files_share_a_quilt_and_keep_their_content_types() {
     // The batch stays open until the test shortens the vault's delay.
-    let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::secs(3_600);
-    let (fleet, uploader) = fleet(delay).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.quilt_delay = Span::secs(3_600);
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos", "batch": true})).await;
     let contents = ["one", "two of them", ""].map(Bytes::from);
     let mut files = Vec::new();
@@ -84,7 +87,7 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
     assert_eq!(updated.status, StatusCode::OK, "{updated:?}");
     let mut quilts = Vec::new();
     for (file, content) in files.iter().zip(&contents) {
-        let file = uploader.sees(file, "certified", 3).await;
+        let file = uploader.sees(file, "certified", 1).await;
         let id = file["blobId"].as_str().unwrap();
         let reply = fleet.client.get(&fleet.edge(0, &format!("/cdn/{id}"))).await;
         assert_eq!((reply.status, &reply.body), (StatusCode::OK, content));
@@ -100,7 +103,11 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
 
 #[tokio::test]
 async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once() {
-    let (fleet, uploader) = fleet(|it| it.control.storing.timeout = Span::secs(2)).await;
+    let (fleet, uploader) = fleet(|it| {
+        it.regions = 1;
+        it.control.storing.timeout = Span::secs(2);
+    })
+    .await;
     let publisher = fleet.publisher();
     uploader.has_vault(json!({"name": "photos"})).await;
     for (seed, (faults, why)) in (0..).zip([
@@ -120,7 +127,7 @@ async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once
         let file = uploader.upload(&format!("{seed}"), &content).await;
         uploader.is_told(&file, why).await;
         fault(&publisher, json!({})).await;
-        let file = uploader.sees(&file, "certified", 3).await;
+        let file = uploader.sees(&file, "certified", 1).await;
         assert_eq!(file["problem"], Value::Null, "{faults}");
         let id = id_of(fleet.encoding, &content);
         assert_eq!(purchases(&publisher, &id).await, 1, "{faults}");
@@ -130,6 +137,7 @@ async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once
 #[tokio::test]
 async fn longer_storage_term_extends_the_blob_and_keeps_its_id() {
     let (_fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
         topology.control.storing.quilt_delay = Span::millis(50);
         // Which epoch it is, it knows all the same.
         topology.control.walrus.proofs = false;
@@ -138,7 +146,7 @@ async fn longer_storage_term_extends_the_blob_and_keeps_its_id() {
     uploader.has_vault(json!({"name": "drafts", "epochs": 1, "batch": true})).await;
     let content = bytes(1, 5_000);
     let first = uploader.upload_to("drafts", "a", &content).await;
-    let first = uploader.sees(&first, "certified", 3).await;
+    let first = uploader.sees(&first, "certified", 1).await;
     assert!(first["endEpoch"] == 35 && first["endsAt"].is_string(), "{first}");
     // In the same vault: another one would get its own quilt.
     let longer =
@@ -154,8 +162,11 @@ async fn longer_storage_term_extends_the_blob_and_keeps_its_id() {
 
 #[tokio::test]
 async fn file_rejected_by_all_publishers_fails_and_is_retried_on_reupload() {
-    let soon = |topology: &mut Topology| topology.control.storing.give_up_after = Span::secs(1);
-    let (fleet, uploader) = fleet(soon).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.give_up_after = Span::secs(1);
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos"})).await;
     fault(&fleet.publisher(), json!({"max_body": 4_999})).await;
     let content = bytes(1, 5_000);
@@ -165,7 +176,7 @@ async fn file_rejected_by_all_publishers_fails_and_is_retried_on_reupload() {
     assert!(problem.starts_with("publisher-1 rejected the file as too large; raise"), "{problem}");
     fault(&fleet.publisher(), json!({})).await;
     uploader.upload("again", &content).await;
-    let stored = uploader.sees(&file, "certified", 3).await;
+    let stored = uploader.sees(&file, "certified", 1).await;
     assert_eq!(stored["nextTryAt"], Value::Null);
     let by_blob = format!("/files?blobId={}", id_of(fleet.encoding, &content));
     let found = uploader.ask(Method::GET, &by_blob, "text/plain", "").await.json();
@@ -177,6 +188,7 @@ async fn file_rejected_by_all_publishers_fails_and_is_retried_on_reupload() {
 #[tokio::test]
 async fn daily_spending_stays_within_the_budget() {
     let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
         // One file, and not two, at what they may cost.
         topology.control.storing.epochs = 1;
         topology.control.storing.max_frost_per_day = 2 * 120_000;
@@ -184,7 +196,7 @@ async fn daily_spending_stays_within_the_budget() {
     .await;
     uploader.has_vault(json!({"name": "photos"})).await;
     let first = uploader.upload("first", &bytes(1, 5_000)).await;
-    uploader.sees(&first, "certified", 3).await;
+    uploader.sees(&first, "certified", 1).await;
     let others = [2, 3].map(|seed| (seed, bytes(seed, 5_000)));
     for (seed, content) in &others {
         uploader.upload(&format!("{seed}"), content).await;
@@ -198,6 +210,7 @@ async fn daily_spending_stays_within_the_budget() {
 #[tokio::test]
 async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
     let (mut fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
         topology.control.storing.at_once = 1;
         // An epoch costs 120,000 for the small file, and ten times as much for the large one: both once, and one of them again.
         topology.control.storing.max_frost_per_day = 2_000_000;
@@ -213,7 +226,7 @@ async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
     let mut files = Vec::new();
     for (name, content) in [("small", &small), ("large", &large)] {
         let file = uploader.upload(name, content).await;
-        assert_eq!(uploader.sees(&file, "certified", 3).await["endEpoch"], 35);
+        assert_eq!(uploader.sees(&file, "certified", 1).await["endEpoch"], 35);
         files.push(file);
     }
     let renew = json!({"renew": true}).to_string();
@@ -238,6 +251,7 @@ async fn publishing_resumes_after_a_control_plane_kill_without_paying_twice() {
     let data = tempfile::tempdir().unwrap();
     let mut topology = Topology::for_tests();
     quick_retries(&mut topology);
+    topology.regions = 1;
     topology.control.storing.timeout = Span::secs(60);
     topology.data = Some(data.path().to_owned());
     let apart = ProcessCluster::start(&topology).await.unwrap();
@@ -265,7 +279,7 @@ async fn publishing_resumes_after_a_control_plane_kill_without_paying_twice() {
     fault(&publisher, json!({})).await;
     let _again = again(&control_plane.run, &format!("http://{}", control_plane.admin)).await;
     for (file, id) in [(file, id), (second, second_id)] {
-        let file = uploader.sees(&file, "certified", 3).await;
+        let file = uploader.sees(&file, "certified", 1).await;
         assert_eq!(purchases(&publisher, &id).await, 1);
         let paid = json!(paid_frost(&publisher).await / 2);
         assert_eq!((&file["costFrost"], &file["estimatedCostFrost"]), (&paid, &paid));

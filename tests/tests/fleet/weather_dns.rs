@@ -41,9 +41,10 @@ impl Named {
     }
 
     /// A fleet that finds the origin by its name.
-    async fn fleet(&self, timeout: Span) -> Fleet {
+    async fn fleet(&self, regions: usize, timeout: Span) -> Fleet {
         let url = format!("http://origin.test:{}", self.port());
         Fleet::with(|topology| {
+            topology.regions = regions;
             let name = "named".parse().unwrap();
             topology.edge.origins = vec![OriginSpec::new(name, url.parse().unwrap())];
             topology.edge.dns.servers = vec![self.dns.address()];
@@ -70,7 +71,7 @@ async fn timed_a_silent_dns_fails_misses_in_time_by_name_and_heals() {
     let named = Named::start().await;
     named.dns.name("origin.test", &["127.0.0.1"]);
     named.dns.silent(true);
-    let fleet = named.fleet(Span::millis(300)).await;
+    let fleet = named.fleet(1, Span::millis(300)).await;
     let path = format!("/cdn/{}", named.id);
     let start = Instant::now();
     let reply = fleet.get(&path).await;
@@ -94,7 +95,7 @@ async fn an_address_that_refuses_is_passed_over() {
     let named = Named::start().await;
     // The whole of 127/8 is this host, and nobody listens at the second address.
     named.dns.name("origin.test", &["127.0.0.2", "127.0.0.1"]);
-    let fleet = named.fleet(Span::secs(20)).await;
+    let fleet = named.fleet(3, Span::secs(20)).await;
     named.is_served_everywhere(&fleet).await;
 }
 
@@ -103,7 +104,7 @@ async fn timed_an_ipv6_address_that_swallows_connections_costs_a_moment() {
     let named = Named::start().await;
     let _hole = BlackHole::at(&format!("[::1]:{}", named.port())).await;
     named.dns.name("origin.test", &["::1", "127.0.0.1"]);
-    let fleet = named.fleet(Span::secs(20)).await;
+    let fleet = named.fleet(3, Span::secs(20)).await;
     named.is_served_everywhere(&fleet).await;
     let waited = fleet.metric("wcdn_origin_latency_seconds", "").await;
     // Without Happy Eyeballs, the first address would use up at least half of the connect timeout.

@@ -257,7 +257,7 @@ async fn an_origin_that_refuses_large_blobs_is_not_asked_for_their_slices() {
     let body = bytes(5, 5_000_000);
     let mut refused = 0;
     for bad in 0..3 {
-        let fleet = Fleet::with(|topology| {
+        let fleet = Fleet::single(|topology| {
             topology.edge.cache.memory = ByteSize::mib(16);
             topology.edge.fetch.slice = ByteSize::mib(1);
         })
@@ -305,7 +305,7 @@ async fn the_word_of_a_trusted_origin_suffices_that_a_blob_is_gone() {
 
 /// A fleet before origins at these URLs, named `origin-0` and so on.
 async fn at(urls: &[&str], change: impl FnOnce(&mut Topology)) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         let named = urls.iter().enumerate().map(|(n, url)| {
             OriginSpec::new(format!("origin-{n}").parse().unwrap(), url.parse().unwrap())
         });

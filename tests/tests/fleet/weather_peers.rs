@@ -191,7 +191,11 @@ async fn timed_an_owner_that_hangs_before_it_answers_costs_seconds_once() {
 
 #[tokio::test]
 async fn an_owner_that_drains_ends_what_it_began_and_is_asked_no_more() {
-    let fleet = peered(|topology| without_timeouts(&mut topology.edge)).await;
+    let fleet = peered(|topology| {
+        topology.regions = 1;
+        without_timeouts(&mut topology.edge);
+    })
+    .await;
     let (seed, id) = owned_by(&fleet, 0, 300..330).await;
     fleet.fault_all(json!({"stall_at": MIDDLE, "hold_resumes": true})).await;
     let reading = async { get(&fleet, 1, &id, seed, LENGTH).await };
@@ -213,10 +217,11 @@ async fn an_owner_that_drains_ends_what_it_began_and_is_asked_no_more() {
 #[tokio::test]
 async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
     let mut ways = Vec::new();
-    for _ in 0..9 {
+    for _ in 0..NODES {
         ways.push(Relay::bind().await.unwrap());
     }
     let fleet = peered(|topology| {
+        topology.regions = 1;
         topology.peer_ways = ways.iter().map(Relay::address).collect();
         without_timeouts(&mut topology.edge);
         // New connections through a cut relay must time out.
@@ -238,7 +243,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
             })
             .await;
         }
-        ways[..NODES].iter().for_each(Relay::cut);
+        ways.iter().for_each(Relay::cut);
         fleet.fault_all(json!({})).await;
     };
     let (replies, ()) = join(reading, cutting).await;

@@ -16,9 +16,9 @@ use wcdn_tests::{
     signal::Signal,
 };
 
-/// Two nodes of each region before one Redis.
+/// Two nodes of each region before one Redis. There is one region by default.
 async fn fleet(redis: &Redis, change: impl FnOnce(&mut Topology)) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         topology.edges_per_region = 2;
         redis.serve(topology);
         change(topology);
@@ -123,7 +123,7 @@ async fn a_hung_redis_costs_two_deadlines_and_is_then_left_alone() {
 #[tokio::test]
 async fn a_redis_that_became_a_copy_is_connected_to_anew() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |_| {}).await;
+    let fleet = fleet(&redis, |it| it.regions = 3).await;
     shared(&fleet, &redis, 1, 10_000).await;
     let connections = async || {
         let told: String = redis.ask(redis::cmd("INFO").arg("stats")).await;
@@ -191,7 +191,7 @@ async fn a_redis_without_memory_is_read_and_not_waited_for() {
 #[tokio::test]
 async fn wrong_data_at_a_key_is_not_served() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |_| {}).await;
+    let fleet = fleet(&redis, |it| it.regions = 3).await;
     let body = bytes(1, 2_500_000);
     let id = shared(&fleet, &redis, 1, body.len()).await;
     let record = redis.get(&record_key(&id)).await.unwrap();
@@ -304,7 +304,7 @@ async fn what_a_liar_adds_to_an_evicted_blob_reaches_nobody() {
 #[tokio::test]
 async fn a_redis_that_comes_back_with_older_data_is_as_good() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |_| {}).await;
+    let fleet = fleet(&redis, |it| it.regions = 2).await;
     let id = shared(&fleet, &redis, 1, 1_500_000).await;
     let mut old = Vec::new();
     for key in [record_key(&id), slice_key(&id, 0), slice_key(&id, 1)] {

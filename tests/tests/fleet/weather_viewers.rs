@@ -24,7 +24,7 @@ use crate::support::frozen_clock::with_frozen_clock;
 
 /// Serves a request while a connection is flooded, and sees that connection end.
 async fn flood(name: &str, bytes: impl Fn(u32) -> Vec<u8>) {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let line = Line::open(fleet.address(), &[]).await;
     let others = async {
         for _ in 0..20 {
@@ -109,7 +109,7 @@ async fn empty_bodies_without_end_end_the_connection() {
 
 #[tokio::test]
 async fn requests_beyond_the_limit_end_the_connection() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(1, 100)).await;
     fleet.fault_all(json!({"latency_ms": 60_000})).await;
     let block = get(Some("a"), &format!("/cdn/{id}"), &[]);
@@ -127,7 +127,7 @@ fn quick(topology: &mut Topology) {
 
 #[tokio::test]
 async fn a_viewer_that_gives_no_window_is_cut_and_its_memory_returned() {
-    let fleet = Fleet::with(|topology| topology.max_body = 64 << 20).await;
+    let fleet = Fleet::single(|topology| topology.max_body = 64 << 20).await;
     let id = fleet.store(bytes(1, 20_000_000)).await;
     let url = format!("/cdn/{id}");
     fleet.get(&url).await;
@@ -154,7 +154,8 @@ async fn a_viewer_that_gives_no_window_is_cut_and_its_memory_returned() {
 
 #[tokio::test]
 async fn a_frame_that_does_not_end_ends_the_connection() {
-    let fleet = Fleet::with(|topology| topology.edge.limits.head_timeout = Span::millis(300)).await;
+    let fleet =
+        Fleet::single(|topology| topology.edge.limits.head_timeout = Span::millis(300)).await;
     let request = frame(kind::HEADERS, END, 1, &get(Some("a"), "/status", &[]));
     let open = frame(kind::HEADERS, 0x1, 1, &get(Some("a"), "/status", &[]));
     for beginning in [&request[..request.len() - 1], &request[..3], &open] {
@@ -188,7 +189,7 @@ async fn nothing_is_left(fleet: &Fleet, stage: &str) {
 
 #[tokio::test]
 async fn a_viewer_may_leave_at_any_stage_and_nothing_stays_behind() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 30_000_000 / 10)).await;
     let path = format!("/cdn/{id}");
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n");
@@ -244,7 +245,7 @@ async fn a_viewer_may_leave_at_any_stage_and_nothing_stays_behind() {
 
 #[tokio::test]
 async fn every_response_that_began_before_a_drain_ends_whole() {
-    let fleet = Fleet::with(|topology| topology.max_body = 64 << 20).await;
+    let fleet = Fleet::single(|topology| topology.max_body = 64 << 20).await;
     let body = bytes(5, 8_000_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -284,7 +285,7 @@ async fn window_updates_do_not_truncate_the_last_response_of_a_drain() {
     const INITIAL_WINDOW_SIZE: u16 = 4;
     const WINDOW: u32 = 6 << 20;
     const ACK: u8 = 1;
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(6, 3_000_000);
     let path = format!("/cdn/{}", fleet.store(body.clone()).await);
     fleet.get(&path).await;

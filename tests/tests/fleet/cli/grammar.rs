@@ -37,7 +37,11 @@ async fn a_script_of_released_spellings_passes() {
 #[tokio::test]
 async fn a_project_file_supplies_the_site_and_folder() {
     let dns = NameServer::start().await;
-    let (fleet, _) = sites::fleet(|it| it.control.sites.dns_servers = vec![dns.address()]).await;
+    let (fleet, _) = sites::fleet(|it| {
+        it.regions = 1;
+        it.control.sites.dns_servers = vec![dns.address()];
+    })
+    .await;
     let user = User::of(&fleet);
     user.write("dist/index.html", "one");
     user.write("wcdn.toml", "\u{feff}# Blog\r\nsite = 'old' # name");
@@ -74,7 +78,7 @@ async fn a_project_file_supplies_the_site_and_folder() {
 
 #[tokio::test]
 async fn every_noun_lists_and_files_are_filtered_by_expiry() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     user.write("a.txt", "a");
     user.succeed("vaults create list").await;
@@ -105,7 +109,7 @@ async fn every_noun_lists_and_files_are_filtered_by_expiry() {
 
 #[tokio::test]
 async fn a_deploy_that_times_out_is_not_saved() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     user.write("dist/index.html", "one");
     let output = user.run("deploy dist --site blog --save --timeout 1ms").await;

@@ -20,7 +20,7 @@ async fn run(home: &TempDir, line: &str, code: i32) -> String {
 
 #[tokio::test]
 async fn commands_work_after_a_login_at_either_port() {
-    let (fleet, _) = fleet(|_| {}).await;
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     let plane = fleet.cluster.control_plane().unwrap();
     for (vault, address) in [("http", plane.http), ("grpc", plane.grpc)] {
         let home = tempfile::tempdir().unwrap();
@@ -42,7 +42,7 @@ async fn commands_work_after_a_login_at_either_port() {
 
 #[tokio::test]
 async fn scopes_and_networks_of_a_key_apply_on_the_http_port() {
-    let (fleet, _) = fleet(|_| {}).await;
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     let plane = fleet.cluster.control_plane().unwrap();
     let (operator, user) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let login = |key: &str| format!("login http://{}/#key={}", plane.http, key.trim());
@@ -59,7 +59,7 @@ async fn scopes_and_networks_of_a_key_apply_on_the_http_port() {
 
 #[tokio::test]
 async fn alerts_create_requires_a_new_name_and_update_an_existing_one() {
-    let (fleet, _) = fleet(|_| {}).await;
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     let plane = fleet.cluster.control_plane().unwrap();
     let home = tempfile::tempdir().unwrap();
     run(&home, &format!("login http://{}/#key={}", plane.http, plane.key), 0).await;
@@ -78,7 +78,7 @@ async fn alerts_create_requires_a_new_name_and_update_an_existing_one() {
 
 #[tokio::test]
 async fn the_simulated_network_reports_one_day_epochs() {
-    let (_fleet, uploader) = fleet(|_| {}).await;
+    let (_fleet, uploader) = fleet(|it| it.regions = 1).await;
     eventually("the control plane has read the current epoch", async || {
         uploader.ask(Method::GET, "/me", "text/plain", "").await.json()["epochSeconds"] == 86_400
     })

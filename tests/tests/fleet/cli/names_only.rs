@@ -14,6 +14,7 @@ use crate::{
 
 async fn start(only: Option<Only>) -> (Fleet, Uploader, User) {
     let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
         topology.edge.content.only = only;
         topology.edge.verify.mode = Mode::Off;
     })

@@ -12,7 +12,7 @@ use crate::uploads::fleet;
 
 #[tokio::test]
 async fn the_cli_lists_as_many_deliveries_as_requested_across_short_pages() {
-    let (fleet, owner) = fleet(|_| {}).await;
+    let (fleet, owner) = fleet(|it| it.regions = 1).await;
     let mut receiver = Receiver::start(|_| (StatusCode::OK, "")).await;
     let post = async |path, body: Value| {
         let reply = owner.ask(Method::POST, path, "application/json", body.to_string()).await;

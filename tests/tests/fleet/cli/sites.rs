@@ -177,7 +177,11 @@ async fn a_deploy_that_fails_changes_nothing() {
 #[tokio::test]
 async fn a_domain_is_added_verified_given_a_certificate_and_removed() {
     let dns = NameServer::start().await;
-    let (fleet, _) = sites::fleet(|it| it.control.sites.dns_servers = vec![dns.address()]).await;
+    let (fleet, _) = sites::fleet(|it| {
+        it.regions = 1;
+        it.control.sites.dns_servers = vec![dns.address()];
+    })
+    .await;
     let user = User::of(&fleet);
     assert_eq!(user.succeed("sites create blog -q").await.0, "blog\n");
     let domain = "www.example.com --site blog";

@@ -15,6 +15,7 @@ async fn user_with_key(fleet: &wcdn_tests::Fleet, options: &str) -> User {
 #[tokio::test]
 async fn an_explicit_false_overrides_the_deployments_defaults() {
     let (fleet, _) = fleet(|topology| {
+        topology.regions = 1;
         topology.control.storing.renew_by_default = true;
         topology.control.storing.batch_by_default = true;
     })
@@ -30,7 +31,7 @@ async fn an_explicit_false_overrides_the_deployments_defaults() {
 
 #[tokio::test]
 async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
-    let (fleet, _) = fleet(|_| {}).await;
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     let user =
         user_with_key(&fleet, "--scope files:read --scope files:write --max-file 1KiB").await;
     user.succeed("vaults create media").await;
@@ -51,6 +52,7 @@ async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
 #[tokio::test]
 async fn a_file_that_can_never_be_stored_is_accepted_with_a_warning() {
     let (fleet, _) = fleet(|topology| {
+        topology.regions = 1;
         topology.control.storing.max_blob = ByteSize::new(1_024);
         topology.control.storing.max_frost_per_day = 1;
     })
@@ -73,7 +75,7 @@ async fn a_file_that_can_never_be_stored_is_accepted_with_a_warning() {
 
 #[tokio::test]
 async fn a_deploy_key_sees_that_its_site_renews() {
-    let (fleet, _) = fleet(|_| {}).await;
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     User::of(&fleet).succeed("sites create blog").await;
     let user = user_with_key(&fleet, "--scope sites:deploy --vault site-blog").await;
     user.write("dist/index.html", "<h1>Hello</h1>");
@@ -83,7 +85,11 @@ async fn a_deploy_key_sees_that_its_site_renews() {
 
 #[tokio::test]
 async fn a_dry_run_warns_about_a_batch_above_the_budget() {
-    let (fleet, _) = fleet(|topology| topology.control.storing.max_frost_per_day = 6_000_000).await;
+    let (fleet, _) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.max_frost_per_day = 6_000_000;
+    })
+    .await;
     let user = User::of(&fleet);
     user.succeed("vaults create media --batch --epochs 26").await;
     for seed in 0..20 {

@@ -65,7 +65,11 @@ fn after<'a>(text: &'a str, label: &str) -> &'a str {
 
 #[tokio::test]
 async fn without_pending_files_a_page_is_sent_only_after_its_assets_are_stored() {
-    let (fleet, operator) = fleet(|it| it.control.uploads.serve_pending = false).await;
+    let (fleet, operator) = fleet(|it| {
+        it.regions = 1;
+        it.control.uploads.serve_pending = false;
+    })
+    .await;
     operator.has_vault(json!({"name": "www", "site": true})).await;
     fault(&fleet.publisher(), json!({"store_ms": 500})).await;
     let users = [User::of(&fleet), User::uploading(&fleet, &operator).await];
@@ -95,7 +99,7 @@ async fn without_pending_files_a_page_is_sent_only_after_its_assets_are_stored()
 
 #[tokio::test]
 async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
-    let (fleet, operator) = fleet(|_| {}).await;
+    let (fleet, operator) = fleet(|it| it.regions = 1).await;
     operator.has_vault(json!({"name": "priv", "access": "private"})).await;
     let user = User::of(&fleet);
     user.write("a.txt", "private");
@@ -116,7 +120,11 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
 
 #[tokio::test]
 async fn downloads_are_verified_when_edges_verify_nothing() {
-    let (fleet, operator) = fleet(|it| it.edge.verify.mode = Mode::Off).await;
+    let (fleet, operator) = fleet(|it| {
+        it.regions = 1;
+        it.edge.verify.mode = Mode::Off;
+    })
+    .await;
     operator.has_vault(json!({"name": "v"})).await;
     let (user, longest) = (User::of(&fleet), "n".repeat(255));
     let contents = [bytes(1, 70_000), bytes(2, 70_000), bytes(3, 70_000)];

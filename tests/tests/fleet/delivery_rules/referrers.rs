@@ -14,7 +14,7 @@ const FORUM: (&str, &str) = ("referer", "https://forum.test/topic");
 
 #[tokio::test]
 async fn only_listed_hosts_can_embed_a_vaults_files() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "art", "allowedReferrers": ["*.Bücher.test"]})).await;
     let files = filled(&fleet, &owner, "art", &[("a.txt", "picture")]).await;
     let blob_id = files[0]["blobId"].as_str().unwrap();
@@ -55,7 +55,7 @@ async fn only_listed_hosts_can_embed_a_vaults_files() {
 
 #[tokio::test]
 async fn a_site_and_its_deploys_allow_their_own_hosts() {
-    let (fleet, deployer) = sites::fleet(|_| {}).await;
+    let (fleet, deployer) = sites::fleet(|it| it.regions = 1).await;
     let owner = Uploader::of(&fleet);
     let vault = format!("/vaults/{}", deployer.create_site("blog").await.vault_id);
     let files = [

@@ -7,11 +7,7 @@ use crate::images::{JOBS, PHOTO, create_vaults, png_size, store};
 
 #[tokio::test]
 async fn a_resized_image_survives_a_restart_unless_it_is_encrypted_or_the_widths_changed() {
-    let mut fleet = DiskFleet::start(|topology| {
-        topology.regions = 1;
-        sites::configure(topology);
-    })
-    .await;
+    let mut fleet = DiskFleet::start(sites::configure).await;
     create_vaults(&fleet).await;
     let path = |vault: &str| format!("/cdn/n/{vault}/a.jpg?width=64&format=png");
     for vault in ["plain", "encrypted"] {

@@ -86,7 +86,7 @@ async fn pins_larger_than_memory_survive_damage_wrap_around_and_restarts_until_u
     }
 
     operator.unpin(&[large]).await;
-    operator.held(&extra, 3).await;
+    operator.held(&extra, 1).await;
     wrap_around(&fleet).await;
     region::get(&fleet, 0, &large, 0, lengths[0]).await;
     assert!(fleet.fetches(&large).await > fetches[0], "the unpinned blob was evicted");
@@ -118,7 +118,7 @@ async fn two_disks_of_a_region_hold_a_large_pin_serve_it_to_peers_and_refetch_it
         })
         .await;
     }
-    operator.held(&id, 6).await;
+    operator.held(&id, 2).await;
     assert!(fleet.fetches(&id).await > fetches);
 
     fleet.restart(first, |_| {}).await;

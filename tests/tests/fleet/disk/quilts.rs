@@ -152,6 +152,7 @@ async fn a_miss_in_an_expired_quilt_does_not_hide_its_files_on_disk() {
 #[tokio::test]
 async fn files_are_read_out_of_a_large_quilt_that_is_on_disk() {
     let mut fleet = DiskFleet::start(|topology| {
+        topology.regions = 2;
         small_memory(topology);
         topology.encoding = sliceable_encoding();
     })
@@ -178,7 +179,6 @@ async fn files_come_from_a_peers_disk_while_walrus_is_down() {
     let mut fleet = DiskFleet::start(|topology| {
         small_memory(topology);
         region::reading_through_each_other(topology);
-        topology.regions = 1;
         topology.encoding = sliceable_encoding();
     })
     .await;

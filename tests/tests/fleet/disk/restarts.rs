@@ -78,7 +78,7 @@ async fn unrelated_purges_and_restarts_do_not_empty_the_disk() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_edge_serves_without_the_disk_until_the_first_releases_it() {
-    let mut fleet = DiskFleet::start(|_| {}).await;
+    let mut fleet = DiskFleet::start(|it| it.regions = 2).await;
     let ids = fleet.held_everywhere(0..2).await;
     fleet.wait_until_written(0, 2).await;
     let directory = fleet.cache_file("us-west-1").parent().unwrap().to_owned();

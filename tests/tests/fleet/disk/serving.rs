@@ -168,7 +168,6 @@ async fn wait_for_peers(fleet: &DiskFleet) {
 async fn each_blob_is_on_one_disk_of_a_region() {
     let mut fleet = DiskFleet::start(|topology| {
         region::reading_through_each_other(topology);
-        topology.regions = 1;
         topology.edge.cache.disk.size = ByteSize::mib(16);
     })
     .await;

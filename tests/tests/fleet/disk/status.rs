@@ -27,6 +27,7 @@ fn find(list: &Value, field: &str, value: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_see_disk_contents_hits_and_failures() {
     let mut fleet = DiskFleet::start(|topology| {
+        topology.regions = 2;
         topology.encoding = sliceable_encoding();
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);

@@ -147,7 +147,11 @@ async fn killed_edges_serve_every_site_and_undo_nothing_without_a_control_plane_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peers_supply_sites_and_names_only_to_an_edge_that_knows_what_it_confirmed() {
-    let (mut fleet, deployer) = sites::fleet(region::reading_through_each_other).await;
+    let (mut fleet, deployer) = sites::fleet(|topology| {
+        region::reading_through_each_other(topology);
+        topology.regions = 1;
+    })
+    .await;
     region::know_each_other(&fleet).await;
     let owner = Uploader::of(&fleet);
     owner.has_vault(json!({"name": "notes"})).await;

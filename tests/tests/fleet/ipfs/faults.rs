@@ -14,6 +14,7 @@ use wcdn_tests::{
     eventually, timed,
 };
 
+use super::single_edge;
 use crate::{
     block::{begun, is_whole},
     uploads::{self, Uploader},
@@ -41,7 +42,7 @@ async fn all_served(fleet: &Fleet, seeds: std::ops::Range<u64>, length: usize, w
 
 #[tokio::test]
 async fn viewers_get_correct_bytes_with_corrupt_dead_and_slow_gateways() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     fleet.fault_gateway(0, json!({"corrupt": true})).await;
     fleet.fault_gateway(1, json!({"refuse": true})).await;
     fleet.fault_gateway(2, json!({"latency_ms": 100})).await;
@@ -54,7 +55,7 @@ async fn viewers_get_correct_bytes_with_corrupt_dead_and_slow_gateways() {
 
 #[tokio::test]
 async fn however_gateways_send_many_blocks_a_file_is_whole() {
-    let fleet = Fleet::with_ipfs(|topology| {
+    let fleet = single_edge(|topology| {
         topology.edge.fetch.idle_timeout = Span::secs(2);
     })
     .await;
@@ -76,7 +77,7 @@ async fn however_gateways_send_many_blocks_a_file_is_whole() {
 
 #[tokio::test]
 async fn a_block_that_only_one_gateway_has_is_found_there() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     for seed in 0..3 {
         let body = bytes(seed, LARGE);
         let cid = fleet.ipfs().add_file(&body);
@@ -91,7 +92,7 @@ async fn a_block_that_only_one_gateway_has_is_found_there() {
 
 #[tokio::test]
 async fn where_every_gateway_lies_nothing_wrong_is_sent() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let body = bytes(1, LARGE);
     let cid = fleet.ipfs().add_file(&body);
     let chunk = fleet.ipfs().add_file(&body.slice(4 << 18..5 << 18)).to_string();
@@ -113,7 +114,7 @@ async fn where_every_gateway_lies_nothing_wrong_is_sent() {
 
 #[tokio::test]
 async fn busy_gateways_give_503_with_retry_after_and_hits_are_still_served() {
-    let fleet = Fleet::with_ipfs(|_| {}).await;
+    let fleet = single_edge(|_| {}).await;
     let known = format!("/ipfs/{}", fleet.ipfs().add_file(&bytes(1, 5_000)));
     fleet.client.get_into_memory(&fleet.edge(0, &known)).await;
     fleet.fault_gateways(json!({"status": 429, "retry_after_s": 7})).await;
@@ -123,9 +124,10 @@ async fn busy_gateways_give_503_with_retry_after_and_hits_are_still_served() {
     assert_eq!(fleet.get(&known).await.status, StatusCode::OK);
 }
 
-/// A fleet with gateways, and somebody who uploads to the vault "photos".
+/// One edge with gateways, and somebody who uploads to the vault "photos".
 async fn with_uploads(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
     let (fleet, uploader) = uploads::fleet(|topology| {
+        topology.regions = 1;
         topology.ipfs = true;
         change(topology);
     })
@@ -137,7 +139,7 @@ async fn with_uploads(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
 /// Uploads a file, and has every edge forget it once it is on Walrus; what it says of itself.
 async fn uploaded(fleet: &Fleet, uploader: &Uploader, name: &str, content: &Bytes) -> Value {
     let file = uploader.upload_to("photos", name, content).await;
-    let file = uploader.sees(&file, "certified", 3).await;
+    let file = uploader.sees(&file, "certified", fleet.cluster.edges().len()).await;
     fleet.operator().purge(&[file["blobId"].as_str().unwrap()]).await;
     file
 }
@@ -226,7 +228,7 @@ async fn blocked_cid_is_not_served_from_walrus() {
 
 #[tokio::test]
 async fn an_upload_is_withheld_under_every_address_whichever_of_its_names_is_blocked() {
-    let (fleet, uploader) = with_uploads(|_| {}).await;
+    let (fleet, uploader) = with_uploads(|it| it.regions = 3).await;
     let (operator, content) = (fleet.operator(), bytes(1, 70_000));
     let file = uploaded(&fleet, &uploader, "a", &content).await;
     fleet.ipfs().add_file(&content);
@@ -257,7 +259,7 @@ async fn blocking_a_cid_aborts_its_in_flight_responses_from_walrus() {
     const LENGTH: usize = 24 << 20;
     let (fleet, uploader) = with_uploads(|topology| topology.max_body = LENGTH).await;
     let file = uploader.upload_to("photos", "a", &Bytes::from(vec![7; LENGTH])).await;
-    let cid = uploader.sees(&file, "certified", 3).await["cid"].as_str().unwrap().to_owned();
+    let cid = uploader.sees(&file, "certified", 1).await["cid"].as_str().unwrap().to_owned();
     let (url, http2) = (fleet.edge(0, &format!("/ipfs/{cid}")), Client::http2());
     let http1 = Client::with_small_receive_buffer();
     let (first, second) = (begun(&http1, &url).await, begun(&http2, &url).await);

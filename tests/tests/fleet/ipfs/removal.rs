@@ -7,9 +7,13 @@ use wcdn_tests::{Fleet, bytes, ipfs::version_0, operator::Operator};
 
 const WITHHELD: StatusCode = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
 
-/// Three edges, gateways, and a control plane that knows the edges.
-async fn fleet() -> (Fleet, Operator) {
-    let fleet = Fleet::with_ipfs(|topology| topology.control_plane = true).await;
+/// One edge in each region, gateways, and a control plane that knows the edges.
+async fn fleet(regions: usize) -> (Fleet, Operator) {
+    let fleet = Fleet::with_ipfs(|topology| {
+        topology.regions = regions;
+        topology.control_plane = true;
+    })
+    .await;
     let operator = fleet.operator();
     (fleet, operator)
 }
@@ -29,7 +33,7 @@ async fn asked(fleet: &Fleet, method: Method, path: &str, body: Value) -> (Statu
 
 #[tokio::test]
 async fn purged_cid_gets_a_receipt_and_is_refetched_from_gateways() {
-    let (fleet, operator) = fleet().await;
+    let (fleet, operator) = fleet(3).await;
     let (body, other) = (bytes(1, 600_000), bytes(2, 50_000));
     let (cid, bystander) = (fleet.ipfs().add_file(&body), fleet.ipfs().add_file(&other));
     let (path, block) = (format!("/ipfs/{cid}"), format!("/ipfs/{cid}?format=raw"));
@@ -56,7 +60,7 @@ async fn purged_cid_gets_a_receipt_and_is_refetched_from_gateways() {
 
 #[tokio::test]
 async fn a_blocked_cid_is_451_by_every_spelling_until_it_is_unblocked() {
-    let (fleet, operator) = fleet().await;
+    let (fleet, operator) = fleet(3).await;
     let body = bytes(3, 600_000);
     let cid = fleet.ipfs().add_file(&body);
     let old = version_0(&cid);
@@ -98,7 +102,7 @@ async fn a_blocked_cid_is_451_by_every_spelling_until_it_is_unblocked() {
 
 #[tokio::test]
 async fn denylist_blocks_its_cids() {
-    let (fleet, operator) = fleet().await;
+    let (fleet, operator) = fleet(1).await;
     let cid = fleet.ipfs().add_file(&bytes(4, 9_000));
     let list = format!(
         "version: 1\n---\n/ipfs/{cid} gateway_status:451\n/ipfs/{cid}/a/path\n\
@@ -115,7 +119,7 @@ async fn denylist_blocks_its_cids() {
 
 #[tokio::test]
 async fn unsupported_cid_operations_are_rejected_with_the_remedy() {
-    let (fleet, _) = fleet().await;
+    let (fleet, _) = fleet(1).await;
     let cid = fleet.ipfs().add_file(&bytes(5, 9_000));
     let below = json!({"ids": [format!("/ipfs/{cid}/a.txt")]});
     let preload = json!({"ids": [cid.to_string()]});

@@ -76,6 +76,7 @@ async fn the_first_viewers_of_a_node_that_joins_get_hits() {
     let data = tempfile::tempdir().unwrap();
     let kept = |topology: &mut wcdn_dev::Topology| {
         topology.data = Some(data.path().to_owned());
+        topology.regions = 1;
         topology.control.healing.warm = true;
     };
     let (fleet, uploader) = fleet(kept).await;

@@ -86,10 +86,10 @@ async fn timed_slack_is_notified_once_when_an_origin_fails_and_once_when_it_reco
 
 #[tokio::test]
 async fn a_default_alert_fires_for_files_that_are_about_to_expire() {
-    let (mut fleet, uploader) = fleet(|_| {}).await;
+    let (mut fleet, uploader) = fleet(|it| it.regions = 1).await;
     uploader.has_vault(json!({"name": "photos", "epochs": 20})).await;
     let file = uploader.upload("a", &bytes(1, 100)).await;
-    let end = uploader.sees(&file, "certified", 3).await["endEpoch"].as_u64().unwrap();
+    let end = uploader.sees(&file, "certified", 1).await["endEpoch"].as_u64().unwrap();
     // An epoch lasts a day. The control plane reads the new epoch when it starts.
     fleet.cluster.stop_control_plane().await;
     let chain = &fleet.cluster.standin().unwrap().chain;

@@ -204,10 +204,14 @@ async fn files_are_counted_by_the_names_that_they_are_asked_for_by() {
 
 #[tokio::test]
 async fn a_transfer_whose_source_fails_counts_once_and_lists_its_path() {
-    let (fleet, owner) = uploads::fleet(|it| it.control.uploads.serve_pending = false).await;
+    let (fleet, owner) = uploads::fleet(|it| {
+        it.regions = 1;
+        it.control.uploads.serve_pending = false;
+    })
+    .await;
     owner.has_vault(json!({"name": "films"})).await;
     let file = owner.upload_to("films", "a.bin", &bytes(3, 2_500_000)).await;
-    let file = owner.sees(&file, "certified", 3).await;
+    let file = owner.sees(&file, "certified", 1).await;
     fleet.operator().purge(&[file["blobId"].as_str().unwrap()]).await;
 
     // The edge detects the corruption only at the end, which is held until the response has started.

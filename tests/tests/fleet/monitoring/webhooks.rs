@@ -37,6 +37,7 @@ async fn change(owner: &Uploader, method: Method, path: &str, body: Value) -> Va
 async fn events_missed_during_an_hour_long_outage_arrive_in_order() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = fleet(|topology| {
+        topology.regions = 1;
         topology.data = Some(data.path().to_owned());
     })
     .await;

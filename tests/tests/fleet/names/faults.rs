@@ -96,7 +96,7 @@ async fn a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_l
 
 #[tokio::test]
 async fn the_later_of_two_racing_rollbacks_returns_a_change() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "notes"})).await;
     for content in ["one", "two"] {
         filled(&fleet, &owner, "notes", &[("a.txt", content)]).await;

@@ -117,7 +117,7 @@ async fn requests_for_identical_bytes_are_billed_to_the_vault_in_the_url() {
 
 #[tokio::test]
 async fn an_import_does_not_bypass_a_tenants_file_size_limit() {
-    let (fleet, operator) = uploads::fleet(|_| {}).await;
+    let (fleet, operator) = uploads::fleet(|it| it.regions = 1).await;
     operator.has_vault(json!({"name": "anns", "owner": "ann"})).await;
     let stored = filled(&fleet, &operator, "anns", &[("large.txt", "0123456789")]).await;
     let list =

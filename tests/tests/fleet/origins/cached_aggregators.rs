@@ -186,12 +186,12 @@ async fn a_404_that_nginx_cached_before_an_upload_does_not_outlive_certification
 
 #[tokio::test]
 async fn a_recently_certified_blob_is_found_although_two_aggregators_lag() {
-    let (fleet, uploader) = uploads::fleet(|_| {}).await;
+    let (fleet, uploader) = uploads::fleet(|it| it.regions = 1).await;
     uploader.has_vault(json!({"name": "photos"})).await;
     let body = bytes(2, 5_000);
     let id = blob_id(fleet.encoding, std::slice::from_ref(&body)).unwrap();
     let file = uploader.upload_to("photos", "a.bin", &body).await;
-    uploader.sees(&file, "certified", 3).await;
+    uploader.sees(&file, "certified", 1).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     // Each aggregator in turn is the only one that has the blob.
     for current in 0..3 {
@@ -208,6 +208,7 @@ async fn a_recently_certified_blob_is_found_although_two_aggregators_lag() {
 async fn health_probes_accept_a_cached_404_an_ignored_range_and_a_missing_route() {
     let body = bytes(3, 5_000);
     let (fleet, _) = uploads::fleet(|topology| {
+        topology.regions = 1;
         let id = blob_id(topology.encoding, std::slice::from_ref(&body)).unwrap();
         topology.control.health.known_blob = Some(id);
         topology.control.health.interval = Span::secs(600);
@@ -230,7 +231,7 @@ async fn health_probes_accept_a_cached_404_an_ignored_range_and_a_missing_route(
 
 /// Starts a fleet whose edges read a blob of more than 2 MiB in slices of 1 MiB.
 async fn fleet_with_slices(faults: Value) -> (Fleet, BlobId, Bytes) {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.verify.max = ByteSize::mib(2);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
@@ -269,7 +270,7 @@ async fn aggregators_without_the_byte_range_route_serve_slices() {
 
 #[tokio::test]
 async fn a_large_blob_is_read_whole_from_aggregators_that_serve_no_parts() {
-    let fleet = Fleet::with(with_rows).await;
+    let fleet = Fleet::single(with_rows).await;
     // The delay lets the hashes arrive first, so that the fill tries to fetch rows.
     fleet.fault_all(json!({"no_byte_range": true, "ignore_ranges": true, "latency_ms": 300})).await;
     let body = bytes(5, 17 * MIB);
@@ -291,7 +292,7 @@ async fn a_dropped_download_resumes_at_an_aggregator_that_ignores_range() {
 
 #[tokio::test]
 async fn objects_resolve_although_proxies_weaken_or_drop_the_etag() {
-    let fleet = Fleet::with(|topology| topology.edge.fetch.tries = 2).await;
+    let fleet = Fleet::single(|topology| topology.edge.fetch.tries = 2).await;
     fleet.fault_all(json!({"weak_etag": true, "ignore_ranges": true})).await;
     fleet.fault(0, json!({"drop_etag": true})).await;
     for seed in 0..12 {

@@ -62,7 +62,7 @@ async fn check_range(fleet: &Fleet, edge: usize, (id, body): &(BlobId, Bytes), s
 #[tokio::test(flavor = "multi_thread")]
 async fn a_blob_costs_at_most_one_request_per_two_mib_whole_or_in_slices() {
     for change in [with_rows, with_slices] {
-        let fleet = Fleet::with(change).await;
+        let fleet = Fleet::single(change).await;
         let (id, body) = store(&fleet, 1, 20 * MIB).await;
         fleet.fault_all(json!({"latency_ms": 1_000, "connection_mib_s": 4})).await;
         let reply = fleet.get(&format!("/cdn/{id}")).await;
@@ -119,7 +119,7 @@ async fn a_range_request_spends_no_request_on_the_length() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_request_for_a_blob_that_is_too_large_supplies_its_first_slice() {
-    let fleet = Fleet::with(with_slices).await;
+    let fleet = Fleet::single(with_slices).await;
     let blob = store(&fleet, 4, 9 * MIB).await;
     // Only the request for the whole blob can succeed: requests for ranges, rows and symbols time out.
     fleet.fault_all(json!({"latency_ms": 3_000, "dead_rows": 1.0})).await;
@@ -149,7 +149,11 @@ async fn a_seek_does_not_wait_for_the_bytes_before_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_seek_at_another_edge_is_served_through_the_owner() {
-    let fleet = peered(with_rows).await;
+    let fleet = peered(|topology| {
+        with_rows(topology);
+        topology.regions = 1;
+    })
+    .await;
     let blob = store(&fleet, 6, 15 * MIB).await;
     let [_, other, _] = owners(&blob.0)[..] else { panic!("a region has three edges") };
     fleet.fault_all(json!({"latency_ms": 500, "connection_mib_s": 0.25})).await;
@@ -161,7 +165,7 @@ async fn a_seek_at_another_edge_is_served_through_the_owner() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_edge_reads_ahead_of_a_viewer_and_stops_when_the_viewer_leaves() {
-    let fleet = Fleet::with(with_slices).await;
+    let fleet = Fleet::single(with_slices).await;
     let (id, _) = store(&fleet, 7, 24 * MIB).await;
     fleet.fault_all(json!({"latency_ms": 2_000, "connection_mib_s": 0.1})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -195,6 +199,7 @@ async fn a_page_prefetches_the_quilts_of_its_assets_within_the_miss_budget() {
     let assets = [("app.js", "script")];
     for has_budget in [true, false] {
         let (fleet, deployer) = sites::fleet(|topology| {
+            topology.regions = 1;
             if !has_budget {
                 topology.edge.limits.fills_per_client = 1;
             }

@@ -62,7 +62,7 @@ impl Blob {
 
 #[tokio::test]
 async fn distant_nodes_verify_a_streamed_blob_and_supply_missing_rows_without_a_failure() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.control_plane = true;
         topology.encoding = Encoding::PUBLIC;
         topology.max_body = 64 << 20;
@@ -89,7 +89,7 @@ async fn distant_nodes_verify_a_streamed_blob_and_supply_missing_rows_without_a_
 
 #[tokio::test]
 async fn rows_from_distant_nodes_need_no_symbols_and_no_backoff() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let blob = Blob::store(&fleet, 1).await;
     let client = client(&fleet).await;
     assert!(blob.is_readable(&client).await);
@@ -104,7 +104,7 @@ async fn rows_from_distant_nodes_need_no_symbols_and_no_backoff() {
 
 #[tokio::test]
 async fn only_errors_of_the_node_itself_cause_backoff() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let blob = Blob::store(&fleet, 1).await;
     let client = client(&fleet).await;
     for (status, is_failure) in [(400, false), (404, false), (500, true)] {
@@ -117,7 +117,7 @@ async fn only_errors_of_the_node_itself_cause_backoff() {
 
 #[tokio::test]
 async fn lost_rows_are_decoded_while_all_symbol_workers_are_busy() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let blob = Blob::store(&fleet, 1).await;
     fleet.fault_storage_nodes(json!({"dead_rows": 0.16})).await;
     let client = client(&fleet).await;
@@ -127,7 +127,7 @@ async fn lost_rows_are_decoded_while_all_symbol_workers_are_busy() {
 
 #[tokio::test]
 async fn wrong_unverified_symbols_are_replaced_by_verified_ones() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let blob = Blob::store(&fleet, 1).await;
     // Every response has one wrong bit: each row, and one symbol of each list.
     fleet.fault_storage_nodes(json!({"corrupt": true})).await;
@@ -138,7 +138,7 @@ async fn wrong_unverified_symbols_are_replaced_by_verified_ones() {
 
 #[tokio::test]
 async fn during_an_epoch_change_rows_of_old_and_new_blobs_come_from_the_owner_that_has_them() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let old = Blob::store(&fleet, 1).await;
     walrus(&fleet).exempt_from_expiry(old.id);
     walrus(&fleet).chain.change(|state| {

@@ -43,7 +43,7 @@ async fn ends_at(uploader: &Uploader, linked: &Value, epoch: u32) -> Value {
 
 #[tokio::test]
 async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_the_full_term() {
-    let (mut fleet, mut uploader) = fleet(|_| {}).await;
+    let (mut fleet, mut uploader) = fleet(|it| it.regions = 1).await;
     uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
     uploader.has_vault(json!({"name": "later", "epochs": 9})).await;
     let permanent = store(&fleet, 1, "permanent=true&epochs=5").await;
@@ -77,7 +77,7 @@ async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_t
 
 #[tokio::test]
 async fn a_deletable_blob_that_is_gone_before_its_renewal_is_marked_as_expired() {
-    let (mut fleet, mut uploader) = fleet(|_| {}).await;
+    let (mut fleet, mut uploader) = fleet(|it| it.regions = 1).await;
     let blob = store(&fleet, 1, "epochs=1").await;
     let simulator = fleet.cluster.standin().unwrap();
     simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(0));
@@ -90,7 +90,11 @@ async fn a_deletable_blob_that_is_gone_before_its_renewal_is_marked_as_expired()
 
 #[tokio::test]
 async fn without_storage_nodes_the_cost_is_shown_and_the_full_term_is_bought_once() {
-    let (mut fleet, mut uploader) = fleet(|topology| topology.control.walrus.proofs = false).await;
+    let (mut fleet, mut uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.walrus.proofs = false;
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
     let blob = store(&fleet, 1, "epochs=20").await;
     let linked = link(&uploader, "photos", blob).await;

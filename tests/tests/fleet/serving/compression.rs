@@ -70,7 +70,11 @@ async fn assert_never_compressed(fleet: &Fleet, url: &str, headers: &[(&str, &st
 
 #[tokio::test]
 async fn id_urls_negotiate_revalidate_and_lose_their_variants_to_purges_and_blocks() {
-    let (fleet, _) = uploads::fleet(|topology| topology.edge.cache.compress_by_id = true).await;
+    let (fleet, _) = uploads::fleet(|topology| {
+        topology.regions = 1;
+        topology.edge.cache.compress_by_id = true;
+    })
+    .await;
     let (text, operator) = (text(1), fleet.operator());
     let id = fleet.store(Bytes::from(text.clone())).await;
     let (url, strong) = (fleet.edge(0, &format!("/cdn/{id}")), format!("\"{id}\""));
@@ -126,7 +130,7 @@ async fn id_urls_negotiate_revalidate_and_lose_their_variants_to_purges_and_bloc
 
 #[tokio::test]
 async fn named_urls_follow_their_vault_and_keep_a_private_id_secret() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     let text = text(2);
     owner.has_vault(json!({"name": "styles", "access": "private"})).await;
     let files = filled(&fleet, &owner, "styles", &[("a.css", &text)]).await;
@@ -152,6 +156,7 @@ async fn named_urls_follow_their_vault_and_keep_a_private_id_secret() {
 #[tokio::test]
 async fn site_hosts_are_compressed_with_one_vary_header_and_no_sandbox() {
     let (fleet, deployer) = sites::fleet(|topology| {
+        topology.regions = 1;
         let origins = ["https://app.example"].iter().map(|origin| origin.parse().unwrap());
         topology.edge.cors.origins = origins.collect();
     })

@@ -24,7 +24,7 @@ async fn post(uploader: &Uploader, path: &str) -> Value {
 
 #[tokio::test]
 async fn each_vault_gets_its_own_quilt_even_for_identical_files() {
-    let (_fleet, uploader) = fleet(|_| {}).await;
+    let (_fleet, uploader) = fleet(|it| it.regions = 1).await;
     let mut files = Vec::new();
     for (name, owner, access) in
         [("private", "b", "private"), ("public", "b", "public"), ("other", "a", "public")]
@@ -45,7 +45,7 @@ async fn each_vault_gets_its_own_quilt_even_for_identical_files() {
 
 #[tokio::test]
 async fn storage_is_billed_to_the_tenant_that_ordered_it() {
-    let (fleet, uploader) = fleet(|_| {}).await;
+    let (fleet, uploader) = fleet(|it| it.regions = 1).await;
     let mut costs = Vec::new();
     for (owner, epochs) in [("b", 2), ("a", 53)] {
         uploader.has_vault(json!({"name": owner, "owner": owner, "epochs": epochs})).await;
@@ -70,6 +70,7 @@ async fn storage_is_billed_to_the_tenant_that_ordered_it() {
 #[tokio::test]
 async fn failed_uploads_keep_their_bytes_count_against_their_owner_and_can_be_retried() {
     let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
         topology.control.storing.give_up_after = Span::secs(1);
         topology.control.uploads.max_file = ByteSize::new(1 << 20);
         topology.control.uploads.max_spool = ByteSize::new(4 << 20);

@@ -83,6 +83,7 @@ async fn tusky_account_is_imported_served_in_every_region_and_exported() {
 #[tokio::test]
 async fn unresponsive_account_is_retried_and_reported() {
     let with_files = |topology: &mut wcdn_dev::Topology| {
+        topology.regions = 1;
         (topology.tusky, topology.tusky_files) = (true, 3);
     };
     let (fleet, uploader) = uploads::fleet(with_files).await;

@@ -51,7 +51,11 @@ async fn add_broken_publisher(uploader: &Uploader) -> (ScriptedOrigin, mpsc::Rec
 
 #[tokio::test]
 async fn an_empty_wallet_is_retried_then_reported_and_uses_no_budget() {
-    let (_fleet, uploader) = fleet(small_budget).await;
+    let (_fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        small_budget(topology);
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos"})).await;
     let (_broken, requests) = add_broken_publisher(&uploader).await;
     let file = uploader.upload("a", &bytes(1, 100)).await;
@@ -69,7 +73,11 @@ async fn an_empty_wallet_is_retried_then_reported_and_uses_no_budget() {
 
 #[tokio::test]
 async fn without_storage_nodes_a_failover_records_the_first_attempt_as_an_estimate() {
-    let (_fleet, uploader) = fleet(|topology| topology.control.walrus.proofs = false).await;
+    let (_fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.walrus.proofs = false;
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos", "epochs": 1})).await;
     let _broken = add_broken_publisher(&uploader).await;
     let file = uploader.upload("a", &bytes(1, 100)).await;
@@ -82,7 +90,11 @@ async fn without_storage_nodes_a_failover_records_the_first_attempt_as_an_estima
 
 #[tokio::test]
 async fn a_500_after_payment_counts_against_the_budget_and_the_purchase_is_reused() {
-    let (fleet, uploader) = fleet(small_budget).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        small_budget(topology);
+    })
+    .await;
     let publisher = fleet.publisher();
     uploader.has_vault(json!({"name": "photos"})).await;
     fault(&publisher, json!({"fail_after_payment": true})).await;
@@ -103,8 +115,11 @@ async fn a_500_after_payment_counts_against_the_budget_and_the_purchase_is_reuse
 
 #[tokio::test]
 async fn uploading_a_failed_file_again_reuses_its_purchase() {
-    let (fleet, uploader) =
-        fleet(|topology| topology.control.storing.give_up_after = Span::secs(1)).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.give_up_after = Span::secs(1);
+    })
+    .await;
     let (publisher, content) = (fleet.publisher(), bytes(1, 5_000));
     uploader.has_vault(json!({"name": "photos", "epochs": 1})).await;
     fault(&publisher, json!({"fail_after_payment": true})).await;
@@ -118,8 +133,11 @@ async fn uploading_a_failed_file_again_reuses_its_purchase() {
 
 #[tokio::test]
 async fn an_unreported_cost_is_estimated_for_a_quilt_and_a_blob_that_walrus_has_is_free() {
-    let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::millis(50);
-    let (fleet, uploader) = fleet(delay).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.storing.quilt_delay = Span::millis(50);
+    })
+    .await;
     let publisher = fleet.publisher();
     uploader.has_vault(json!({"name": "photos", "epochs": 1})).await;
     let content = bytes(1, 5_000);
@@ -159,8 +177,11 @@ async fn an_unreported_cost_is_estimated_for_a_quilt_and_a_blob_that_walrus_has_
 
 #[tokio::test]
 async fn a_renewal_that_was_paid_without_a_response_is_reused_and_estimated() {
-    let (mut fleet, uploader) =
-        fleet(|topology| topology.control.walrus.refresh_interval = Span::millis(500)).await;
+    let (mut fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.walrus.refresh_interval = Span::millis(500);
+    })
+    .await;
     let enter = async |fleet: &wcdn_tests::Fleet, epoch: u32| {
         fleet.cluster.standin().unwrap().chain.change(|state| state.epoch = epoch);
         eventually("the epoch is known", async || {
@@ -172,7 +193,7 @@ async fn a_renewal_that_was_paid_without_a_response_is_reused_and_estimated() {
     let (publisher, content) = (fleet.publisher(), bytes(1, 5_000));
     let id = id_of(fleet.encoding, &content);
     let file = uploader.upload("a", &content).await;
-    uploader.sees(&file, "certified", 3).await;
+    uploader.sees(&file, "certified", 1).await;
     let first_cost = paid_frost(&publisher).await;
     fault(&publisher, json!({"unconfirmed": true})).await;
     enter(&fleet, 35).await;

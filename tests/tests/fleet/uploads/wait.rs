@@ -57,7 +57,11 @@ async fn every_url_works_when_an_upload_that_waits_returns() {
 
 #[tokio::test]
 async fn a_wait_ends_as_soon_as_a_file_fails() {
-    let (fleet, uploader) = fleet(|it| it.control.storing.give_up_after = Span::secs(1)).await;
+    let (fleet, uploader) = fleet(|it| {
+        it.regions = 1;
+        it.control.storing.give_up_after = Span::secs(1);
+    })
+    .await;
     uploader.has_vault(json!({"name": "photos"})).await;
     fault(&fleet.publisher(), json!({"status": 400})).await;
     let start = Instant::now();

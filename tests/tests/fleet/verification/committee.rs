@@ -12,7 +12,7 @@ use wcdn_tests::{Fleet, bytes, eventually};
 
 /// One with a control plane, and something else about it.
 async fn fleet(change: impl FnOnce(&mut Topology)) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         topology.control_plane = true;
         change(topology);
     })
@@ -73,8 +73,11 @@ async fn edge_verifies_with_the_saved_committee_after_an_offline_restart() {
 
 #[tokio::test]
 async fn when_the_epoch_changes_edges_ask_old_and_new_nodes_and_in_the_end_the_new_ones() {
-    let fleet =
-        fleet(|topology| topology.control.walrus.refresh_interval = Span::millis(500)).await;
+    let fleet = fleet(|topology| {
+        topology.regions = 3;
+        topology.control.walrus.refresh_interval = Span::millis(500);
+    })
+    .await;
     let (chain, operator) = (&fleet.cluster.standin().unwrap().chain, fleet.operator());
     let known = async || operator.status().await.committee.expect("it is read");
     knows(&fleet, 0, 3.0).await;

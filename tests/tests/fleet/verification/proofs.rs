@@ -15,7 +15,7 @@ const BURST: u64 = 8;
 
 /// One region, in which ids cost what they cost on the public networks.
 async fn fleet(change: impl FnOnce(&mut wcdn_node::Config)) -> Fleet {
-    Fleet::with(|topology| {
+    Fleet::single(|topology| {
         topology.encoding = Encoding::PUBLIC;
         topology.max_body = 64 << 20;
         topology.edge.verify.workers = 1;

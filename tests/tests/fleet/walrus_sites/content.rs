@@ -89,7 +89,7 @@ async fn nosniff_is_sent_only_if_the_owner_sets_it() {
     let site = one_page("home")
         .with_file(SiteFile::new("/a.cjs", "run()"))
         .with_file(SiteFile::new("/b.cjs", "never()").with_header(NAME, "nosniff"));
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     chain.publish(SITE, &site).await.unwrap();
     for (path, expected) in [("/a.cjs", &[][..]), ("/b.cjs", &["nosniff"][..])] {
         // A miss, a hit and a range build their headers in different ways.
@@ -106,7 +106,7 @@ async fn a_route_to_the_error_page_has_status_404() {
     let site = one_page("home")
         .with_file(SiteFile::new("/404.html", "lost"))
         .with_route("/*", "/404.html");
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     chain.publish(SITE, &site).await.unwrap();
     let reply = get(&fleet, "/anything", &[]).await;
     assert_eq!((reply.status.as_u16(), text(&reply)), (404, "lost"));
@@ -126,7 +126,7 @@ async fn files_support_compression_ranges_and_conditions() {
             SiteFile::new("/gz.css", gzipped.clone()).with_header("content-encoding", "gzip"),
         );
     // All but one of the stylesheets share a blob, and therefore its cache entry.
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     chain.publish(SITE, &site.with_plain_blobs()).await.unwrap();
 
     for coding in ["br", "gzip"] {

@@ -109,6 +109,7 @@ async fn assert_tenants_are_rejected(fleet: &Fleet) {
 async fn an_alert_fires_before_an_allowed_site_expires() {
     let (expiring, lasting) = (object(1), object(2));
     let (fleet, chain) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
         let allowed = [expiring, lasting].map(|id| id.to_string().parse().unwrap());
         topology.control.walrus_sites.allow = allowed.into();
     })
@@ -131,7 +132,11 @@ async fn an_alert_fires_before_an_allowed_site_expires() {
 
 #[tokio::test]
 async fn doctor_checks_each_full_node() {
-    let (fleet, _) = walrus_sites::fleet(|topology| topology.full_nodes = 2).await;
+    let (fleet, _) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
+        topology.full_nodes = 2;
+    })
+    .await;
     refresh(&fleet.operator(), APP).await;
     let user = User::of(&fleet);
     let statuses = async || {

@@ -40,7 +40,11 @@ async fn a_large_site_loads_on_its_first_request_from_replicas_a_second_apart() 
 #[tokio::test]
 async fn a_refresh_stores_the_whole_latest_version_whichever_replica_responds() {
     const FILES: usize = 8;
-    let (fleet, chain) = walrus_sites::fleet(walrus_sites::disable_polling).await;
+    let (fleet, chain) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
+        walrus_sites::disable_polling(topology);
+    })
+    .await;
     let balancers: [&[u64]; 4] =
         [&[0, 500, 1_000], &[0, 2_000], &[0, FIVE_MINUTES_MS], &[250, 1_000, FIVE_MINUTES_MS, 500]];
     for (number, lags_ms) in (1..).zip(balancers) {

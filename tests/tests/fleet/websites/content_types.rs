@@ -103,7 +103,7 @@ async fn the_edge_corrects_the_type_of_linked_content_by_its_bytes() {
 async fn a_site_serves_precompressed_files_and_downloads() {
     // Long enough for two ranges that are not merged. The edge looks only at the signature.
     let gzip = &[&b"\x1f\x8b\x08"[..], &[0; 2_000]].concat()[..];
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "www", "site": true, "batch": true})).await;
     let headers = b"/*.gz\n Content-Encoding: gzip\n/*.br\n Content-Encoding: br\n";
     let files: [(&str, &str, &[u8]); 5] = [

@@ -37,7 +37,7 @@ async fn rewrites_and_fallback_pages_never_leave_the_signed_folder() {
 
 #[tokio::test]
 async fn no_response_reveals_the_quilt_of_a_private_file() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "private", "access": "private", "batch": true})).await;
     let files =
         filled(&fleet, &owner, "private", &[("a.txt", "shared"), ("b.txt", "secret")]).await;

@@ -42,7 +42,7 @@ async fn run_on_terminal(
 
 #[tokio::test]
 async fn a_terminal_lists_every_risk_and_asks_once() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     user.succeed("sites create wiki").await;
     for name in ["dist/index.html", "dist/slides.key", "dist/_worker.js", "notes.txt"] {
@@ -69,7 +69,7 @@ async fn a_terminal_lists_every_risk_and_asks_once() {
 
 #[tokio::test]
 async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     let home = user.home.path();
     for name in ["dist/index.html", "dist/drafts/a", "notes.txt", ".aws/config", "_worker.js"] {
@@ -117,7 +117,7 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
 
 #[tokio::test]
 async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let operator = User::of(&fleet);
     let files = [("dist/index.html", "home"), ("dist/staff/plan.html", "plan")];
     operator.succeed("sites create wiki").await;
@@ -161,7 +161,7 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
 
 #[tokio::test]
 async fn saved_options_apply_until_a_flag_overrides_them() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     for name in ["index.html", "drafts/a.html", "a.map"] {
         user.write(&format!("dist/{name}"), name);
@@ -190,7 +190,7 @@ async fn saved_options_apply_until_a_flag_overrides_them() {
 
 #[tokio::test]
 async fn a_typo_does_not_hide_a_login_redirect() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     user.write("dist/index.html", "home");
     let condition = json!({"type": "cookie", "key": "id"});
