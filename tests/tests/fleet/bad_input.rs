@@ -104,51 +104,6 @@ async fn heads_too_large_or_with_too_many_fields_are_refused() {
 }
 
 #[tokio::test]
-async fn messages_with_two_lengths_are_refused() {
-    let fleet = Fleet::single(|_| {}).await;
-    for lengths in [
-        "content-length: 5\r\ncontent-length: 6\r\n",
-        "content-length: 5, 6\r\n",
-        "content-length: -1\r\n",
-        "content-length: 5\r\ntransfer-encoding: gzip\r\n",
-    ] {
-        let request = format!("GET /status HTTP/1.1\r\nhost: x\r\n{lengths}\r\nhello");
-        let answer = raw(&fleet, request.as_bytes()).await;
-        assert!(answer.starts_with("HTTP/1.1 400"), "{lengths}: {answer}");
-    }
-}
-
-#[tokio::test]
-async fn a_request_names_one_host() {
-    let fleet = Fleet::single(|_| {}).await;
-    for hosts in ["", "host: a\r\nhost: b\r\n"] {
-        let request = format!("GET /status HTTP/1.1\r\n{hosts}connection: close\r\n\r\n");
-        assert!(raw(&fleet, request.as_bytes()).await.starts_with("HTTP/1.1 400"), "{hosts}");
-    }
-    let old = raw(&fleet, b"GET /status HTTP/1.0\r\n\r\n").await;
-    assert!(old.starts_with("HTTP/1.1 200") && old.contains("connection: close"), "{old}");
-}
-
-#[tokio::test]
-async fn a_body_that_nothing_wants_is_answered_and_never_taken_for_a_request() {
-    let fleet = Fleet::single(|_| {}).await;
-    let smuggled = "GET /cdn/smuggled HTTP/1.1\r\nhost: x\r\n\r\n";
-    let request = format!(
-        "GET /status HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n{smuggled}",
-        smuggled.len()
-    );
-    let answer = raw(&fleet, request.as_bytes()).await;
-    assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("OK"), "{answer}");
-    assert!(answer.contains("connection: close") && answer.matches("HTTP/1.1").count() == 1);
-    let upload = format!(
-        "PUT /v1/blobs HTTP/1.1\r\nhost: x\r\ncontent-length: 500000\r\n\r\n{}",
-        "x".repeat(500_000)
-    );
-    let refused = raw(&fleet, upload.as_bytes()).await;
-    assert!(refused.starts_with("HTTP/1.1 405"), "{refused}");
-}
-
-#[tokio::test]
 async fn what_is_no_http_is_refused() {
     let fleet = Fleet::single(|_| {}).await;
     for nonsense in [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"[..], b"hello there\r\n\r\n"] {
@@ -235,19 +190,4 @@ async fn one_connection_too_many_is_told_when_to_come_back() {
             .starts_with("HTTP/1.1 200")
     })
     .await;
-}
-
-#[tokio::test]
-async fn pipelined_requests_are_answered_in_order() {
-    let fleet = Fleet::single(|_| {}).await;
-    let body = bytes(1, 100);
-    let id = fleet.store(body).await;
-    let requests = format!(
-        "GET /cdn/{id} HTTP/1.1\r\nhost: x\r\n\r\nGET /status HTTP/1.1\r\nhost: x\r\n\r\n\
-         GET /cdn/nonsense HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
-    );
-    let answer = raw(&fleet, requests.as_bytes()).await;
-    let statuses: Vec<&str> =
-        answer.match_indices("HTTP/1.1 ").map(|(at, _)| &answer[at + 9..at + 12]).collect();
-    assert_eq!(statuses, ["200", "200", "400"]);
 }

@@ -105,6 +105,10 @@ async fn a_length_is_one_number_or_the_request_is_refused() {
     ];
     let probes = lengths.map(|length| with(&format!("content-length: {length}\r\n"), "hello"));
     are_refused(&fleet, &probes).await;
+    for length in ["5\r\ncontent-length: 6", "5, 6", "-1", "5\r\ntransfer-encoding: gzip"] {
+        let probe = with(&format!("content-length: {length}\r\n"), "hello");
+        assert_eq!(statuses(&after(fleet.address(), probe.as_bytes()).await), [400], "{length:?}");
+    }
     let late = "transfer-encoding: chunked\r\ncontent-length: 5\r\n";
     are_refused(&fleet, [with(late, "0\r\n\r\n")]).await;
     are_the_last(
@@ -297,6 +301,11 @@ async fn one_host_is_named_and_the_answer_does_not_depend_on_it() {
     ];
     let [there, here] = said.map(answer);
     assert_eq!(there, here);
+    // HTTP/1.0 needs no host.
+    let old = talk(fleet.address(), b"GET /status HTTP/1.0\r\n\r\n").await;
+    assert_eq!(statuses(&old), [200]);
+    let head = &old[0].head;
+    assert!(head.starts_with("HTTP/1.1 ") && head.contains("connection: close"), "{head}");
 }
 
 #[tokio::test]
@@ -349,6 +358,10 @@ async fn a_body_is_never_taken_for_a_request() {
         .map(chunked),
     );
     are_the_last(&fleet, &probes).await;
+    // A well-formed body is ignored, and its request is served.
+    let served = talk(fleet.address(), length("").as_bytes()).await;
+    assert_eq!(statuses(&served), [200]);
+    assert_eq!(served[0].body, b"OK");
     // One that does not come is not waited for without end.
     are_the_last(&fleet, [with("content-length: 100000\r\n", "")]).await;
 }
