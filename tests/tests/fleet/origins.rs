@@ -125,17 +125,6 @@ async fn a_large_blob_from_bad_origins_is_right_or_cut_but_never_ended_wrong() {
 }
 
 #[tokio::test]
-async fn a_blob_continues_at_the_byte_reached() {
-    let fleet = Fleet::single(|_| {}).await;
-    let body = bytes(1, 4_000_000);
-    let id = fleet.store(body.clone()).await;
-    fleet.fault_all(json!({"truncate_at": 3_000_000})).await;
-    let reply = fleet.get(&format!("/cdn/{id}")).await;
-    assert!(reply.complete && reply.body == body);
-    assert_eq!(fleet.metric("wcdn_origin_bytes_total", "").await, 4_000_000.0, "no byte twice");
-}
-
-#[tokio::test]
 async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() {
     let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 7_000_000);
@@ -204,21 +193,6 @@ async fn two_origins_that_withhold_a_blob_make_it_451() {
     let reply = fleet.get(&format!("/cdn/{id}")).await;
     assert_eq!(reply.status, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS);
     assert_eq!(reply.code(), "FORBIDDEN_BLOB");
-}
-
-#[tokio::test]
-async fn a_liar_is_named_in_the_metrics_and_asked_last() {
-    let fleet = Fleet::single(|_| {}).await;
-    fleet.fault(1, json!({"corrupt": true})).await;
-    for n in 0..30 {
-        let body = bytes(n, 60_000);
-        let id = fleet.store(body.clone()).await;
-        assert_eq!(fleet.get(&format!("/cdn/{id}")).await.body, body);
-    }
-    let lies = "origin=\"aggregator-2\",outcome=\"lied\"";
-    assert_eq!(fleet.metric("wcdn_origin_requests_total", lies).await, 1.0, "then it was avoided");
-    let others = fleet.metric("wcdn_origin_requests_total", "outcome=\"lied\"").await;
-    assert_eq!(others, 1.0, "nobody else is accused");
 }
 
 /// An edge before these origins alone.

@@ -98,6 +98,10 @@ async fn an_origin_that_fails_is_soon_left_alone() {
         let failed = fleet.metric("wcdn_origin_requests_total", &labels).await;
         assert!((1.0..=most).contains(&failed), "{fault}: failed {failed} times");
         assert!(fleet.metric("wcdn_origin_failovers_total", "").await >= 1.0, "{fault}");
+        if outcome == "lied" {
+            let lies = fleet.metric("wcdn_origin_requests_total", "outcome=\"lied\"").await;
+            assert_eq!(lies, failed, "no other origin is blamed");
+        }
     }
 }
 
