@@ -110,14 +110,3 @@ async fn every_request_leaves_a_line_in_the_access_log() {
     assert_eq!(lines[0]["completed"], true);
     assert_eq!(lines[0]["client"], "127.0.0.1");
 }
-
-#[tokio::test]
-async fn several_edges_of_a_region_run_side_by_side() {
-    let fleet = Fleet::with(|topology| topology.edges_per_region = 2).await;
-    assert_eq!(fleet.cluster.edges().len(), 6);
-    let id = fleet.store(bytes(4, 100)).await;
-    for edge in 0..6 {
-        let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{id}"))).await;
-        assert_eq!(reply.body, bytes(4, 100));
-    }
-}

@@ -18,23 +18,6 @@ use wcdn_tests::{
     tls::{Deployed, Issued},
 };
 
-#[tokio::test]
-async fn one_port_speaks_http1_and_http2() {
-    let fleet = Fleet::single(|_| {}).await;
-    let body = bytes(1, 100_000);
-    let id = fleet.store(body.clone()).await;
-    let url = fleet.edge(0, &format!("/cdn/{id}"));
-    for (client, version) in
-        [(Client::default(), Version::HTTP_11), (Client::http2(), Version::HTTP_2)]
-    {
-        let reply = client.get(&url).await;
-        assert_eq!(
-            (reply.version, reply.status, reply.body),
-            (version, StatusCode::OK, body.clone())
-        );
-    }
-}
-
 /// What must be the same however a request came.
 fn lasting(reply: Reply) -> (StatusCode, HeaderMap, Bytes) {
     let mut headers = reply.headers;
@@ -75,12 +58,13 @@ async fn http2_answers_as_http1_does() {
     for (method, path, headers) in cases {
         let url = fleet.edge(0, path);
         let mut replies = Vec::new();
-        for client in [&old, &new] {
+        for (client, version) in [(&old, Version::HTTP_11), (&new, Version::HTTP_2)] {
             let asking = client.request(method.clone(), &url);
             let asking =
                 headers.iter().fold(asking, |asking, (name, value)| asking.header(name, value));
             let reply = asking.send().await;
             assert!(reply.complete, "{method} {path} {headers:?}");
+            assert_eq!(reply.version, version);
             replies.push(lasting(reply));
         }
         assert_eq!(replies[0], replies[1], "{method} {path} {headers:?}");

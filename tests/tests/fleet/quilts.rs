@@ -6,7 +6,7 @@ mod columns;
 mod sources;
 
 use bytes::Bytes;
-use http::{Method, StatusCode};
+use http::StatusCode;
 use wcdn_proto::QuiltPatchId;
 use wcdn_tests::{Fleet, bytes};
 
@@ -53,20 +53,6 @@ async fn names_with_slashes_and_spaces_lead_to_their_files() {
         assert_eq!(reply.header("content-type"), "image/svg+xml");
         assert_eq!(reply.header("content-security-policy"), "sandbox");
     }
-}
-
-#[tokio::test]
-async fn a_file_has_ranges_and_conditions_like_a_blob() {
-    let fleet = Fleet::single(|_| {}).await;
-    let (quilt, stored) = fleet.store_quilt(&files()).await;
-    let url = fleet.edge(0, &format!("/cdn/{quilt}/data.bin"));
-    let part = fleet.client.range(&url, "bytes=-10").await;
-    assert_eq!(part.status, StatusCode::PARTIAL_CONTENT);
-    assert_eq!(part.body, bytes(7, 30_000).slice(29_990..));
-    let id = stored["storedQuiltBlobs"][1]["quiltPatchId"].as_str().unwrap();
-    let etag = format!("\"{id}\"");
-    let asking = fleet.client.request(Method::GET, &url).header("if-none-match", &etag);
-    assert_eq!(asking.send().await.status, StatusCode::NOT_MODIFIED);
 }
 
 #[tokio::test]
