@@ -12,18 +12,21 @@ use tower::ServiceExt as _;
 use wcdn_core::services::Services;
 
 use super::{
-    admit::deadline, call_timeout::CallTimeoutMiddleware, connections::ConnectionInfo, gate::Gate,
-    reflection::OperatorReflection,
+    admit::deadline,
+    call_timeout::CallTimeoutMiddleware,
+    connections::ConnectionInfo,
+    gate::Gate,
+    reflection::{self, Reflection},
 };
 
 /// The `wcdn.admin.v1` services and reflection, with the same authentication, limits and call timeout as on the gRPC port.
 #[derive(Clone)]
-pub struct OperatorApi(CallTimeoutMiddleware<Gate<OperatorReflection>>);
+pub struct OperatorApi(CallTimeoutMiddleware<Gate<Reflection>>);
 
 #[wcdn_boxed::boxed]
 impl OperatorApi {
     pub fn new(services: &Arc<Services>) -> Self {
-        let gate = Gate::new(Arc::clone(services), OperatorReflection::default());
+        let gate = Gate::new(Arc::clone(services), reflection::operator_services());
         Self(CallTimeoutMiddleware::new(services.limits.call_timeout.duration(), gate))
     }
 

@@ -9,26 +9,34 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
-use tonic::{body::Body, codec::CompressionEncoding::Gzip, service::Routes};
-use tonic_reflection::server::Builder;
+use tonic::{body::Body, codec::CompressionEncoding::Gzip, server::NamedService, service::Routes};
+use tonic_reflection::{
+    pb::{v1, v1alpha},
+    server::Builder,
+};
 use tower::{Service, ServiceExt as _};
 use wcdn_proto::pb::{ADMIN_METHODS, DESCRIPTORS};
 
 /// Maximum size of a request, which holds one name and needs no API key.
 const MAX_REQUEST_BYTES: usize = 16 << 10;
 
-/// Reflection that lists only the operator services. It indexes the descriptors on first use, to keep startup short.
+/// Both versions of the reflection service. It indexes the descriptors on first use, to keep startup short.
+///
+/// A router finds a service by its name, so `IS_ALPHA` selects the version whose name this type reports.
 #[derive(Clone)]
-pub(super) struct OperatorReflection(Arc<LazyLock<Routes>>);
+pub(super) struct Reflection<const IS_ALPHA: bool = false>(Arc<LazyLock<Routes>>);
 
 /// Returns the routes of reflection that lists every service.
 pub(super) fn all_services() -> Routes {
-    routes(&BTreeSet::new())
+    let routes: Arc<LazyLock<Routes>> = Arc::new(LazyLock::new(|| routes(&BTreeSet::new())));
+    Routes::new(Reflection::<false>(Arc::clone(&routes))).add_service(Reflection::<true>(routes))
 }
 
-fn operator_services() -> Routes {
-    let services = ADMIN_METHODS.iter().map(|(service, _)| *service).collect();
-    routes(&services).prepare()
+/// Returns reflection that lists only the operator services.
+pub(super) fn operator_services() -> Reflection {
+    let routes: LazyLock<Routes> =
+        LazyLock::new(|| routes(&ADMIN_METHODS.iter().map(|(service, _)| *service).collect()));
+    Reflection(Arc::new(routes))
 }
 
 fn routes(listed: &BTreeSet<&str>) -> Routes {
@@ -36,7 +44,7 @@ fn routes(listed: &BTreeSet<&str>) -> Routes {
     let v1 = v1.accept_compressed(Gzip).max_decoding_message_size(MAX_REQUEST_BYTES);
     let v1alpha = builder(listed).build_v1alpha().expect("the compiled descriptors are valid");
     let v1alpha = v1alpha.accept_compressed(Gzip).max_decoding_message_size(MAX_REQUEST_BYTES);
-    Routes::new(v1).add_service(v1alpha)
+    Routes::new(v1).add_service(v1alpha).prepare()
 }
 
 /// Registers the descriptors. If `listed` is empty, every service is listed.
@@ -49,14 +57,14 @@ fn builder(listed: &BTreeSet<&str>) -> Builder<'static> {
     listed.iter().fold(builder, |builder, service| builder.with_service_name(*service))
 }
 
-impl Default for OperatorReflection {
-    fn default() -> Self {
-        let routes: LazyLock<Routes> = LazyLock::new(operator_services);
-        Self(Arc::new(routes))
-    }
+impl<const IS_ALPHA: bool> NamedService for Reflection<IS_ALPHA> {
+    const NAME: &'static str = match IS_ALPHA {
+        true => v1alpha::server_reflection_server::SERVICE_NAME,
+        false => v1::server_reflection_server::SERVICE_NAME,
+    };
 }
 
-impl Service<Request<Body>> for OperatorReflection {
+impl<const IS_ALPHA: bool> Service<Request<Body>> for Reflection<IS_ALPHA> {
     type Response = Response<Body>;
     type Error = Infallible;
     type Future = BoxFuture<'static, Result<Self::Response, Infallible>>;
