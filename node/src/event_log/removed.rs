@@ -23,7 +23,7 @@
 //! `Acquire`: if it saw anything that was cleared, it sees the new epoch.
 
 use std::{
-    collections::{BTreeSet, HashMap, VecDeque},
+    collections::{HashMap, VecDeque},
     sync::{
         OnceLock,
         atomic::{
@@ -33,7 +33,7 @@ use std::{
     },
 };
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use wcdn_types::{BlobId, Position, REMOVAL_SLOTS, removal_slot};
 
 /// What was removed, by id.
@@ -45,13 +45,13 @@ pub struct Removed {
     /// The latest removal of everything.
     floor: AtomicU64,
     /// Made with the first removal: most nodes of a small network never need them.
-    slots: OnceLock<Box<[AtomicU64]>>,
-    /// The blocks that have a slot in use, so that a scan skips the others.
-    used_blocks: Mutex<BTreeSet<u32>>,
+    blocks: OnceLock<Box<[Block]>>,
     recent: RwLock<Recent>,
 }
 
-/// Number of consecutive slots that are scanned together.
+/// Consecutive slots. They are allocated when the first is used, so that one removal does not cost the whole table.
+type Block = OnceLock<Box<[AtomicU64]>>;
+
 const SLOTS_PER_BLOCK: u32 = 256;
 
 /// The latest removals by id, so that one of many ids does not hit those that share their slots.
@@ -215,23 +215,30 @@ impl Removed {
 
     /// Returns each slot that is not zero, in order, with its latest removal.
     fn used_slots(&self) -> impl Iterator<Item = (u32, u64)> {
-        let blocks = self.used_blocks.lock().clone().into_iter();
-        let slots = blocks.flat_map(|block| block * SLOTS_PER_BLOCK..(block + 1) * SLOTS_PER_BLOCK);
-        slots.map(|slot| (slot, self.seq(slot))).filter(|(_, seq)| *seq > 0)
+        let slots = self.allocated_slots().map(|(slot, seq)| (slot, seq.load(Acquire)));
+        slots.filter(|(_, seq)| *seq > 0)
+    }
+
+    /// Returns the slots of the allocated blocks, in order, with their numbers.
+    fn allocated_slots(&self) -> impl Iterator<Item = (u32, &AtomicU64)> {
+        let blocks = (0_u32..).zip(self.blocks.get().into_iter().flatten());
+        let allocated = blocks.filter_map(|(number, block)| Some((number, block.get()?)));
+        allocated.flat_map(|(number, slots)| (number * SLOTS_PER_BLOCK..).zip(slots))
     }
 
     /// The latest removal in a slot.
     fn seq(&self, slot: u32) -> u64 {
-        let slot = self.slots.get().and_then(|slots| slots.get(slot as usize));
-        slot.map_or(0, |slot| slot.load(Acquire))
+        let block = self.blocks.get().and_then(|it| it.get((slot / SLOTS_PER_BLOCK) as usize));
+        let Some(slots) = block.and_then(Block::get) else { return 0 };
+        slots[(slot % SLOTS_PER_BLOCK) as usize].load(Acquire)
     }
 
     fn raise(&self, slot: u32, seq: u64) {
-        let slots =
-            self.slots.get_or_init(|| (0..REMOVAL_SLOTS).map(|_| AtomicU64::new(0)).collect());
-        if slots.get(slot as usize).is_some_and(|latest| latest.fetch_max(seq, Release) == 0) {
-            self.used_blocks.lock().insert(slot / SLOTS_PER_BLOCK);
-        }
+        let count = REMOVAL_SLOTS / SLOTS_PER_BLOCK;
+        let blocks = self.blocks.get_or_init(|| (0..count).map(|_| Block::new()).collect());
+        let Some(block) = blocks.get((slot / SLOTS_PER_BLOCK) as usize) else { return };
+        let slots = block.get_or_init(|| (0..SLOTS_PER_BLOCK).map(|_| AtomicU64::new(0)).collect());
+        slots[(slot % SLOTS_PER_BLOCK) as usize].fetch_max(seq, Release);
     }
 
     /// Whether `epoch` is in force, now if it was not. The order of the stores matters; see above.
@@ -239,8 +246,7 @@ impl Removed {
         let current = self.epoch.load(Acquire);
         if epoch > current {
             self.epoch.store(epoch, Release);
-            self.slots.get().into_iter().flatten().for_each(|slot| slot.store(0, Release));
-            self.used_blocks.lock().clear();
+            self.allocated_slots().for_each(|(_, seq)| seq.store(0, Release));
             self.floor.store(0, Release);
             self.latest.store(0, Release);
             *recent = Recent::default();
