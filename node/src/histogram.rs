@@ -1,7 +1,6 @@
 //! Histograms of seconds without a lock.
 
 use std::{
-    array,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -69,11 +68,14 @@ impl Histogram {
 
 impl Default for Classes {
     fn default() -> Self {
-        let bounds = BOUNDS.map(|seconds| nanos(Duration::from_secs_f64(seconds)));
-        let bound = |class| bounds.into_iter().find(|bound| latency::class(bound / 1_000) == class);
-        let class =
-            |class| Class { bound: bound(class).unwrap_or(u64::MAX), counts: Default::default() };
-        Self { classes: array::from_fn(class), nanos: AtomicU64::default() }
+        let mut classes = [const { Class { bound: u64::MAX, counts: [const { AtomicU64::new(0) }; 2] } };
+            latency::CLASSES];
+        for seconds in BOUNDS {
+            let bound = nanos(Duration::from_secs_f64(seconds));
+            let class = &mut classes[latency::class(bound / 1_000)];
+            class.bound = class.bound.min(bound);
+        }
+        Self { classes, nanos: AtomicU64::default() }
     }
 }
 
@@ -88,10 +90,8 @@ impl Latencies {
 
     /// How many there were of each class.
     pub fn counts(&self) -> impl Iterator<Item = u64> {
-        self.cells
-            .classes
-            .iter()
-            .map(|class| class.counts.iter().map(|it| it.load(Relaxed)).sum::<u64>())
+        let classes = self.cells.classes.iter();
+        classes.map(|class| class.counts[0].load(Relaxed) + class.counts[1].load(Relaxed))
     }
 }
 
