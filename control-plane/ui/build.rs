@@ -1,4 +1,7 @@
-//! Embeds the dashboard in the binary, if it has been built (`make dashboard`).
+//! Embeds the guides in the binary, and the dashboard if it has been built (`make dashboard`).
+
+#[path = "build/guides.rs"]
+mod guides;
 
 use std::{
     env,
@@ -20,6 +23,7 @@ fn main() {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo gives a folder"));
     fs::write(out.join("dashboard.rs"), generate_asset_table(&dist_dir, &files))
         .expect("the folder is writable");
+    fs::write(out.join("guides.rs"), guides::generate_table()).expect("the folder is writable");
 }
 
 /// Collects the files in a folder recursively, except for hidden files.
