@@ -123,12 +123,12 @@ fn module(file: &Path) -> Vec<String> {
 /// Collects the paths that start with `crate`, `super` or `self` in the code of `module`.
 fn look(code: TokenStream, module: &[String], named: &mut BTreeSet<ItemPath>) {
     let code: Vec<TokenTree> = code.into_iter().collect();
-    let is = |at: usize, text: &str| code.get(at).is_some_and(|token| token.to_string() == text);
+    let is = |at: usize, text: &str| code.get(at).is_some_and(|token| is_token(token, text));
     let mut at = 0;
     while at < code.len() {
-        if is(at, "#") && is(at + 1, "[cfg (test)]") {
+        if is(at, "#") && code.get(at + 1).is_some_and(|it| it.to_string() == "[cfg (test)]") {
             at += 2;
-            let ends = |token: &TokenTree| token.to_string() == ";" || body(token).is_some();
+            let ends = |token: &TokenTree| is_token(token, ";") || body(token).is_some();
             at += code[at..].iter().position(ends).unwrap() + 1;
             continue;
         }
@@ -156,6 +156,15 @@ fn look(code: TokenStream, module: &[String], named: &mut BTreeSet<ItemPath>) {
     }
 }
 
+/// Checks for an identifier or a punctuation mark. Printing a group to compare it would take quadratic time.
+fn is_token(token: &TokenTree, text: &str) -> bool {
+    match token {
+        TokenTree::Ident(name) => name == text,
+        TokenTree::Punct(mark) => text.starts_with(mark.as_char()),
+        TokenTree::Group(_) | TokenTree::Literal(_) => false,
+    }
+}
+
 fn body(token: &TokenTree) -> Option<TokenStream> {
     match token {
         TokenTree::Group(it) if it.delimiter() == Delimiter::Brace => Some(it.stream()),
@@ -168,13 +177,13 @@ fn expand(code: &[TokenTree], mut prefix: ItemPath, named: &mut BTreeSet<ItemPat
     let Some(first) = code.first() else { return };
     if let Some(paths) = body(first) {
         let paths: Vec<TokenTree> = paths.into_iter().collect();
-        for path in paths.split(|token| token.to_string() == ",") {
+        for path in paths.split(|token| is_token(token, ",")) {
             expand(path, prefix.clone(), named);
         }
         return;
     }
     prefix.push(first.to_string());
-    match code.get(1..3).is_some_and(|next| next.iter().all(|it| it.to_string() == ":")) {
+    match code.get(1..3).is_some_and(|next| next.iter().all(|it| is_token(it, ":"))) {
         true => expand(&code[3..], prefix, named),
         false => drop(named.insert(prefix)),
     }
