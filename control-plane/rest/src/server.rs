@@ -11,6 +11,7 @@ mod cors;
 mod dashboard;
 mod discard;
 mod docs;
+mod endpoints;
 pub(crate) mod error;
 pub(crate) mod etags;
 mod examples;
@@ -36,7 +37,6 @@ use axum::{
     routing::{MethodRouter, any, get, head, post},
 };
 use bytes::Bytes;
-use utoipa_axum::router::OpenApiRouter;
 use wcdn_core::services::Services;
 
 pub use self::{
@@ -46,16 +46,17 @@ pub use self::{
 };
 use self::{
     bodies::BodyBudget,
+    endpoints::{Endpoints, route},
     error::Problem,
-    handler::{erased, route},
+    handler::erased,
     paths::HOME,
     request::AppState,
 };
 use crate::{fleet, purge::hook_calls, tusky_proxy, uploads, uploads::tus, vaults};
 
 /// What can be asked for under [`HOME`], and how it is described.
-fn api_routes() -> OpenApiRouter<Arc<Services>> {
-    OpenApiRouter::with_openapi(openapi::about())
+fn api_routes() -> Endpoints {
+    Endpoints::default()
         .routes(route!(purge, invalidate))
         .routes(route!(purge, forget))
         .routes(route!(purge, purge))
@@ -239,11 +240,12 @@ fn upload_url_attempt_routes() -> MethodRouter<Arc<Services>> {
 
 /// Everything on the port.
 fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
-    let (api, described) = api_routes().split_for_parts();
+    let Endpoints { router: api, description } = api_routes();
     let most = usize::try_from(services.limits.max_bodies.bytes()).unwrap_or(usize::MAX);
     let body_budget = BodyBudget::new(most, read::LARGE_BODY);
     let state = AppState { services: Arc::clone(services), body_budget, cors: Arc::new(cors) };
-    let document = Arc::new(LazyLock::new(move || Bytes::from(openapi::finished(&described))));
+    let document =
+        Arc::new(LazyLock::new(move || Bytes::from(openapi::finished(&description.build()))));
     let api =
         api.route("/openapi.json", get(move |call| docs::described(call, (**document).clone())));
     Router::new()

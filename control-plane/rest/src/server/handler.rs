@@ -32,14 +32,3 @@ macro_rules! erased {
     };
 }
 pub(crate) use erased;
-
-/// Builds the route and the OpenAPI description of a handler that has `#[utoipa::path]`.
-macro_rules! route {
-    ($($module:ident)::+, $name:ident) => {{
-        // `routes!` finds the description by the handler's name, so the erased handler must have the same name.
-        use crate::$($module)::+::*;
-        let $name = $crate::server::handler::erased!($name);
-        utoipa_axum::routes!($name)
-    }};
-}
-pub(crate) use route;

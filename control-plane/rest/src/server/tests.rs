@@ -8,7 +8,7 @@ use wcdn_core::{auth::Operation, refusal::Refusal};
 use super::{error, openapi, *};
 
 fn described() -> Value {
-    let (_, described) = api_routes().split_for_parts();
+    let described = api_routes().description.build();
     serde_json::from_str(&openapi::finished(&described)).unwrap()
 }
 
@@ -26,7 +26,7 @@ fn calls(described: &Value) -> Vec<(String, String, String)> {
 
 #[test]
 fn checked_in_openapi_spec_is_up_to_date() {
-    let (_, described) = api_routes().split_for_parts();
+    let described = api_routes().description.build();
     let text = openapi::finished(&described);
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
     if std::env::var_os("WCDN_WRITE_OPENAPI").is_some() {
