@@ -29,6 +29,7 @@
 //! - [`slack`]: a webhook of Slack
 //! - [`script`]: an origin that says whatever a test makes it say
 //! - [`control_plane`]: the control plane as a process, which can be killed, and live in another time
+//! - [`database`]: a migrated PostgreSQL database
 //! - [`backups`]: a control plane process with automatic backups
 //! - [`storm`]: purges without a pause, whatever befalls the control plane
 //! - [`relay`]: a way over TCP that can be cut
@@ -49,6 +50,7 @@ pub mod browser;
 pub mod buf;
 pub mod client;
 pub mod control_plane;
+pub mod database;
 pub mod deploy;
 mod eventually;
 pub mod far;

@@ -1,14 +1,14 @@
 //! Fresh stores for tests, on both databases.
 
+#[path = "testing/postgres_template.rs"]
+mod postgres_template;
 #[path = "testing/sqlite_template.rs"]
 mod sqlite_template;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
-use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use tempfile::TempDir;
 use wcdn_config as config;
-use wcdn_postgres::shared_url;
 use wcdn_proto::{BlobId, pb::edge::v1::OriginPool};
 use wcdn_store::{
     Location, Store,
@@ -17,11 +17,10 @@ use wcdn_store::{
     vaults::model::{Vault, VaultId, VaultSettings},
 };
 
+use self::postgres_template::{MIGRATED, copy_database};
+
 /// PostgreSQL's own template, which has no tables.
 const EMPTY: &str = "template1";
-
-/// The template that has the current schema and no rows.
-const MIGRATED: &str = "migrated";
 
 /// Where a store is, and a folder beside it.
 pub(crate) struct TestStore {
@@ -78,6 +77,11 @@ impl Backend {
                 config::Store { path, ..Default::default() }
             }
             Self::Postgres => {
+                assert!(
+                    std::env::args().any(|it| it == "--ignored" || it == "--include-ignored"),
+                    "add #[ignore = \"needs PostgreSQL\"] to this test, so that `make test-unit` \
+                     skips it"
+                );
                 let url = copy_database(template).await.parse().unwrap();
                 config::Store { url: Some(url), max_connections: 6, ..Default::default() }
             }
@@ -144,41 +148,6 @@ pub(crate) async fn wait_for_blocked(store: &Store, count: i64) {
     const BLOCKED: &str = "SELECT COUNT(*) FROM pg_stat_activity \
         WHERE datname = current_database() AND wait_event_type = 'Lock'";
     while sqlx::query_scalar::<_, i64>(BLOCKED).fetch_one(&store.readers).await.unwrap() < count {}
-}
-
-/// Copies a template on the shared PostgreSQL server, and returns the new database's URL.
-async fn copy_database(template: &str) -> String {
-    assert!(
-        std::env::args().any(|it| it == "--ignored" || it == "--include-ignored"),
-        "add #[ignore = \"needs PostgreSQL\"] to this test, so that `make test-unit` skips it"
-    );
-    // sqlx needs a host name, although it connects to the socket.
-    let url = shared_url("postgres").await.unwrap().replacen("@/", "@localhost/", 1);
-    let mut admin = PgConnection::connect(&url).await.unwrap();
-    if template == MIGRATED {
-        create_migrated_template(&mut admin).await;
-    }
-    let name = format!("t{:016x}", rand::random::<u64>());
-    let create = format!("CREATE DATABASE {name} TEMPLATE {template}");
-    admin.execute(AssertSqlSafe(create)).await.unwrap();
-    shared_url(&name).await.unwrap()
-}
-
-/// Creates the template [`MIGRATED`], unless another test has. That test may be in another process.
-async fn create_migrated_template(admin: &mut PgConnection) {
-    admin.execute("SELECT pg_advisory_lock(0)").await.unwrap();
-    let find = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(MIGRATED);
-    if admin.fetch_optional(find).await.unwrap().is_none() {
-        // The database gets its name last, so a failed migration leaves no incomplete template.
-        admin.execute("DROP DATABASE IF EXISTS migrating").await.unwrap();
-        admin.execute("CREATE DATABASE migrating").await.unwrap();
-        let url = shared_url("migrating").await.unwrap().parse().unwrap();
-        let config = config::Store { url: Some(url), ..Default::default() };
-        Location::of(&config).unwrap().open().await.unwrap();
-        let rename = format!("ALTER DATABASE migrating RENAME TO {MIGRATED}");
-        admin.execute(AssertSqlSafe(rename)).await.unwrap();
-    }
-    admin.execute("SELECT pg_advisory_unlock(0)").await.unwrap();
 }
 
 /// Returns an author without an API key.

@@ -15,7 +15,13 @@ pub const SHARED_SERVER_VARIABLE: &str = "WCDN_TEST_POSTGRES";
 /// If PostgreSQL is not installed or does not start.
 pub async fn start_for_tests() -> anyhow::Result<Postgres> {
     let mut server = Postgres::temporary().await?;
-    let settings = [("fsync", "off"), ("full_page_writes", "off"), ("max_connections", "300")];
+    let settings = [
+        ("fsync", "off"),
+        ("full_page_writes", "off"),
+        ("max_connections", "300"),
+        // No database lives long enough to need it.
+        ("autovacuum", "off"),
+    ];
     server.start(&settings).await?;
     Ok(server)
 }

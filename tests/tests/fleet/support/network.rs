@@ -4,8 +4,9 @@ use http::Uri;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use wcdn_dev::Topology;
-use wcdn_postgres::Postgres;
-use wcdn_tests::{Fleet, client::Reply, dns::NameServer, sites, uploader};
+use wcdn_tests::{
+    Fleet, client::Reply, database::migrated_postgres, dns::NameServer, sites, uploader,
+};
 
 use super::account::{Account, text};
 
@@ -19,20 +20,17 @@ pub(crate) struct Network {
     pub(crate) fleet: Fleet,
     pub(crate) operator: Account,
     pub(crate) dns: NameServer,
-    _postgres: Option<Postgres>,
     _data: TempDir,
 }
 
 impl Network {
     pub(crate) async fn start(database: Database, change: impl FnOnce(&mut Topology)) -> Self {
-        let (dns, data, mut postgres) =
-            (NameServer::start().await, tempfile::tempdir().unwrap(), None);
-        if database == Database::Postgres {
-            let server = postgres.insert(Postgres::temporary().await.unwrap());
-            server.listen(&[("fsync", "off")]).await.unwrap();
-        }
-        let url =
-            postgres.as_ref().map(|it| format!("postgres://wcdn@127.0.0.1:{}/postgres", it.port()));
+        let dns = NameServer::start().await;
+        let data = tempfile::tempdir().unwrap();
+        let url = match database {
+            Database::Sqlite => None,
+            Database::Postgres => Some(migrated_postgres().await),
+        };
         let fleet = Box::pin(Fleet::single(|topology| {
             uploader::quick_retries(topology);
             sites::configure(topology);
@@ -44,7 +42,7 @@ impl Network {
         }))
         .await;
         let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
-        Self { fleet, operator, dns, _postgres: postgres, _data: data }
+        Self { fleet, operator, dns, _data: data }
     }
 
     /// Creates an owner with a key and a vault that have its name.
