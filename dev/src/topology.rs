@@ -30,7 +30,7 @@ pub struct Topology {
     /// Where everything is kept that is to be there the next time; a temporary folder, and memory for
     /// the blobs of the stand-in Walrus, if not given.
     pub data: Option<PathBuf>,
-    /// A migrated SQLite database that a new control plane copies, instead of running the migrations.
+    /// A migrated SQLite database that the first control plane to start copies, instead of running the migrations.
     pub store_template: Option<PathBuf>,
     /// Whether each region has a `redis-server`, if one is installed.
     pub redis: bool,

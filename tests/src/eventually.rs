@@ -14,10 +14,15 @@ const DEADLINE: Duration = Duration::from_secs(60);
 pub async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
     let _waiting = wcdn_failure_report::waiting_for(what);
     let started = Instant::now();
-    while !holds().await {
+    loop {
+        let probe_started = Instant::now();
+        if holds().await {
+            return;
+        }
         assert!(started.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");
-        // Polling takes CPU time from the system under test, so a long wait polls less often.
-        let pause = started.elapsed() / 5;
+        // Polling takes CPU time from the system under test. A long wait polls less often, and so does one whose probe is
+        // expensive, such as reading all metrics.
+        let pause = (started.elapsed() / 5).max(probe_started.elapsed() * 3);
         sleep(pause.clamp(Duration::from_millis(10), Duration::from_millis(100))).await;
     }
 }

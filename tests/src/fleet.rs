@@ -50,13 +50,19 @@ pub struct Fleet {
 /// `length` bytes that do not repeat, different for each `seed`.
 pub fn bytes(seed: u64, length: usize) -> Bytes {
     let mut state = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
-    let mut bytes = Vec::with_capacity(length);
-    while bytes.len() < length {
+    // Tests are not optimized, and indexing is several times faster there than appending or iterating.
+    let count = length.div_ceil(8);
+    let mut words = vec![[0; 8]; count];
+    let slots = words.as_mut_slice();
+    let mut index = 0;
+    while index < count {
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
-        bytes.extend_from_slice(&state.to_le_bytes());
+        slots[index] = state.to_le_bytes();
+        index += 1;
     }
+    let mut bytes = words.into_flattened();
     bytes.truncate(length);
     bytes.into()
 }
@@ -64,9 +70,9 @@ pub fn bytes(seed: u64, length: usize) -> Bytes {
 /// The sum of all lines of a metric on a page whose labels contain `labels`.
 pub(crate) fn metric(page: &[u8], name: &str, labels: &str) -> f64 {
     let text = String::from_utf8_lossy(page);
-    let lines = text
-        .lines()
-        .filter(|line| line.split(['{', ' ']).next() == Some(name) && line.contains(labels));
+    let is_series =
+        |line: &&str| line.strip_prefix(name).is_some_and(|it| it.starts_with(['{', ' ']));
+    let lines = text.lines().filter(is_series).filter(|line| line.contains(labels));
     lines.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum()
 }
 
@@ -128,7 +134,7 @@ impl Fleet {
         let home = tempfile::tempdir().expect("a temporary folder");
         let mut topology = Topology::for_tests();
         change(&mut topology);
-        if topology.control_plane && topology.data.is_none() {
+        if topology.control_plane {
             topology.store_template = Some(sqlite_template::sqlite_template().await);
         }
         let starting = runtime.run(Cluster::start_among(&topology, places));

@@ -121,7 +121,8 @@ impl Cluster {
         let GossipSocket { socket, advertise } = bound_socket;
         let (mut config, files) = self.control_plane_files(n)?;
         let key = files.prepare(&mut config)?;
-        if let Some(template) = &self.topology.store_template
+        // A control plane that restarts without its database must find none.
+        if let Some(template) = self.topology.store_template.take()
             && config.store.url.is_none()
             && !config.store.path.exists()
         {

@@ -24,7 +24,8 @@ pid=
 serve() {
   [ -z "$pid" ] || { kill $pid; wait $pid; }
   : > run.log
-  wcdn-dev "$@" > run.log 2>&1 &
+  # The caches are preallocated, and temporary files may be in memory.
+  wcdn-dev --disk-cache 64MiB "$@" > run.log 2>&1 &
   pid=$!
   until grep -q 'Ctrl-C drains' run.log; do kill -0 $pid || break; sleep 0.1; done
   KEY=$(awk '/^  API key/ { print $3 }' run.log)
