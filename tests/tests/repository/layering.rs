@@ -5,6 +5,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 /// Which of our crates each one may depend on, directly or through another. Dependencies of tests count too. Names omit `wcdn-`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("workspace-hack", &[]),
+    ("cost", &[]),
     ("failure-report", &[]),
     ("postgres", &["failure-report"]),
     ("boxed", &[]),
