@@ -6,9 +6,9 @@ ARGS ?=
 
 SERVERS := wcdn-dev wcdn-node wcdn-control-plane
 PROGRAMS := $(SERVERS) wcdn wcdn-image
-# `make run` enables the same features as the tests, so they share each crate that the test profile does not affect.
+# `make run` enables the same features as the tests, so they share one build.
 DEBUG_BUILD_FLAGS := --locked --features wcdn-dev/as-tested
-TEST_BUILD := build --profile test $(DEBUG_BUILD_FLAGS) --workspace
+TEST_BUILD := build $(DEBUG_BUILD_FLAGS) --workspace
 
 # With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
 COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
@@ -24,7 +24,7 @@ BUILD_CLI := $(COMPILE) $(TEST_BUILD) --bin wcdn
 RELEASE_COMPILE := AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(COMPILE)
 
 .DEFAULT_GOAL := help
-.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release require-cargo
+.PHONY: help dashboard run build test test-all test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release require-cargo
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 21
@@ -45,8 +45,11 @@ run: require-cargo dashboard ## build and run three local regions with a Walrus 
 build: require-cargo dashboard ## build optimized binaries into target/release
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
-test: require-cargo ## run all four tiers of tests below; ARGS=purge runs only tests that match "purge"
+test: require-cargo ## run the four tiers of tests below; ARGS=purge runs only tests that match "purge"
 	@$(TEST) all $(ARGS)
+
+test-all: require-cargo ## run `make test`, unless it has passed on these sources, then the extended tests
+	@$(TEST) extended $(ARGS)
 
 test-unit: require-cargo ## run the tests that need only cargo
 	@$(TEST) unit $(ARGS)
@@ -77,10 +80,10 @@ check: require-cargo ## check formatting, lints, docs, file lengths and generate
 	@scripts/phase "dashboard lints" dashboard/scripts/make check --needed
 	@python3 libs/python/generate.py --check
 ifdef SHARED_BUILD # Set by .ci/run, whose compiler is Clippy.
-	@dashboard/scripts/make build --needed
-	scripts/phase "build with Clippy" env $(COMPILE) $(TEST_BUILD) --all-targets --timings
-	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --profile test --locked --workspace --features wcdn-daemon/otlp --test otlp
-	scripts/phase "OTLP documentation" $(CARGO) test --locked -p wcdn-daemon --features otlp --doc
+	@scripts/phase "dashboard build" dashboard/scripts/make build --needed
+	scripts/phase "build with Clippy" env $(COMPILE) $(TEST_BUILD) --bins --tests --bench '*'
+	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --locked --workspace --features wcdn-daemon/otlp --test otlp
+	scripts/phase "OTLP documentation" env RUSTDOC=$(CURDIR)/scripts/rustdoc-check $(CARGO) test --locked -p wcdn-daemon --features otlp --doc
 else
 	scripts/phase Clippy env $(LINTED) $(COMPILE) check $(DEBUG_BUILD_FLAGS) --workspace --features wcdn-daemon/otlp --all-targets
 	scripts/phase rustdoc env $(LINTED) $(COMPILE) doc $(DEBUG_BUILD_FLAGS) --workspace --features wcdn-daemon/otlp --no-deps
@@ -112,7 +115,7 @@ fuzz: require-cargo ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
 	@# A few seeds at a time, to stay within the time limit of a test.
 	@for seeds in $${WCDN_RENEWAL_SEEDS:-2..6 6..10 10..14 14..18 18..22 22..26}; do \
-		WCDN_RENEWAL_SEEDS=$$seeds $(TEST) fleet renewal_model::five_years || exit; \
+		WCDN_RENEWAL_SEEDS=$$seeds $(TEST) extended renewal_model::extended_ || exit; \
 	done
 	@WCDN_PROTECTION_SEEDS=$${WCDN_PROTECTION_SEEDS:-4..16} $(TEST) fleet sites::protection_model
 

@@ -142,7 +142,7 @@ pub fn find(program: &str) -> anyhow::Result<PathBuf> {
     found.with_context(|| {
         format!(
             "cannot find {program} next to {}; install it in the same directory, or in a \
-             checkout run `cargo build --workspace --bins`, with `--profile test` for tests",
+             checkout run `cargo build --workspace --bins`",
             this.display()
         )
     })

@@ -28,11 +28,23 @@ fn make_run_reuses_the_workspace_build() {
 
 #[test]
 fn testing_one_crate_reuses_the_workspace_build() {
+    // A crate with few dependencies of its own is the first to miss a feature.
+    assert_tests_reuse_the_workspace_build(|name| ["wcdn-ipfs", "wcdn-node"].contains(&name));
+}
+
+#[test]
+fn extended_testing_any_crate_reuses_the_workspace_build() {
+    assert_tests_reuse_the_workspace_build(|_| true);
+}
+
+fn assert_tests_reuse_the_workspace_build(is_selected: fn(&str) -> bool) {
     let workspace = compiled(&["--workspace", WITH_TESTS]);
     let members = tree("", &["--workspace", "--depth=0"]);
     assert!(members.len() > 10, "{members:?}");
-    for member in members.keys() {
-        let name = member.split(' ').next().unwrap();
+    let named = members.keys().map(|member| (member.split(' ').next().unwrap(), member));
+    let selected: Vec<_> = named.filter(|(name, _)| is_selected(name)).collect();
+    assert!(selected.len() > 1, "{selected:?}");
+    for (name, member) in selected {
         // Its dev-dependencies are part of `cargo bench`, which must measure the release features.
         if name == "wcdn-bench" {
             continue;
@@ -73,21 +85,23 @@ fn release_builds_have_no_test_features() {
 fn make_commands(target: &str, text: &str) -> Vec<String> {
     let mut make = Command::new("make");
     make.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).env_remove("MAKEFLAGS");
-    let output = make.args(["--dry-run", target, "SHARED_BUILD=1"]).output().unwrap();
+    let output = make.args(["--dry-run", target]).output().unwrap();
     let commands = String::from_utf8(output.stdout).unwrap();
     commands.lines().filter(|line| line.contains(text)).map(str::to_owned).collect()
 }
 
 #[test]
-fn ci_builds_the_test_profile_and_optimized_builds_keep_jitter_entropy() {
-    for (target, setting) in
-        [("check", "--profile test"), ("build", "AWS_LC_SYS_NO_JITTER_ENTROPY=0")]
-    {
-        let builds = make_commands(target, "cargo build");
-        assert!(!builds.is_empty(), "make {target} builds nothing");
-        assert!(builds.iter().all(|build| build.contains(setting)), "{builds:#?}");
-    }
-    assert!(include_str!("../../../scripts/test").contains("build --profile test"));
+fn make_run_and_the_tests_use_one_profile() {
+    let manifest: toml::Table = include_str!("../../../Cargo.toml").parse().unwrap();
+    assert!(manifest["profile"].get("dev").is_some() && manifest["profile"].get("test").is_none());
+}
+
+#[test]
+fn optimized_builds_keep_jitter_entropy() {
+    let builds = make_commands("build", "cargo build");
+    assert!(!builds.is_empty(), "make build builds nothing");
+    let keeps_jitter = |build: &String| build.contains("AWS_LC_SYS_NO_JITTER_ENTROPY=0");
+    assert!(builds.iter().all(keeps_jitter), "{builds:#?}");
     let release = include_str!("../../../scripts/release-programs");
     assert!(release.contains("export AWS_LC_SYS_NO_JITTER_ENTROPY=0"));
 }
