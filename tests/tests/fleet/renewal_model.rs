@@ -1,7 +1,8 @@
-//! Five simulated years of renewals, by the real control plane on a wall clock that jumps.
+//! Simulated years of renewals, by the real control plane on a wall clock that jumps.
 //!
 //! The simulator decides whether a file is lost. `scenario.rs` describes what a seed generates, and `model.rs` what must hold.
-//! `WCDN_RENEWAL_SEEDS=3..5` runs seeds 3 and 4. A seed fixes the scenario, but not the order of concurrent purchases.
+//! The extended tests run five years, with seeds 3 and 4 if `WCDN_RENEWAL_SEEDS=3..5`.
+//! A seed fixes the scenario, but not the order of concurrent purchases.
 
 #[path = "renewal_model/conditions.rs"]
 mod conditions;
@@ -33,40 +34,59 @@ fn seeds(parity: u64) -> Vec<u64> {
     all.filter(|seed| seed % 2 == parity).collect()
 }
 
-async fn run_with_enough_money(seeds: Vec<u64>) {
+async fn run_with_enough_money(scenario: Scenario, min_renewals: u64) {
+    let seed = scenario.seed;
+    let outcome = Box::pin(Model::run(scenario)).await;
+    assert!(outcome.renewals > min_renewals, "seed {seed}: {outcome:?}");
+    assert!(outcome.early_renewals > 0, "seed {seed}: {outcome:?}");
+    assert!(outcome.steps_in_outage > 0, "seed {seed}: {outcome:?}");
+    assert!(outcome.cost_ratio <= MAX_COST_RATIO, "seed {seed}: {outcome:?}");
+}
+
+async fn run_five_years_with_enough_money(seeds: Vec<u64>) {
     for seed in seeds {
-        let outcome = Box::pin(Model::run(Scenario::sufficient(seed))).await;
-        assert!(outcome.renewals > 150, "seed {seed}: {outcome:?}");
-        assert!(outcome.early_renewals > 0, "seed {seed}: {outcome:?}");
-        assert!(outcome.steps_in_outage > 0, "seed {seed}: {outcome:?}");
-        assert!(outcome.cost_ratio <= MAX_COST_RATIO, "seed {seed}: {outcome:?}");
+        run_with_enough_money(Scenario::sufficient(seed), 150).await;
     }
 }
 
-async fn run_with_shortages(seeds: Vec<u64>) {
+async fn run_five_years_with_shortages(seeds: Vec<u64>) {
     for seed in seeds {
         let outcome = Box::pin(Model::run(Scenario::insufficient(seed))).await;
         assert!(outcome.renewals > 0, "seed {seed}: {outcome:?}");
-        assert!(outcome.lost_blobs > 0, "seed {seed}: {outcome:?}");
+        assert!(!outcome.lost_vaults.is_empty(), "seed {seed}: {outcome:?}");
     }
 }
 
 #[tokio::test]
-async fn five_years_with_enough_money_and_short_outages_lose_no_file_even_seeds() {
-    run_with_enough_money(seeds(0)).await;
+async fn months_with_enough_money_and_short_outages_lose_no_file() {
+    run_with_enough_money(Scenario::short_sufficient(0), 45).await;
 }
 
 #[tokio::test]
-async fn five_years_with_enough_money_and_short_outages_lose_no_file_odd_seeds() {
-    run_with_enough_money(seeds(1)).await;
+async fn months_with_shortages_alert_before_and_after_every_loss() {
+    let outcome = Box::pin(Model::run(Scenario::short_insufficient(1))).await;
+    assert!(outcome.renewals > 0, "{outcome:?}");
+    for vault in ["logs", "scans", "archive"] {
+        assert!(outcome.lost_vaults.contains(vault), "{vault}: {outcome:?}");
+    }
 }
 
 #[tokio::test]
-async fn five_years_with_shortages_alert_before_and_after_every_loss_even_seeds() {
-    run_with_shortages(seeds(0)).await;
+async fn extended_five_years_with_enough_money_and_short_outages_lose_no_file_even_seeds() {
+    run_five_years_with_enough_money(seeds(0)).await;
 }
 
 #[tokio::test]
-async fn five_years_with_shortages_alert_before_and_after_every_loss_odd_seeds() {
-    run_with_shortages(seeds(1)).await;
+async fn extended_five_years_with_enough_money_and_short_outages_lose_no_file_odd_seeds() {
+    run_five_years_with_enough_money(seeds(1)).await;
+}
+
+#[tokio::test]
+async fn extended_five_years_with_shortages_alert_before_and_after_every_loss_even_seeds() {
+    run_five_years_with_shortages(seeds(0)).await;
+}
+
+#[tokio::test]
+async fn extended_five_years_with_shortages_alert_before_and_after_every_loss_odd_seeds() {
+    run_five_years_with_shortages(seeds(1)).await;
 }

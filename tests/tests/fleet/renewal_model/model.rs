@@ -7,7 +7,7 @@
 //!
 //! The control plane works on at most one occasion a day, which is harder for it than continuous time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde_json::json;
@@ -19,9 +19,7 @@ use super::{
     conditions::{DAY, EPOCH, HOUR},
     deployment::{Deployment, File, SITE_VAULT},
     ledger::Ledger,
-    scenario::{
-        Action, BUDGET, DEFAULT_EPOCHS, DURATION, LIMITED, OWNER_BUDGET, SCRATCH, Scenario, VAULTS,
-    },
+    scenario::{Action, BUDGET, DEFAULT_EPOCHS, LIMITED, OWNER_BUDGET, SCRATCH, Scenario, VAULTS},
 };
 
 /// The alert rules that announce a loss.
@@ -47,7 +45,8 @@ pub(super) struct Outcome {
     pub(super) renewals: u64,
     pub(super) early_renewals: u64,
     pub(super) steps_in_outage: u64,
-    pub(super) lost_blobs: usize,
+    /// The vaults that lost a renewing file.
+    pub(super) lost_vaults: BTreeSet<String>,
     /// The total cost, divided by [`Ledger::minimum`].
     pub(super) cost_ratio: f64,
 }
@@ -68,7 +67,8 @@ pub(super) struct Model {
     known_price_percent: u64,
     /// The latest end epoch before which a warning was firing.
     warned_epoch: u32,
-    lost: BTreeSet<BlobId>,
+    /// The lost blobs, with their vaults.
+    lost: BTreeMap<BlobId, String>,
     /// Whether a step after the first year had no warning. One that fires all the time would announce nothing.
     was_quiet: bool,
     steps_in_outage: u64,
@@ -88,20 +88,20 @@ impl Model {
             is_busy: false,
             known_price_percent: 100,
             warned_epoch: 0,
-            lost: BTreeSet::new(),
+            lost: BTreeMap::new(),
             was_quiet: false,
             steps_in_outage: 0,
         };
         Box::pin(model.set_up()).await;
-        while model.time < DURATION {
+        while model.time < model.scenario.duration {
             Box::pin(model.step()).await;
         }
-        assert!(model.was_quiet, "a warning was firing for four years");
+        assert!(model.was_quiet, "a warning was firing at every step after the first year");
         let outcome = Outcome {
             renewals: model.ledger.renewals,
             early_renewals: model.ledger.early_renewals,
             steps_in_outage: model.steps_in_outage,
-            lost_blobs: model.lost.len(),
+            lost_vaults: model.lost.into_values().collect(),
             cost_ratio: model.ledger.paid as f64 / model.ledger.minimum as f64,
         };
         println!("seed {}: {outcome:?}", model.scenario.seed);
@@ -216,7 +216,9 @@ impl Model {
             assert_ne!(file.status, "failed", "{file:?}");
             if self.deployment.end_epoch(file).is_some() {
                 assert_eq!(file.status, "certified", "Walrus has {file:?}");
-            } else if file.vault != SCRATCH.name && self.lost.insert(file.blob.unwrap()) {
+            } else if file.vault != SCRATCH.name
+                && self.lost.insert(file.blob.unwrap(), file.vault.clone()).is_none()
+            {
                 self.log(&format!("lost {}/{}", file.vault, file.name));
                 let seed = self.scenario.seed;
                 assert!(self.scenario.may_lose_files, "seed {seed} lost {file:?}");

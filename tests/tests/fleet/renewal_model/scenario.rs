@@ -9,7 +9,7 @@ use super::{
     deployment::Shutdown,
 };
 
-pub(super) const DURATION: u64 = 5 * 365 * DAY;
+const DURATION: u64 = 5 * 365 * DAY;
 
 /// The term of the site, and the daily budget in FROST, which pays for two blobs with that term.
 pub(super) const DEFAULT_EPOCHS: u32 = 26;
@@ -68,6 +68,8 @@ pub(super) enum Action {
 #[derive(Debug)]
 pub(super) struct Scenario {
     pub(super) seed: u64,
+    /// The time at which the run ends.
+    pub(super) duration: u64,
     pub(super) may_lose_files: bool,
     /// Sorted by time.
     actions: Vec<(u64, Action)>,
@@ -77,6 +79,15 @@ pub(super) struct Scenario {
     /// The times at which prices change, with the new percentage.
     prices: Vec<(u64, u64)>,
     /// The time during which the owner's budget is too small for any blob.
+    budget_cut: Range<u64>,
+}
+
+/// The periods in which files may be lost.
+struct Shortages {
+    wallet: Range<u64>,
+    /// The balance at the start of `wallet`.
+    remaining_frost: u64,
+    publisher: Range<u64>,
     budget_cut: Range<u64>,
 }
 
@@ -98,22 +109,46 @@ impl Scenario {
     pub(super) fn insufficient(seed: u64) -> Self {
         // Inverted, so that the two kinds of scenario have different events for the same seed.
         let random = &mut StdRng::seed_from_u64(!seed);
-        let mut scenario = Self { may_lose_files: true, ..Self::generate(seed, random) };
+        let scenario = Self::generate(seed, random);
         let mut starts = [100, 650, 1_200].map(|day| days(random, day..=day + 100));
         starts.rotate_left(random.random_range(0..3));
-        let wallet = starts[0]..starts[0] + days(random, 70..=150);
-        let publisher = starts[1]..starts[1] + days(random, 30..=100);
-        scenario.budget_cut = starts[2]..starts[2] + 400 * DAY;
+        scenario.with_shortages(Shortages {
+            wallet: starts[0]..starts[0] + days(random, 70..=150),
+            remaining_frost: 2 * BUDGET,
+            publisher: starts[1]..starts[1] + days(random, 30..=100),
+            budget_cut: starts[2]..starts[2] + 400 * DAY,
+        })
+    }
+
+    /// Returns the first 16 months of a sufficient scenario, in which the first cohort is renewed.
+    pub(super) fn short_sufficient(seed: u64) -> Self {
+        Self { duration: 480 * DAY, ..Self::sufficient(seed) }
+    }
+
+    /// Generates 19 months in which each shortage covers the first expiry of one vault: the publisher fails for `logs`, the
+    /// owner's budget is cut for `scans`, and the wallet is too small for `archive`.
+    pub(super) fn short_insufficient(seed: u64) -> Self {
+        let scenario = Self { duration: 570 * DAY, ..Self::sufficient(seed) };
+        scenario.with_shortages(Shortages {
+            publisher: 50 * DAY..100 * DAY,
+            budget_cut: 280 * DAY..380 * DAY,
+            wallet: 500 * DAY..555 * DAY,
+            remaining_frost: BUDGET / 2,
+        })
+    }
+
+    fn with_shortages(mut self, shortages: Shortages) -> Self {
+        let Shortages { wallet, remaining_frost, publisher, budget_cut } = shortages;
         // An upload that waits for months would only slow the test down.
-        for shortage in [&wallet, &publisher, &scenario.budget_cut] {
+        for shortage in [&wallet, &publisher, &budget_cut] {
             let around = shortage.start - 2 * EPOCH..shortage.end;
-            scenario.actions.retain(|(time, action)| {
+            self.actions.retain(|(time, action)| {
                 !around.contains(time) || matches!(action, Action::Delete(_) | Action::Restart(_))
             });
         }
-        scenario.purchase_outages.insert(0, (wallet, PurchaseOutage::WalRunsOut(2 * BUDGET)));
-        scenario.purchase_outages.insert(0, (publisher, PurchaseOutage::PublisherDropsConnections));
-        scenario
+        self.purchase_outages.insert(0, (wallet, PurchaseOutage::WalRunsOut(remaining_frost)));
+        self.purchase_outages.insert(0, (publisher, PurchaseOutage::PublisherDropsConnections));
+        Self { may_lose_files: true, budget_cut, ..self }
     }
 
     pub(super) fn conditions(&self, time: u64) -> Conditions {
@@ -152,6 +187,7 @@ impl Scenario {
         actions.sort_by_key(|(time, _)| *time);
         Self {
             seed,
+            duration: DURATION,
             may_lose_files: false,
             actions,
             chain_outages,
