@@ -46,19 +46,31 @@ fn every_target_passes_on_its_saved_corpus() {
     assert!(broken.is_empty(), "promises are broken by {broken:?}");
 }
 
-#[test]
-fn every_beginning_of_a_short_input_is_tried_too() {
-    for (_, target) in TARGETS {
-        target(&[]);
-    }
-    for (name, target) in TARGETS {
-        for input in inputs(name) {
-            let data = fs::read(&input).unwrap();
-            let step = data.len().div_ceil(16).max(1);
-            for end in (0..data.len()).step_by(step) {
-                target(&data[..end]);
+mod truncated {
+    use super::*;
+
+    /// Runs each target on the empty input, and on up to `count` evenly spaced prefixes of each saved input.
+    fn try_prefixes(count: usize) {
+        for (name, target) in TARGETS {
+            target(&[]);
+            for input in inputs(name) {
+                let data = fs::read(&input).expect("the input is readable");
+                let step = data.len().div_ceil(count + 1).max(1);
+                for end in (step..data.len()).step_by(step) {
+                    target(&data[..end]);
+                }
             }
         }
+    }
+
+    #[test]
+    fn the_first_half_of_each_input_is_tried_too() {
+        try_prefixes(1);
+    }
+
+    #[test]
+    fn extended_every_beginning_of_a_short_input_is_tried_too() {
+        try_prefixes(15);
     }
 }
 
