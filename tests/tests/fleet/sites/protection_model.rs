@@ -1,10 +1,10 @@
-//! A seeded model test of passwords and encryption, on three edges with a publisher that the test holds.
+//! A seeded model test of passwords and encryption, on several edges with a publisher that the test holds.
 //!
 //! - A protected deploy and its assets become public only by an explicit choice.
 //! - A version that is unsent when encryption or a password is enabled never reaches Walrus in plain text.
 //! - After each receipt, every edge returns the response that the model predicts.
 //!
-//! `WCDN_PROTECTION_SEEDS=3..5` runs seeds 3 and 4. A failed test prints its seed and its steps.
+//! `WCDN_PROTECTION_SEEDS=3..5` runs seeds 3 and 4 on three edges. A failed test prints its seed and its steps.
 
 #[path = "protection_model/network.rs"]
 mod network;
@@ -22,17 +22,33 @@ use self::{network::Network, site::SiteModel, vaults::VaultsModel};
 /// Encryption is permanent, so several short runs test more transitions than one long run.
 const STEPS_PER_SEED: usize = 30;
 
-fn seeds() -> Range<u64> {
-    let seeds = std::env::var("WCDN_PROTECTION_SEEDS").unwrap_or_else(|_| "1..4".to_owned());
+/// Together, these seeds reach the rejected publication of a protected deploy, rejected rollbacks that would drop a
+/// password or a rule, and the encryption of unsent files: in a site, in both vaults, in the trash and by a move.
+const DEFAULT_SEEDS: Range<u64> = 12..14;
+
+fn requested_seeds() -> Option<Range<u64>> {
+    let seeds = std::env::var("WCDN_PROTECTION_SEEDS").ok()?;
     let (start, end) =
         seeds.split_once("..").expect("WCDN_PROTECTION_SEEDS is a range such as 3..5");
-    start.parse().unwrap()..end.parse().unwrap()
+    Some(start.parse().unwrap()..end.parse().unwrap())
 }
 
 #[tokio::test]
 async fn protection_ends_only_on_purpose_and_every_edge_agrees() {
-    let mut network = Box::pin(Network::start()).await;
-    for seed in seeds() {
+    match requested_seeds() {
+        Some(seeds) => Box::pin(run_seeds(seeds, 3)).await,
+        None => Box::pin(run_seeds(DEFAULT_SEEDS, 2)).await,
+    }
+}
+
+#[tokio::test]
+async fn extended_protection_ends_only_on_purpose_with_more_seeds_and_edges() {
+    Box::pin(run_seeds(1..4, 3)).await;
+}
+
+async fn run_seeds(seeds: Range<u64>, edges: usize) {
+    let mut network = Box::pin(Network::start(edges)).await;
+    for seed in seeds {
         println!("seed {seed}");
         Box::pin(run(&mut network, seed)).await;
     }

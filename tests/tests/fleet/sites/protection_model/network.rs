@@ -34,8 +34,9 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) async fn start() -> Self {
+    pub(super) async fn start(edges: usize) -> Self {
         let (fleet, deployer) = sites::fleet(|topology| {
+            topology.regions = edges;
             topology.control.storing.at_once = 1;
             topology.control.storing.timeout = Span::secs(3_600);
         })
