@@ -18,7 +18,7 @@ use self::table::{Column, Column::*, ROWS, Row, Row::*, exemption};
 use crate::{
     images::{PHOTO, png_size},
     keep_warm::support::{enable_disk, enable_region_fills, keep_warm_in},
-    names::signed_urls::link,
+    names::{changed, signed_urls::link},
     support::{
         account::{Account, success, text, xml_text},
         network::{Database, Network},
@@ -202,9 +202,16 @@ impl Case {
         network.operator.run_json(&format!("explain {}", self.url)).await
     }
 
+    /// Changes the limits of the row's owner, and waits for the receipt.
+    async fn change_limits(&self, network: &Network, path: &str, mut body: Value) {
+        body["owner"] = json!(self.owner);
+        changed(&network.fleet, &network.operator.rest, (Method::POST, path), &body).await;
+    }
+
     async fn is_cached(&self, network: &Network) -> bool {
-        let explained = self.explain(network).await;
-        explained["nodes"].as_array().unwrap().iter().any(|it| !it["holding"]["tier"].is_null())
+        // This is polled, and the CLI would cost a process each time.
+        let nodes = network.fleet.operator().explain(&self.url).await;
+        nodes.iter().filter_map(|node| node.holding.as_ref()).any(|it| !it.tier.is_empty())
     }
 
     /// Purges the URL, and checks that no copy from before the purge remains.
@@ -350,7 +357,7 @@ async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
     assert_eq!(traffic("bystander").await, 0);
 
     for case in &cases {
-        network.operator.run(&format!("owners limit {} --traffic 1B --wait", case.owner)).await;
+        case.change_limits(&network, "/limits", json!({"trafficCapBytes": 1})).await;
         let reply = case.visit(&network).await;
         match case.row {
             S3 => assert_eq!(xml_text(&reply, "Code"), "OwnerTrafficCap"),
@@ -361,14 +368,14 @@ async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
     assert_survives_restart(&mut network, &mut cases, Cap, 429).await;
 
     for case in &cases {
-        network.operator.run(&format!("owners suspend {} --wait", case.owner)).await;
+        case.change_limits(&network, "/limits/suspend", json!({})).await;
         case.assert_status(&network, Suspension, 451).await;
-        network.operator.run(&format!("owners limit {} --traffic 0 --wait", case.owner)).await;
+        case.change_limits(&network, "/limits", json!({"trafficCapBytes": 0})).await;
     }
     assert_survives_restart(&mut network, &mut cases, Suspension, 451).await;
 
     for case in &cases {
-        network.operator.run(&format!("owners resume {} --wait", case.owner)).await;
+        case.change_limits(&network, "/limits/resume", json!({})).await;
         assert_eq!(case.visit(&network).await.body, case.content);
     }
 }
