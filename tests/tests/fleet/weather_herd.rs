@@ -7,7 +7,16 @@ use serde_json::json;
 use wcdn_tests::{Fleet, bytes, eventually};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn five_hundred_viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_halfway() {
+async fn viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_halfway() {
+    Box::pin(assert_one_fill_survives_its_origin(25)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_five_hundred_viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_halfway() {
+    Box::pin(assert_one_fill_survives_its_origin(500)).await;
+}
+
+async fn assert_one_fill_survives_its_origin(viewers: usize) {
     // The same blob with another origin dying each time: once it is the one that is asked.
     for (bad, length) in [(0, 900_000), (1, 900_000), (2, 900_000), (0, 3_000_000)] {
         let fleet = Fleet::single(|topology| {
@@ -19,7 +28,7 @@ async fn five_hundred_viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_
         fleet.fault_all(json!({"latency_ms": 300})).await;
         fleet.fault(bad, json!({"latency_ms": 300, "reset_at": length / 2})).await;
         let url = fleet.edge(0, &format!("/cdn/{id}"));
-        let herd = (0..500).map(|_| async {
+        let herd = (0..viewers).map(|_| async {
             let reply = fleet.client.get(&url).await;
             let got = (reply.status, reply.complete, reply.body.len());
             assert_eq!(got, (StatusCode::OK, true, length), "{:?}", reply.headers);

@@ -25,7 +25,6 @@ use wcdn_tests::{
 use super::HOST;
 
 const CLIENTS: u8 = 200;
-const SWITCHES: usize = 20;
 const LAGGING_EDGE: usize = 2;
 const LAG: Duration = Duration::from_millis(400);
 
@@ -50,9 +49,9 @@ async fn stage(deployer: &Deployer, build: usize) -> Deploy {
 }
 
 /// Stores the content of every build through one deploy that is never published, so later deploys upload nothing.
-async fn store_all_builds(deployer: &Deployer) {
-    let pages = (0..SWITCHES).map(|build| (format!("{build}.html"), build.to_string()));
-    let contents: Vec<_> = pages.chain((0..SWITCHES).flat_map(assets)).collect();
+async fn store_all_builds(deployer: &Deployer, builds: usize) {
+    let pages = (0..builds).map(|build| (format!("{build}.html"), build.to_string()));
+    let contents: Vec<_> = pages.chain((0..builds).flat_map(assets)).collect();
     let mut files = vec![("index.html", "0")];
     files.extend(contents.iter().map(|(path, content)| (path.as_str(), content.as_str())));
     deployer.stage(manifest("blog", &files), &files).await;
@@ -85,6 +84,16 @@ impl Viewer<'_> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge() {
+    // Two deploys, a rollback, and a deploy after the rollback.
+    Box::pin(assert_no_asset_is_lost(4)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_no_page_loses_an_asset_across_twenty_deploys_and_rollbacks() {
+    Box::pin(assert_no_asset_is_lost(20)).await;
+}
+
+async fn assert_no_asset_is_lost(switches: usize) {
     let far = Far::start(Weather::fine(), 1, |topology| {
         sites::configure(topology);
         topology.control.storing.quilt_delay = Span::millis(500);
@@ -100,7 +109,7 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     let deployer = Deployer { operator: fleet.operator() };
     fleet.settle().await;
     deployer.create_site("blog").await;
-    store_all_builds(&deployer).await;
+    store_all_builds(&deployer, switches).await;
     let mut deploys = vec![deployer.publish(&stage(&deployer, 0).await).await];
 
     let (is_done, builds_seen) = (Cell::new(false), RefCell::new(BTreeSet::new()));
@@ -149,7 +158,7 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     };
     let switch = async {
         let mut previous = 0;
-        for step in 1..=SWITCHES {
+        for step in 1..=switches {
             let is_rollback = step % 3 == 0;
             let build = if is_rollback { deploys.len() - 3 } else { deploys.len() };
             if !is_rollback {

@@ -1,12 +1,15 @@
 //! Updates of a site: how soon they appear, and that viewers never see a partial or an older version.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering::SeqCst},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::SeqCst},
+    },
+    time::Duration,
 };
 
 use http::Method as HttpMethod;
-use tokio::task::JoinSet;
+use tokio::{task::JoinSet, time::sleep};
 use tokio_util::sync::CancellationToken;
 use wcdn_dev::standin::{
     full_node::{FullNodeFaults, Method},
@@ -16,6 +19,7 @@ use wcdn_proto::{ObjectId, Span};
 use wcdn_tests::{
     Fleet,
     client::Client,
+    database::migrated_postgres,
     eventually,
     operator::Operator,
     sites,
@@ -25,7 +29,6 @@ use wcdn_tests::{
 use super::{assert_serves, full_node, object, one_page, text, wait_for_calls, wait_for_home_page};
 
 const SITE: ObjectId = object(1);
-const CLIENTS: usize = 200;
 const FILES: [&str; 6] = ["/index.html", "/a.js", "/b.css", "/c.txt", "/d.json", "/e.svg"];
 
 /// A path that each release routes to a file that only this release has.
@@ -44,7 +47,7 @@ fn release(number: u64) -> SiteDefinition {
         .fold(site.with_route("/app/*", entry), |site, path| site.with_file(file(path, path)))
 }
 
-/// Clients that request the site without a pause, and check every response.
+/// Clients that request the site continuously, and check every response.
 struct Viewers {
     tasks: JoinSet<()>,
     stop: CancellationToken,
@@ -53,14 +56,14 @@ struct Viewers {
 }
 
 impl Viewers {
-    fn start(fleet: &Fleet) -> Self {
+    fn start(fleet: &Fleet, clients: usize, pause: Duration) -> Self {
         let (mut tasks, stop) = (JoinSet::new(), CancellationToken::new());
         let edges = fleet.cluster.edges().iter().map(|edge| (edge.url.clone(), Arc::default()));
         let edges: Vec<(String, Arc<AtomicU64>)> = edges.collect();
-        let seen: Vec<Arc<AtomicU64>> = (0..CLIENTS).map(|_| Arc::default()).collect();
+        let seen: Vec<Arc<AtomicU64>> = (0..clients).map(|_| Arc::default()).collect();
         for (n, seen) in seen.iter().enumerate() {
             let (url, newest) = edges[n % edges.len()].clone();
-            let viewing = view(url, n, newest, Arc::clone(seen));
+            let viewing = view(url, n, pause, newest, Arc::clone(seen));
             let viewing = stop.clone().run_until_cancelled_owned(viewing);
             tasks.spawn(async { viewing.await.unwrap_or_default() });
         }
@@ -85,7 +88,13 @@ impl Viewers {
 }
 
 /// Requests all paths in turn, forever. `newest` is the highest release in any finished response of this edge.
-async fn view(edge_url: String, first: usize, newest: Arc<AtomicU64>, seen: Arc<AtomicU64>) {
+async fn view(
+    edge_url: String,
+    first: usize,
+    pause: Duration,
+    newest: Arc<AtomicU64>,
+    seen: Arc<AtomicU64>,
+) {
     let (client, host) = (Client::default(), host(SITE));
     for path in FILES.into_iter().chain([ROUTED_PATH]).cycle().skip(first) {
         let at_least = newest.load(SeqCst);
@@ -97,11 +106,22 @@ async fn view(edge_url: String, first: usize, newest: Arc<AtomicU64>, seen: Arc<
         assert!(number >= at_least, "{edge_url}{path} went from release {at_least} to {number}");
         newest.fetch_max(number, SeqCst);
         seen.store(number, SeqCst);
+        sleep(pause).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_hundred_clients_never_get_a_mixed_partial_or_older_version() {
+async fn clients_never_get_a_mixed_partial_or_older_version() {
+    // Without a pause, even a few clients would keep a core busy during every settle time.
+    Box::pin(assert_versions_are_whole_and_in_order(6, Duration::from_millis(50))).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_two_hundred_clients_never_get_a_mixed_partial_or_older_version() {
+    Box::pin(assert_versions_are_whole_and_in_order(200, Duration::ZERO)).await;
+}
+
+async fn assert_versions_are_whole_and_in_order(clients: usize, pause: Duration) {
     let (fleet, chain) = walrus_sites::fleet(|topology| {
         topology.control.walrus_sites.settle_time = Span::secs(2);
         // All clients have the same address.
@@ -113,7 +133,7 @@ async fn two_hundred_clients_never_get_a_mixed_partial_or_older_version() {
     let small_pages = FullNodeFaults { max_page_size: Some(3), ..FullNodeFaults::default() };
     node.set_faults(small_pages.clone());
     chain.publish(SITE, &release(1)).await.unwrap();
-    let mut viewers = Viewers::start(&fleet);
+    let mut viewers = Viewers::start(&fleet, clients, pause);
     viewers.wait_for(1).await;
 
     // One transaction, and a refresh.
@@ -153,7 +173,7 @@ async fn two_hundred_clients_never_get_a_mixed_partial_or_older_version() {
 
 #[tokio::test]
 async fn a_lagging_full_node_cannot_revert_or_delete_a_site() {
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     let (node, operator) = (full_node(&fleet, 0), fleet.operator());
     let snapshot = || fleet.cluster.standin().unwrap().chain.snapshot();
     let before_creation = snapshot();
@@ -173,7 +193,7 @@ async fn a_lagging_full_node_cannot_revert_or_delete_a_site() {
 
 #[tokio::test]
 async fn a_refresh_that_reads_a_trailing_field_index_is_corrected_by_polling() {
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     let simulator = fleet.cluster.standin().unwrap();
     chain.publish(SITE, &one_page("one")).await.unwrap();
     let field_index_at = Some(simulator.chain.snapshot());
@@ -218,7 +238,12 @@ async fn an_update_appears_as_soon_as_a_refresh_returns_and_hits_make_no_chain_c
 
 #[tokio::test]
 async fn two_control_planes_share_sites_and_one_continues_polling_alone() {
-    let (mut fleet, chain) = walrus_sites::fleet(|topology| topology.control_planes = 2).await;
+    let database = migrated_postgres().await;
+    let (mut fleet, chain) = walrus_sites::fleet(|topology| {
+        topology.control_planes = 2;
+        topology.control.store.url = Some(database.parse().unwrap());
+    })
+    .await;
     let operators = fleet.cluster.control_planes().map(|it| Operator::new(it.grpc, &it.key));
     let (operators, host): (Vec<_>, _) = (operators.collect(), host(SITE));
     chain.publish(SITE, &one_page("first")).await.unwrap();
