@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use http::StatusCode;
 use tempfile::TempDir;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, interval, sleep};
 use wcdn_control_plane::{commands, config};
 use wcdn_proto::{BlobId, Span, pb::admin::v1::NodeReceipt};
 use wcdn_tests::{
@@ -279,7 +279,9 @@ async fn timed_purges_do_not_depend_on_the_control_plane_clock() {
 /// no edge misses a confirmation.
 async fn assert_purges(fleet: &Fleet, operator: &Operator, ids: &[BlobId], by_its_clock: u64) {
     let end = Instant::now() + Duration::from_millis(2_500);
+    let mut rounds = interval(Duration::from_millis(400));
     while Instant::now() < end {
+        rounds.tick().await;
         let receipt = operator.purge(ids).await;
         let committed = receipt.change.as_ref().unwrap().committed_at_ms / 1_000;
         assert!(committed.abs_diff(by_its_clock) < 60, "{committed} is not {by_its_clock}");

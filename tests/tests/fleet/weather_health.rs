@@ -307,19 +307,24 @@ async fn never_more_than_half_are_ejected_and_viewers_are_served_by_the_honest_o
 async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
     let fleet = fleet(|topology| {
         impatient(topology);
+        // Every fetch stores and verifies a new blob, which costs less with fewer shards.
+        topology.encoding = wcdn_walrus::Encoding::new(10).unwrap();
         topology.control.health.return_after = 2;
     })
     .await;
     let operator = fleet.operator();
     let (is_over, served) = (AtomicBool::new(false), AtomicUsize::new(0));
+    let is_lying = AtomicBool::new(false);
     let load = join_all((0..3).map(|edge| {
         let (fleet, is_over, served) = (&fleet, &is_over, &served);
+        let is_lying = &is_lying;
         async move {
             while !is_over.load(SeqCst) {
                 let status = miss(fleet, edge, rand::random()).await;
                 assert_eq!(status, StatusCode::OK, "a fetch failed");
                 served.fetch_add(1, SeqCst);
-                sleep(Duration::from_millis(5)).await;
+                // Only the lie needs many fetches to be found.
+                sleep(Duration::from_millis(if is_lying.load(SeqCst) { 5 } else { 300 })).await;
             }
         }
     }));
@@ -338,7 +343,9 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
         })
         .await;
         fleet.fault(0, json!({"corrupt": true})).await;
+        is_lying.store(true, SeqCst);
         told(OriginState::Ejected, "returned data that does not match the blob ID").await;
+        is_lying.store(false, SeqCst);
         fleet.fault(0, json!({})).await;
         eventually("it returns", || async {
             operator.pool().await.origins.iter().all(|origin| !origin.ejected)

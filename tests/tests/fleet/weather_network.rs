@@ -117,7 +117,8 @@ async fn timed_a_region_that_is_cut_off_serves_with_a_label_and_purges_when_it_i
 
 #[tokio::test]
 async fn timed_a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_nothing_in_the_end() {
-    const CUT: Duration = Duration::from_secs(30);
+    // An edge is lost after 15 seconds.
+    let cut = Duration::from_secs(timed::size(15, 30));
     let far = Far::start(all_ways(Duration::from_millis(5)), 1, |topology| {
         // The sessions must end, and the edge must be lost, within the cut.
         topology.use_production_liveness();
@@ -125,7 +126,7 @@ async fn timed_a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_not
     .await;
     let (operator, ids) = (far.fleet.operator(), far.fleet.held_everywhere(0..20).await);
     far.cut_off(LAST);
-    let healed_at = Instant::now() + CUT;
+    let healed_at = Instant::now() + cut;
     let mut changes = Vec::new();
     for id in &ids {
         changes.push(operator.begin_purge(std::slice::from_ref(id)).await);
@@ -140,6 +141,10 @@ async fn timed_a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_not
     tokio::time::sleep_until(healed_at).await;
     eventually("it is given up", || async {
         operator.nodes().await.iter().any(|node| node.node == LAST_NAME && node.state == "lost")
+    })
+    .await;
+    eventually("its session has ended", || async {
+        far.fleet.metric_of(LAST, "wcdn_events_session", "").await < 1.0
     })
     .await;
     let (status, cache) = get(&far, LAST, &ids[0]).await;

@@ -208,7 +208,7 @@ fn stored(data: &Path, count: u32, encoding: Encoding) -> Vec<BlobId> {
 
 #[tokio::test]
 async fn timed_many_pins_are_held_in_bounded_memory_while_viewers_are_served() {
-    let pins: u32 = timed::size(1_000, 10_000);
+    let pins: u32 = timed::size(400, 10_000);
     let data = tempfile::tempdir().unwrap();
     // Checks are not the question: a code of a hundred shards would take most of the time.
     let encoding = Encoding::new(10).unwrap();

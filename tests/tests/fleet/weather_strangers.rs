@@ -6,7 +6,10 @@ use bytes::Bytes;
 use http::StatusCode;
 use prometheus_client::registry::Registry;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
-use tokio::{net::UdpSocket, time::Instant};
+use tokio::{
+    net::UdpSocket,
+    time::{Instant, interval},
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_dev::GossipPlace;
 use wcdn_gossip::{
@@ -141,7 +144,8 @@ async fn datagrams_of_strangers_and_datagrams_of_old_change_nothing() {
             let label = format!("reason=\"{reason}\"");
             let counted = fleet.metric_of(edge, name, &label).await;
             eventually("strangers are counted", || {
-                let kinds = inventions(&recorded, &mut rng);
+                // Reading the metrics costs much more than a datagram, so each round sends enough to reach the count.
+                let kinds: Vec<_> = (0..20).flat_map(|_| inventions(&recorded, &mut rng)).collect();
                 let (stranger, to, label) = (&stranger, &far.sockets, &label);
                 async move {
                     for (_, datagram) in kinds.iter().filter(|(kind, _)| *kind == reason) {
@@ -228,7 +232,9 @@ async fn who_stole_the_clusters_key_cannot_make_anything_true() {
 
     // For longer than the lease it goes on, and so do purges.
     let end = Instant::now() + Duration::from_secs(2 * LEASE);
+    let mut rounds = interval(Duration::from_millis(400));
     while Instant::now() < end {
+        rounds.tick().await;
         rogue.publish(Position { epoch, seq: seq + 1 }, forged());
         assert_held(&fleet, &ids[1..]).await;
         assert_purges(&fleet, &ids[0]).await;

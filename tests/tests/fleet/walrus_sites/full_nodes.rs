@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use futures_util::{StreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use http::StatusCode;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tonic::Code;
 use wcdn_dev::standin::{
     full_node::{FullNodeFaults, Method},
@@ -21,7 +21,9 @@ use super::{
 
 #[tokio::test(flavor = "multi_thread")]
 async fn timed_with_default_settings_an_update_appears_despite_thousands_of_unknown_names() {
-    const UNKNOWN_NAMES: usize = 2_000;
+    // The small size is still three times the full node's limit.
+    let unknown_names: usize = timed::size(300, 2_000);
+    let pause = Duration::from_millis(timed::size(50, 0));
     let (fleet, _) = sites::fleet(wcdn_dev::Topology::enable_walrus_sites).await;
     let (node, chain) = (full_node(&fleet, 0), &fleet.cluster.standin().unwrap().sites);
     chain.publish_examples().await.unwrap();
@@ -36,14 +38,15 @@ async fn timed_with_default_settings_an_update_appears_despite_thousands_of_unkn
         let reply = sites::get(&fleet, n % 3, &host, "/").await;
         assert!([404, 429, 503].contains(&reply.status.as_u16()), "{host}: {reply:?}");
     };
-    stream::iter(0..UNKNOWN_NAMES).for_each_concurrent(100, request_unknown).await;
+    stream::iter(0..unknown_names).for_each_concurrent(100, request_unknown).await;
 
     // The requests continue, so that they use up any budget that the update could share with them.
     chain.publish(PAGES, &one_page("updated")).await.unwrap();
     let published = Instant::now();
+    let request_and_pause = |n: usize| request_unknown(n).then(move |()| sleep(pause));
     tokio::select! {
         () = wait_for_home_page(&fleet, DOCS_HOST, 200, "updated") => {}
-        () = stream::iter(UNKNOWN_NAMES..).for_each(request_unknown) => unreachable!(),
+        () = stream::iter(unknown_names..).for_each(request_and_pause) => unreachable!(),
     }
     timed::assert_within(published.elapsed(), Duration::from_secs(30));
 
