@@ -44,9 +44,22 @@ impl Far {
         per_region: u16,
         change: impl FnOnce(&mut Topology),
     ) -> Self {
+        Box::pin(Self::in_regions(REGIONS.len(), weather, per_region, change)).await
+    }
+
+    /// Starts a system like [`Self::start`], with edges in only the first `regions` regions.
+    ///
+    /// # Panics
+    /// If it does not start.
+    pub async fn in_regions(
+        regions: usize,
+        weather: Weather,
+        per_region: u16,
+        change: impl FnOnce(&mut Topology),
+    ) -> Self {
         let wan = Wan::new(weather, 7);
         let (mut places, mut sockets, mut ways) = (Vec::new(), Vec::new(), Vec::new());
-        let edges = (0..REGIONS.len()).flat_map(|region| (0..per_region).map(move |_| region));
+        let edges = (0..regions).flat_map(|region| (0..per_region).map(move |_| region));
         for region in std::iter::once(0).chain(edges) {
             let (_, socket, advertise) = wan.join(region).await.expect("a place");
             sockets.push(socket.local_addr().expect("it is bound"));
@@ -58,6 +71,7 @@ impl Far {
         let addresses: Vec<_> = ways.iter().map(Relay::address).collect();
         let fleet = Fleet::among(places, |topology| {
             topology.control_plane = true;
+            topology.regions = regions;
             topology.edges_per_region = per_region;
             // Edges are ready before their ways lead anywhere.
             topology.edge.control.start_grace = wcdn_proto::Span::millis(100);

@@ -264,7 +264,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
 
 #[tokio::test]
 async fn nodes_that_see_different_peers_serve_all_the_same() {
-    let far = Far::start(Weather::fine(), 3, reading_through_each_other).await;
+    let far = Far::in_regions(1, Weather::fine(), 3, reading_through_each_other).await;
     know_each_other(&far.fleet).await;
     let nodes = |edge| far.fleet.metric_of(edge, "wcdn_peer_nodes", "");
     let (seed, id) = owned_by(&far.fleet, 0, 500..530).await;

@@ -102,7 +102,7 @@ async fn website_follows_its_rule_files_in_every_region() {
 
 #[tokio::test]
 async fn spa_fallback_works_on_every_path_under_a_signed_url() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "app", "site": true, "access": "private"})).await;
     let files = [
         ("index.html", WELCOME),

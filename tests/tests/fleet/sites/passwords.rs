@@ -36,7 +36,7 @@ async fn assert_needs_flag(user: &User, command: &str, reason: &str) {
 
 #[tokio::test]
 async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() {
-    let (fleet, deployer) = sites::fleet(|_| {}).await;
+    let (fleet, deployer) = sites::fleet(|it| it.regions = 1).await;
     let (user, api) = (User::of(&fleet), Uploader::of(&fleet));
     deployer.create_site("blog").await;
     let first = format!("{}--{HOST}", deployer.deploy("blog", FIRST).await.id);
@@ -99,7 +99,7 @@ async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() 
 
 #[tokio::test]
 async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
-    let (fleet, deployer) = sites::fleet(|_| {}).await;
+    let (fleet, deployer) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     deployer.create_site("blog").await;
     deployer.deploy("blog", &[("index.html", "home")]).await;

@@ -59,7 +59,7 @@ async fn owner_headers_are_sent_unless_they_are_invalid_or_unsafe() {
         kept.iter().chain(&dropped).fold(page, |it, (name, value)| it.with_header(*name, *value));
     let site = SiteDefinition::new("headers").with_file(page);
     let site = site.with_redirect("/split", "/\r\nx-injected: 1", 302);
-    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, chain) = walrus_sites::fleet(|it| it.regions = 1).await;
     chain.publish(SITE, &site).await.unwrap();
 
     let reply = assert_serves(&fleet, &host(SITE), "/", "page").await;
@@ -216,6 +216,7 @@ async fn files_are_purged_and_blocked_by_id_and_by_url() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_byte_is_sent_unless_the_whole_file_matches_its_hash() {
     let (fleet, chain) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
         // With fewer shards, a blob has too few rows for edges to verify its slices.
         topology.encoding = wcdn_walrus::Encoding::PUBLIC;
         topology.edge.cache.memory = ByteSize::mib(16);

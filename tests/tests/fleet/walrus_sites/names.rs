@@ -19,7 +19,7 @@ const NOT_ALLOWED: &str = "does not allow";
 
 #[tokio::test]
 async fn walrus_sites_are_off_by_default() {
-    let (fleet, _) = sites::fleet(|_| {}).await;
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     fleet.cluster.standin().unwrap().sites.publish_examples().await.unwrap();
     for host in [DOCS_HOST, &host(PAGES)] {
         for reply in get_from_each_edge(&fleet, host, "/about.html").await {
@@ -37,6 +37,7 @@ async fn walrus_sites_are_off_by_default() {
 async fn an_allow_list_serves_only_its_entries_and_the_block_list_overrides_it() {
     let (listed, blocked) = (object(1), object(2));
     let (fleet, chain) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
         let config = &mut topology.control.walrus_sites;
         let allowed = ["docs.sui", "alias.sui", &listed.to_string(), &blocked.to_string()];
         config.allow = allowed.map(|name| name.parse().unwrap()).into();

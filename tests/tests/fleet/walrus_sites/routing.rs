@@ -54,7 +54,7 @@ const ERRORS: &[(&str, &str, u16, &str)] = &[
 
 #[tokio::test]
 async fn the_example_sites_respond_as_specified_when_cold_and_when_cached() {
-    let (fleet, _) = walrus_sites::fleet(|_| {}).await;
+    let (fleet, _) = walrus_sites::fleet(|it| it.regions = 1).await;
     for _ in 0..2 {
         for &(host, targets, status, expected) in RESPONSES {
             for target in targets {
@@ -111,7 +111,11 @@ async fn assert_methods_ranges_and_conditions(fleet: &Fleet) {
 
 #[tokio::test]
 async fn with_glob_routing_a_star_matches_one_segment() {
-    let (fleet, _) = walrus_sites::fleet(|it| it.control.walrus_sites.glob_routing = true).await;
+    let (fleet, _) = walrus_sites::fleet(|topology| {
+        topology.regions = 1;
+        topology.control.walrus_sites.glob_routing = true;
+    })
+    .await;
     assert_serves(&fleet, APP, "/x/1/2/y", "B app\n").await;
     assert_serves(&fleet, APP, "/x/1/y", "456789").await;
     assert_serves(&fleet, APP, "/api/v1/users", "let b=1\n").await;

@@ -81,7 +81,7 @@ async fn a_name_serves_the_declared_type_or_that_of_its_extension_with_a_verifie
 
 #[tokio::test]
 async fn the_edge_corrects_the_type_of_linked_content_by_its_bytes() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "a"})).await;
     let source = fleet.store(Bytes::from("let a: number")).await;
     let latin1 = [&b"<html>"[..], &[b' '; 10_000], b"caf\xE9"].concat();

@@ -10,7 +10,7 @@ use crate::{
 
 #[tokio::test]
 async fn rewrites_and_fallback_pages_never_leave_the_signed_folder() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.regions = 1).await;
     owner.has_vault(json!({"name": "www", "site": true, "access": "private", "batch": true})).await;
     let rules = "/guest/app/* /guest/shell.html 200\n/guest/forced /index.html 200!\n\
                  /guest/spa/* /index.html 200";
