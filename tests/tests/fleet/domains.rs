@@ -218,8 +218,10 @@ async fn pebble_issues_certificates_through_any_edge_despite_failures() {
 async fn only_a_txt_record_gives_a_host_name_to_a_tenant() {
     const HOST: &str = "www.customer.test";
     let (dns, files) = (NameServer::start().await, tempfile::tempdir().unwrap());
+    let database = wcdn_tests::database::migrated_postgres().await;
     let (fleet, deployer, _certificate) = start(&dns, |topology| {
         topology.control_planes = 2;
+        topology.control.store.url = Some(database.parse().unwrap());
         topology.control.sites.max_domains = 1;
     })
     .await;

@@ -245,9 +245,11 @@ async fn pages_may_send_a_key_only_where_it_counts_for_something() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_that_is_ended_is_ended_at_every_edge_and_every_control_plane() {
+    let database = wcdn_tests::database::migrated_postgres().await;
     let fleet = Fleet::with(|topology| {
         by_key(topology);
         topology.control_planes = 2;
+        topology.control.store.url = Some(database.parse().unwrap());
         // Nodes that share a machine with whoever compiles may be late.
         topology.control.receipts.lease = Span::secs(30);
         topology.control.receipts.lost_after = Span::secs(60);

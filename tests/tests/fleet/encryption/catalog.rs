@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use wcdn_control_plane::config::{OriginConfig, PublisherDialect};
 use wcdn_dev::{Topology, ports, skip_epochs::EpochSkipper};
-use wcdn_postgres::Postgres;
-use wcdn_tests::{Fleet, eventually, uploader};
+use wcdn_tests::{Fleet, database::migrated_postgres, eventually, uploader};
 use wcdn_walrus::BaseUrl;
 
 use super::{
@@ -36,14 +35,9 @@ struct Provider {
 on_both_databases!(a_vault_moves_to_another_deployment_without_a_purchase);
 
 async fn a_vault_moves_to_another_deployment_without_a_purchase(database: Database) {
-    let mut postgres = None;
-    if database == Database::Postgres {
-        let server = postgres.insert(Postgres::temporary().await.unwrap());
-        server.listen(&[("fsync", "off")]).await.unwrap();
-    }
+    let url = if database == Database::Postgres { Some(migrated_postgres().await) } else { None };
     let mut old = Box::pin(Provider::start(|topology| {
-        topology.control.store.url =
-            postgres.as_ref().map(|it| it.url("postgres").parse().unwrap());
+        topology.control.store.url = url.map(|url| url.parse().unwrap());
     }))
     .await;
     let mut new = Box::pin(Provider::start(|topology| share_walrus(topology, &old.fleet))).await;

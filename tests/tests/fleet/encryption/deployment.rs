@@ -18,6 +18,7 @@ use wcdn_postgres::Postgres;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{
     client::{Client, Reply},
+    database::migrated_postgres,
     eventually,
     operator::Operator,
     program::program,
@@ -72,6 +73,15 @@ impl Deployment {
             Self { operator, ann, viewer, control_plane, edge, cluster, postgres, data };
         deployment.settle().await;
         deployment
+    }
+
+    /// Like [`Self::start`], but uses the shared PostgreSQL server, which [`Self::dump`] and [`Self::search`] cannot read.
+    pub(super) async fn start_on_shared_server(database: Database) -> Self {
+        let url =
+            if database == Database::Postgres { Some(migrated_postgres().await) } else { None };
+        let url = url.map(|url| url.parse().unwrap());
+        // With `Sqlite`, no server is started. A URL takes precedence over the SQLite file.
+        Box::pin(Self::start(Database::Sqlite, |config| config.store.url = url)).await
     }
 
     pub(super) async fn tenant(&self, name: &str) -> Account {
@@ -163,7 +173,8 @@ impl Deployment {
     pub(super) async fn search(&self, place: &str, string: &str) -> String {
         let hex: String = string.bytes().map(|byte| format!("{byte:02x}")).collect();
         let mut grep = Command::new("grep");
-        grep.args(["-RlaF", "-D", "skip", "-e", string, "-e", &hex, place]);
+        // Without -z, grep buffers the unused part of a disk cache as one long line.
+        grep.args(["-RlazF", "-D", "skip", "-e", string, "-e", &hex, place]);
         // The exit status is ignored, because files can disappear during the search.
         let output = grep.current_dir(&self.data).env("LC_ALL", "C").output().await.unwrap();
         String::from_utf8(output.stdout).unwrap()

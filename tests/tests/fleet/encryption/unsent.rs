@@ -22,7 +22,7 @@ use crate::support::{
 on_both_databases!(unsent_versions_reach_walrus_only_as_ciphertext);
 
 async fn unsent_versions_reach_walrus_only_as_ciphertext(database: Database) {
-    let net = Box::new(Box::pin(Deployment::start(database, |_| {})).await);
+    let net = Box::new(Box::pin(Deployment::start_on_shared_server(database)).await);
     let ann = &net.ann;
     ann.rest.has_vault(json!({"name": "waiting", "batch": true, "batchDelay": 3_600})).await;
     ann.rest.has_vault(json!({"name": "planned", "batch": true})).await;

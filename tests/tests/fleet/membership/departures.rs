@@ -7,6 +7,7 @@ use wcdn_proto::{Span, pb::admin::v1::NodeState};
 use wcdn_tests::{
     Fleet,
     client::Reply,
+    database::migrated_postgres,
     eventually,
     operator::{Operator, line},
     program::EdgeProcess,
@@ -21,9 +22,11 @@ const EXTRA: &str = "extra";
 
 async fn start(control_planes: u16, drain_delay: Span) -> (Fleet, EdgeProcess, TempDir) {
     let data = tempfile::tempdir().unwrap();
+    let database = if control_planes > 1 { Some(migrated_postgres().await) } else { None };
     let fleet = Fleet::with(|topology| {
         topology.control_plane = true;
         topology.control_planes = control_planes;
+        topology.control.store.url = database.map(|url| url.parse().unwrap());
         topology.use_production_liveness();
         topology.data = Some(data.path().to_owned());
     })
