@@ -1,6 +1,6 @@
 //! The CLI's grammar, its released spellings and `wcdn.toml`, against a real control plane.
 
-use std::{env, fs, process::Stdio};
+use std::{env, fs, path::Path, process::Stdio};
 
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -12,10 +12,20 @@ async fn run_json(user: &User, line: &str) -> Value {
     serde_json::from_str(&user.succeed(&format!("{line} --json")).await.0).unwrap()
 }
 
+/// Returns the directory of the Python interpreter. The `python3` on the path may be a version manager's shim, which
+/// takes much longer to start.
+async fn python_directory() -> String {
+    let mut python = Command::new("python3");
+    let output = python.args(["-c", "import sys; print(sys.executable)"]).output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let interpreter = String::from_utf8(output.stdout).unwrap();
+    Path::new(interpreter.trim()).parent().unwrap().display().to_string()
+}
+
 /// Runs `bash` as the user, with `wcdn` on its path, and returns its standard error.
 async fn bash(fleet: &Fleet, user: &User, args: &[&str]) -> String {
-    let path =
-        format!("{}:{}", program("wcdn").parent().unwrap().display(), env::var("PATH").unwrap());
+    let programs = program("wcdn").parent().unwrap().display().to_string();
+    let path = [programs, python_directory().await, env::var("PATH").unwrap()].join(":");
     let mut command = Command::new("bash");
     command.args(args).current_dir(&user.home).stdin(Stdio::null()).env_clear();
     command.env("PATH", path).env("HOME", user.home.path()).env("WCDN_API_KEY", &user.key);
