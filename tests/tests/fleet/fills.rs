@@ -172,7 +172,8 @@ async fn a_client_that_asks_for_much_and_leaves_does_not_empty_the_cache() {
 #[tokio::test]
 async fn a_client_that_reads_a_little_of_many_blobs_does_not_empty_the_cache() {
     let fleet = Fleet::single(|topology| {
-        topology.encoding = Encoding::PUBLIC;
+        // Enough rows to verify single slices.
+        topology.encoding = Encoding::new(200).unwrap();
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
