@@ -29,12 +29,21 @@ async fn outcomes(fleet: &Fleet) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_hundred_viewers_at_nine_nodes_cost_three_fetches() {
+async fn forty_five_viewers_at_nine_nodes_cost_three_fetches() {
+    Box::pin(assert_three_fetches(45)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_three_hundred_viewers_at_nine_nodes_cost_three_fetches() {
+    Box::pin(assert_three_fetches(300)).await;
+}
+
+async fn assert_three_fetches(viewer_count: usize) {
     let fleet = peered(|_| {}).await;
     for (seed, length) in [(1, 1_100_000), (2, 50_000)] {
         let id = fleet.store(bytes(seed, length)).await;
         fleet.fault_all(json!({"latency_ms": 300})).await;
-        let viewers = (0..300).map(|n| get(&fleet, n % 9, &id, seed, length));
+        let viewers = (0..viewer_count).map(|n| get(&fleet, n % 9, &id, seed, length));
         join_all(viewers).await;
         fleet.fault_all(json!({})).await;
         let fetches = fleet.fetches(&id).await;

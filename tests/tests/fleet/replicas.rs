@@ -97,6 +97,16 @@ async fn eventually_writes(fleet: &Fleet) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn purges_through_two_hold_when_one_is_killed_among_them() {
+    Box::pin(kill_one_during_purges(16)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_hundreds_of_purges_through_two_hold_when_one_is_killed_among_them() {
+    Box::pin(kill_one_during_purges(100)).await;
+}
+
+/// Waits for at least `purges` acknowledgements before the kill, during the outage and after the restart.
+async fn kill_one_during_purges(purges: usize) {
     let mut topology = Topology::for_tests();
     replicas(&mut topology);
     // The database never fails here, so short timeouts could only fail a slow query.
@@ -131,12 +141,12 @@ async fn purges_through_two_hold_when_one_is_killed_among_them() {
         [one, two].map(|control_plane| Caller::new(control_plane.grpc, &control_plane.key));
     let storms = [Storm::begin(&callers[0], &ids[..10]), Storm::begin(&callers[1], &ids[10..])];
     for storm in &storms {
-        storm.goes_on(100).await;
+        storm.goes_on(purges).await;
     }
     kill(&one.run).await;
-    storms[1].goes_on(100).await;
+    storms[1].goes_on(purges).await;
     let _one = again(&one.run, &format!("http://{}", one.admin)).await;
-    storms[0].goes_on(100).await;
+    storms[0].goes_on(purges).await;
     let mut changes = Vec::new();
     for storm in storms {
         changes.extend(storm.end().await);

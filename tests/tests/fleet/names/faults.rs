@@ -54,12 +54,20 @@ async fn names_resolve_without_a_control_plane_even_after_a_restart() {
     }
 }
 
-/// How often the name moves, and how many callers move it at once.
-const MOVES: usize = 1_000;
+/// Number of callers that move the name at once.
 const CALLERS: usize = 16;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_last() {
+async fn a_name_that_moves_a_hundred_times_ends_everywhere_where_it_was_moved_last() {
+    Box::pin(move_a_name(100)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_last() {
+    Box::pin(move_a_name(1_000)).await;
+}
+
+async fn move_a_name(times: usize) {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     owner.has_vault(json!({"name": "notes"})).await;
     for content in ["one", "two"] {
@@ -74,8 +82,8 @@ async fn a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_l
     };
     let is_over = Cell::new(false);
     let moving = async {
-        let moves = stream::iter((0..MOVES).map(|n| use_version(n % 2 + 1)));
-        assert_eq!(moves.buffer_unordered(CALLERS).count().await, MOVES);
+        let moves = stream::iter((0..times).map(|n| use_version(n % 2 + 1)));
+        assert_eq!(moves.buffer_unordered(CALLERS).count().await, times);
         is_over.set(true);
     };
     let watching = async {

@@ -110,12 +110,23 @@ async fn a_master_of_a_cluster_that_fails_under_load_is_replaced_unseen() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slots_that_move_between_masters_under_load_are_followed() {
+    Box::pin(reshard_under_load(500, 150)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_two_thousand_slots_that_move_between_masters_under_load_are_followed() {
+    Box::pin(reshard_under_load(2_000, 50)).await;
+}
+
+/// Moves `slots` slots, and then waits for `responses` more responses. With fewer slots, it takes more requests to reach
+/// one that has moved.
+async fn reshard_under_load(slots: usize, responses: u64) {
     let cluster = RedisCluster::start().await;
     let (fleet, load) = before_cluster(&cluster).await;
     load.serves(30).await;
     let masters = cluster.masters();
-    cluster.reshard(masters[0], masters[1], 2_000).await;
-    load.serves(50).await;
+    cluster.reshard(masters[0], masters[1], slots).await;
+    load.serves(responses).await;
     load.end().await;
     eventually("all of it is used", || async { fleet.metric(AVAILABLE, "").await == 1.0 }).await;
 }
