@@ -43,6 +43,15 @@ enum State {
 
 #[tokio::test]
 async fn every_url_follows_the_same_http_rules_in_every_state() {
+    Box::pin(check_every_state(4)).await;
+}
+
+#[tokio::test]
+async fn extended_every_url_passes_every_http_case_in_every_state() {
+    Box::pin(check_every_state(1)).await;
+}
+
+async fn check_every_state(stride: usize) {
     let disk = tempfile::tempdir().unwrap();
     let network = Network::start(|topology| {
         walrus_sites::configure(topology);
@@ -50,7 +59,8 @@ async fn every_url_follows_the_same_http_rules_in_every_state() {
         topology.ipfs = true;
     })
     .await;
-    let mut matrix = Matrix { network, resources: Vec::new(), failures: Failures::default() };
+    let mut matrix =
+        Matrix { network, resources: Vec::new(), stride, failures: Failures::default() };
 
     matrix.network.set_publisher_down(true).await;
     matrix.add_rows(true).await;
@@ -84,7 +94,7 @@ async fn warm_files_and_files_from_another_region_follow_the_same_http_rules() {
     })
     .await;
     let resources = join_all(WARM_ROWS.map(|row| Box::pin(Resource::create(&network, row)))).await;
-    let mut matrix = Matrix { network, resources, failures: Failures::default() };
+    let mut matrix = Matrix { network, resources, stride: 1, failures: Failures::default() };
     matrix.wait_for_certification().await;
 
     matrix.keep_warm_in("eu-west").await;
@@ -101,6 +111,8 @@ async fn warm_files_and_files_from_another_region_follow_the_same_http_rules() {
 struct Matrix {
     network: Network,
     resources: Vec<Resource>,
+    /// Number of consecutive cases that are divided among the rows. With 1, every row gets every case.
+    stride: usize,
     failures: Failures,
 }
 
@@ -129,9 +141,9 @@ impl Matrix {
     }
 
     async fn run_cold(&mut self, state: State) {
-        for case in CASES {
+        for group in CASES.chunks(self.stride) {
             self.network.purge_all().await;
-            for resource in &self.resources {
+            for (resource, case) in self.resources.iter().zip(group.iter().cycle()) {
                 self.failures.check(&self.network, state, resource, case).await;
             }
         }
@@ -166,7 +178,8 @@ impl Matrix {
 
     async fn run_in_memory(&mut self, state: State) {
         let http2 = Client::http2();
-        for resource in &self.resources {
+        let stride = self.stride;
+        for (index, resource) in self.resources.iter().enumerate() {
             let network = &self.network;
             let row = resource.row;
             eventually(&format!("{row:?} is {state:?}"), async || {
@@ -178,13 +191,13 @@ impl Matrix {
             .await;
             // Most header cases transfer the whole file.
             let header_cases = if row.has(Property::Sliced) { &[] } else { HEADER_CASES };
-            for case in CASES.iter().chain(header_cases) {
+            for case in CASES.iter().chain(header_cases).skip(index % stride).step_by(stride) {
                 self.failures.check(network, state, resource, case).await;
             }
             // HTTP/2 builds its headers and splits its bodies differently.
             if resource.url.host == CDN_HOST {
                 self.network.http2 = Some(http2.clone());
-                for case in CASES {
+                for case in CASES.iter().skip(index % stride).step_by(stride) {
                     self.failures.check(&self.network, state, resource, case).await;
                 }
                 self.network.http2 = None;
@@ -193,31 +206,33 @@ impl Matrix {
     }
 
     async fn run_on_disk(&mut self, state: State, cases: &[Case], directory: &Path) {
-        for case in cases {
+        for group in cases.chunks(self.stride) {
             // A disk hit can move the file to memory.
             self.restart_with_disk(directory).await;
-            self.check_without_origins(state, case).await;
+            self.check_without_origins(state, group).await;
         }
     }
 
     async fn run_in_other_region(&mut self) {
-        for case in CASES {
+        for group in CASES.chunks(self.stride) {
             // A purge would also invalidate the other region's copy, so the edge restarts without a disk.
             let fleet = &mut self.network.fleet;
             Box::pin(fleet.restart_edge(0, disable_disk)).await;
             self.network.barrier().await;
-            self.check_without_origins(State::InOtherRegion, case).await;
+            self.check_without_origins(State::InOtherRegion, group).await;
         }
     }
 
-    /// Sends a case for every row, and checks that the edge has read nothing from an origin since it started.
-    async fn check_without_origins(&mut self, state: State, case: &Case) {
-        for resource in &self.resources {
+    /// Sends one case of a group for every row, and checks that the edge has read nothing from an origin since it started.
+    async fn check_without_origins(&mut self, state: State, group: &[Case]) {
+        for (resource, case) in self.resources.iter().zip(group.iter().cycle()) {
             self.failures.check(&self.network, state, resource, case).await;
         }
         let fetched = self.network.fleet.metric("wcdn_origin_bytes_total", "").await;
         if fetched > 0.0 {
-            self.failures.add(format!("{state:?}: origins sent {fetched} bytes"), case);
+            for case in group {
+                self.failures.add(format!("{state:?}: origins sent {fetched} bytes"), case);
+            }
         }
     }
 
