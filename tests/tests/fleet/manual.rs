@@ -197,7 +197,7 @@ pages! {
     key_rotation: "docs/operations/key-rotation.md",
     website_vaults: "docs/reference/websites.md",
     signed_url_format: "docs/reference/http.md",
-    fault_injection: "docs/internals/fault-injection.md",
-    process_failures: "docs/internals/process-failures.md",
+    extended_fault_injection: "docs/internals/fault-injection.md",
+    extended_process_failures: "docs/internals/process-failures.md",
     tusky: "docs/internals/tusky.md",
 }
