@@ -1,7 +1,7 @@
 //! Lists of metrics and dashboards are those of what programs tell.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -110,16 +110,22 @@ fn metric_lists_match_the_registered_metrics() {
     }
     assert!(missing.is_empty(), "registered, and in no list of deploy/monitoring: {missing:?}");
 
+    // Searching all sources for each name is slow. Only a text that contains a quote needs that search.
+    let between_quotes: HashSet<&str> = texts.split('"').collect();
+    let is_quoted = |text: &str| {
+        between_quotes.contains(text)
+            || (text.contains('"') && texts.contains(&format!("\"{text}\"")))
+    };
     for (name, family) in lists.iter().flat_map(|list| &list.0) {
         let plain = name.trim_end_matches("_total");
         let begins = REGISTERED.iter().flat_map(|(_, begins)| *begins);
         let is_there = begins.filter_map(|begin| plain.strip_prefix(*begin)).any(|own| {
             let names = [own, own.trim_end_matches("_seconds")];
-            names.iter().any(|name| texts.contains(&format!("\"{name}\"")))
+            names.into_iter().any(is_quoted)
         });
         assert!(is_there, "{name} is in a list of deploy/monitoring, and registered nowhere");
         // The library puts a full stop behind it.
         let help = family.help.strip_suffix('.').unwrap_or(&family.help);
-        assert!(texts.contains(&format!("\"{help}\"")), "nobody says of {name}: {help}");
+        assert!(is_quoted(help), "nobody says of {name}: {help}");
     }
 }

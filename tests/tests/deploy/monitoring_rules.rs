@@ -52,7 +52,8 @@ fn promtool_finds_nothing_wrong() {
 #[test]
 fn alerts_fire_when_they_should() {
     let situations = situations();
-    assert_eq!(wrong(promtool(&["test", "rules"]).args(&situations)), "");
+    // The process is short-lived, so frequent garbage collection only costs CPU time.
+    assert_eq!(wrong(promtool(&["test", "rules"]).env("GOGC", "400").args(&situations)), "");
     let expected: String =
         situations.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
     let rules = texts("rules");

@@ -4,17 +4,18 @@ evaluation_interval: 1m
 
 tests:
   # 100 requests a second: 5 fail in us-west, 1 in us-east, 0.4 in eu-west, 0.05 in asia-pacific.
+  # The rates are constant, so a longer run would give the same burn rates, at a cost that grows quadratically.
   - name: regions fail by more, and by less
     interval: 1m
     input_series:
-      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="memory",status="2xx"}', values: "0+5700x1500"}
-      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="edge",status="5xx"}', values: "0+300x1500"}
-      - {series: 'wcdn_requests_total{region="us-east",node="us-east-1",source="memory",status="2xx"}', values: "0+5940x1500"}
-      - {series: 'wcdn_requests_total{region="us-east",node="us-east-1",source="edge",status="5xx"}', values: "0+60x1500"}
-      - {series: 'wcdn_requests_total{region="eu-west",node="eu-west-1",source="memory",status="2xx"}', values: "0+5976x1500"}
-      - {series: 'wcdn_requests_total{region="eu-west",node="eu-west-1",source="edge",status="5xx"}', values: "0+24x1500"}
-      - {series: 'wcdn_requests_total{region="asia-pacific",node="asia-pacific-1",source="memory",status="2xx"}', values: "0+5997x1500"}
-      - {series: 'wcdn_requests_total{region="asia-pacific",node="asia-pacific-1",source="edge",status="5xx"}', values: "0+3x1500"}
+      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="memory",status="2xx"}', values: "0+5700x400"}
+      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="edge",status="5xx"}', values: "0+300x400"}
+      - {series: 'wcdn_requests_total{region="us-east",node="us-east-1",source="memory",status="2xx"}', values: "0+5940x400"}
+      - {series: 'wcdn_requests_total{region="us-east",node="us-east-1",source="edge",status="5xx"}', values: "0+60x400"}
+      - {series: 'wcdn_requests_total{region="eu-west",node="eu-west-1",source="memory",status="2xx"}', values: "0+5976x400"}
+      - {series: 'wcdn_requests_total{region="eu-west",node="eu-west-1",source="edge",status="5xx"}', values: "0+24x400"}
+      - {series: 'wcdn_requests_total{region="asia-pacific",node="asia-pacific-1",source="memory",status="2xx"}', values: "0+5997x400"}
+      - {series: 'wcdn_requests_total{region="asia-pacific",node="asia-pacific-1",source="edge",status="5xx"}', values: "0+3x400"}
     promql_expr_test:
       - expr: round(region:wcdn_slo_burn:rate1h{slo="availability"}, 0.01)
         eval_time: 90m
@@ -24,7 +25,7 @@ tests:
           - {labels: '{region="eu-west",slo="availability"}', value: 4}
           - {labels: '{region="asia-pacific",slo="availability"}', value: 0.5}
       - expr: count by (alertname, region) (ALERTS{alertstate="firing"})
-        eval_time: 1440m
+        eval_time: 400m
         exp_samples:
           - {labels: '{alertname="WcdnBudgetBurnsFast",region="us-west"}', value: 1}
           - {labels: '{alertname="WcdnBudgetBurnsSlowly",region="us-west"}', value: 1}

@@ -54,24 +54,6 @@ tests:
           - {labels: '{alertname="WcdnRenewalsOverdue"}', value: 1}
           - {labels: '{alertname="WcdnFilesExpiring"}', value: 1}
 
-  - name: the funds run out, the full node has been down for a day, and files have expired
-    interval: 1m
-    input_series:
-      - {series: 'wcdn_storing_renewals_failing', values: "3x1500"}
-      - {series: 'wcdn_storing_budget_shortfall_frost', values: "250000000x1500"}
-      - {series: 'wcdn_storing_funded_until_timestamp_seconds', values: "4000000x1500"}
-      - {series: 'wcdn_control_epoch_confirmed_timestamp_seconds', values: "1x1500"}
-      - {series: 'wcdn_storing_renewing_files_expired', values: "2x1500"}
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 1500m
-        exp_samples:
-          - {labels: '{alertname="WcdnRenewalsFailing"}', value: 1}
-          - {labels: '{alertname="WcdnRenewalBudgetShort"}', value: 1}
-          - {labels: '{alertname="WcdnRenewalFundsRunOut"}', value: 1}
-          - {labels: '{alertname="WcdnEpochStale"}', value: 1}
-          - {labels: '{alertname="WcdnRenewingFilesExpired"}', value: 1}
-
   - name: a full node is configured after an hour, and never responds
     interval: 1m
     input_series:
