@@ -27,6 +27,9 @@ use crate::{
 /// The versions that the chart is for.
 pub const MAJORS: [u8; 2] = [3, 4];
 
+/// The Kubernetes versions that the chart supports, oldest first.
+pub const KUBERNETES: [&str; 8] = ["1.30", "1.31", "1.32", "1.33", "1.34", "1.35", "1.36", "1.37"];
+
 /// What linters must not mind, and why.
 const MINDED_BY_NOBODY: [&str; 7] = [
     // The namespace is that of the release.
@@ -99,7 +102,10 @@ pub fn value_sets() -> Vec<PathBuf> {
 
 /// Helm of this version.
 pub fn helm(major: u8) -> Command {
-    Command::new(tool(&format!("helm{major}/bin/helm")))
+    let mut helm = Command::new(tool(&format!("helm{major}/bin/helm")));
+    // The process is short-lived, so frequent garbage collection only costs CPU time.
+    helm.env("GOGC", "400");
+    helm
 }
 
 /// What Helm says of values, as `--set` and `--values` have them; nothing if all is well.
@@ -186,13 +192,13 @@ fn manifests(what: &str, folder: &Path) -> Command {
     python
 }
 
-/// What Kubernetes would refuse of these releases, from the oldest version that the chart is for to the newest.
+/// Returns the schema violations in these releases for the given Kubernetes versions, one per line.
 ///
 /// # Panics
 /// When its schemas are not installed.
-pub fn refused_by_kubernetes(releases: &[Release]) -> String {
+pub fn refused_by_kubernetes(releases: &[Release], versions: &[&str]) -> String {
     let folder = laid_out(releases.iter().map(|release| release.text.as_str()));
-    let output = manifests("check", folder.path()).output().expect("it runs");
+    let output = manifests("check", folder.path()).args(versions).output().expect("it runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("it is text")
 }

@@ -1,8 +1,7 @@
 """Manifests of Kubernetes, as others read them.
 
-manifests.py read FOLDER      prints those of all its files as a list of JSON
-manifests.py check FOLDER     tells, a line each, what Kubernetes would refuse, by the schemas of all versions that a chart
-                              may meet
+manifests.py read FOLDER              prints those of all its files as a list of JSON
+manifests.py check FOLDER VERSION...  prints each violation of the schemas of these Kubernetes versions
 """
 
 import functools
@@ -11,8 +10,6 @@ import pathlib
 import sys
 
 import yaml
-
-VERSIONS = ["1.30", "1.31", "1.32", "1.33", "1.34", "1.35", "1.36", "1.37"]
 
 # What others add to Kubernetes, and has schemas elsewhere.
 OTHERS = ["cert-manager.io/v1", "gateway.networking.k8s.io/v1", "monitoring.coreos.com/v1"]
@@ -33,9 +30,9 @@ def read(folder):
         yield from filter(None, yaml.load_all(path.read_text("utf-8"), yaml.CSafeLoader))
 
 
-def check(manifest):
+def check(manifest, versions):
     schemas = load_schemas()
-    for version in VERSIONS:
+    for version in versions:
         try:
             schemas.validate(manifest, version, strict=True)
         except schemas.ValidationError as error:
@@ -44,15 +41,17 @@ def check(manifest):
             yield error.message
 
 
-def main(what, folder):
+def main(what, folder, *versions):
     if what == "read":
         json.dump(list(read(folder)), sys.stdout)
         return
+    if not versions:
+        sys.exit("check needs at least one Kubernetes version")
     # Releases have many identical manifests, and validation is slow.
     distinct = {repr(manifest): manifest for manifest in read(folder)}
     for manifest in distinct.values():
         if manifest["apiVersion"] not in OTHERS:
-            for problem in check(manifest):
+            for problem in check(manifest, versions):
                 print(f"{manifest['kind']} {manifest['metadata']['name']}, {problem}")
 
 

@@ -1,9 +1,10 @@
 //! The chart, as Helm, Kubernetes and linters take it.
 
-use std::fs;
+use std::{fs, path::PathBuf};
 
+use serde_json::json;
 use toml::Table;
-use wcdn_tests::helm::{self, MAJORS};
+use wcdn_tests::helm::{self, KUBERNETES, MAJORS, Release};
 
 /// What is the same each time: without the keys, which are new ones.
 fn lasting(manifests: &str) -> String {
@@ -14,7 +15,16 @@ fn lasting(manifests: &str) -> String {
 
 #[test]
 fn each_helm_version_lints_and_renders_the_chart_identically() {
-    for values in helm::value_sets() {
+    lint_and_compare(&[helm::file("wcdn/ci/large-values.yaml")]);
+}
+
+#[test]
+fn extended_each_helm_version_lints_and_renders_every_value_set_identically() {
+    lint_and_compare(&helm::value_sets());
+}
+
+fn lint_and_compare(value_sets: &[PathBuf]) {
+    for values in value_sets {
         let values = ["--values", values.to_str().unwrap()];
         let made = MAJORS.map(|major| {
             assert_eq!(helm::lint(major, &values), "", "{values:?}");
@@ -26,13 +36,38 @@ fn each_helm_version_lints_and_renders_the_chart_identically() {
 }
 
 #[test]
-fn manifests_are_valid_for_each_kubernetes_version() {
-    assert_eq!(helm::refused_by_kubernetes(helm::releases()), "");
+fn manifests_are_valid_for_the_oldest_kubernetes_version() {
+    assert_eq!(helm::refused_by_kubernetes(helm::releases(), &KUBERNETES[..1]), "");
     assert_eq!(helm::refused_by_others(helm::releases()), [""; 0]);
 }
 
 #[test]
-fn a_linter_finds_nothing_open_to_attack() {
+fn extended_manifests_are_valid_for_each_later_kubernetes_version() {
+    assert_eq!(helm::refused_by_kubernetes(helm::releases(), &KUBERNETES[1..]), "");
+}
+
+/// Checks the most important of the linter's rules, without the cost of starting it.
+#[test]
+fn every_workload_runs_without_privileges() {
+    let workloads: Vec<_> = helm::releases().iter().flat_map(Release::workloads).collect();
+    assert!(!workloads.is_empty());
+    for workload in workloads {
+        let name = &workload["metadata"]["name"];
+        let pod = &workload["spec"]["template"]["spec"];
+        assert_eq!(pod["securityContext"]["runAsNonRoot"], true, "{name}");
+        assert_eq!(pod["securityContext"]["seccompProfile"]["type"], "RuntimeDefault", "{name}");
+        assert_eq!(pod["automountServiceAccountToken"], false, "{name}");
+        for container in pod["containers"].as_array().unwrap() {
+            let context = &container["securityContext"];
+            assert_eq!(context["allowPrivilegeEscalation"], false, "{name}");
+            assert_eq!(context["readOnlyRootFilesystem"], true, "{name}");
+            assert_eq!(context["capabilities"]["drop"], json!(["ALL"]), "{name}");
+        }
+    }
+}
+
+#[test]
+fn extended_a_linter_finds_nothing_open_to_attack() {
     assert_eq!(helm::checkov(helm::releases()), "");
 }
 

@@ -129,15 +129,22 @@ const MISTAKES: &[(&str, &[&str])] = &[
 
 #[test]
 fn invalid_values_are_rejected_with_the_remedy() {
+    assert_mistakes_are_rejected(MAJORS[1]);
+}
+
+#[test]
+fn extended_the_older_helm_rejects_invalid_values_with_the_remedy() {
+    assert_mistakes_are_rejected(MAJORS[0]);
+}
+
+fn assert_mistakes_are_rejected(major: u8) {
     for (values, words) in MISTAKES {
-        for major in MAJORS {
-            let set = ["--set", "region=us-west", "--set", values];
-            let said = helm::template(major, &set).expect_err(values);
-            for word in *words {
-                assert!(said.contains(word), "Helm {major}, {values}: {word} is not in {said}");
-            }
-            assert!(!said.contains("secret@"), "Helm {major}, {values}: {said}");
+        let set = ["--set", "region=us-west", "--set", values];
+        let said = helm::template(major, &set).expect_err(values);
+        for word in *words {
+            assert!(said.contains(word), "Helm {major}, {values}: {word} is not in {said}");
         }
+        assert!(!said.contains("secret@"), "Helm {major}, {values}: {said}");
     }
 }
 
