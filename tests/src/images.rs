@@ -44,14 +44,14 @@ impl Workshop {
     }
 
     /// The files of an image of the Dockerfile, in a folder. The programs are those that tests have, and the
-    /// libraries those of this machine.
-    pub fn image(&self, target: &str) -> PathBuf {
+    /// libraries those of this machine. `names` lists the programs that the target copies.
+    pub fn image(&self, target: &str, names: &[&str]) -> PathBuf {
         self.lay_base();
         let programs = self.home.path().join("build");
         for folder in ["out/state/wcdn", "out/doc"] {
             fs::create_dir_all(programs.join(folder)).expect("a folder");
         }
-        for name in ["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane", "wcdn-dev"] {
+        for name in names {
             let stripped = programs.join("out").join(name);
             if !stripped.exists() {
                 // Symbols are about a third of a debug binary, and buildah copies and hashes each file several times.

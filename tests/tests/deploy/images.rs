@@ -155,14 +155,14 @@ fn pages_are_still_to_be_built(context: &Path) {
 
 #[test]
 #[ignore = "needs Linux namespaces"]
-fn every_image_has_its_programs_and_they_start_there() {
+fn extended_every_image_has_its_programs_and_they_start_there() {
     let workshop = Workshop::new();
     for (target, programs) in [
         ("control-plane", &["wcdn-control-plane", "wcdn"][..]),
         ("walrus", &["wcdn-dev"]),
         ("node", &["wcdn-node", "wcdn-image"]),
     ] {
-        let image = workshop.image(target);
+        let image = workshop.image(target, programs);
         for name in programs {
             let output = inside(&image, name).arg("--version").output().unwrap();
             assert!(output.stdout.starts_with(name.as_bytes()), "{name}: {}", told(output));
@@ -174,7 +174,7 @@ fn every_image_has_its_programs_and_they_start_there() {
 #[ignore = "needs Linux namespaces"]
 async fn an_edge_serves_from_its_image() {
     let workshop = Workshop::new();
-    let image = workshop.image("node");
+    let image = workshop.image("node", &["wcdn-node", "wcdn-image"]);
     let log = tempfile::NamedTempFile::new().unwrap();
     wcdn_failure_report::add_log(log.path());
     let mut edge = inside(&image, "wcdn-node");

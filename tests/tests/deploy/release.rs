@@ -46,12 +46,11 @@ fn release(umask: &str, programs: &Path, words: &[&str]) -> TempDir {
     folder
 }
 
-/// Where the programs are, without what only debuggers read. All but the command line are small ones of the
-/// system, where nobody starts them.
-fn programs(are_started: bool) -> TempDir {
+/// Returns a directory of stripped programs. Only those in `started` are real, because packing large binaries is slow.
+fn programs(started: &[&str]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for name in PROGRAMS {
-        let is_real = are_started || name == "wcdn";
+        let is_real = started.contains(&name);
         let from = if is_real { program(name) } else { PathBuf::from("/usr/bin/true") };
         let mut strip = Command::new("strip");
         strip.arg("-o").arg(folder.path().join(name)).arg(from);
@@ -87,14 +86,30 @@ fn version(program: &Path) -> String {
 
 #[test]
 fn archive_has_working_binaries_and_valid_configs() {
-    let release = release("022", programs(true).path(), &["archive"]);
+    check_archive(&["wcdn"]);
+}
+
+#[test]
+fn extended_every_binary_of_the_archive_works() {
+    check_archive(&PROGRAMS);
+}
+
+/// Builds and checks an archive in which the programs in `started` are real.
+fn check_archive(started: &[&str]) {
+    let release = release("022", programs(started).path(), &["archive", "chart"]);
+    assert_checksums_match(release.path());
     let folder = unpack(&named(release.path(), "wcdn-", ".tar.gz"));
     let folder = fs::read_dir(&folder).unwrap().next().unwrap().unwrap().path();
+    let binary = |name: &str| {
+        let packed = folder.join("bin").join(name);
+        assert!(packed.exists(), "{name}");
+        if started.contains(&name) { packed } else { program(name) }
+    };
     for name in PROGRAMS {
-        assert!(version(&folder.join("bin").join(name)).starts_with(&format!("{name} ")));
+        assert!(version(&binary(name)).starts_with(&format!("{name} ")));
     }
     for (name, config) in [("wcdn-node", "edge"), ("wcdn-control-plane", "control-plane")] {
-        let mut check = Command::new(folder.join("bin").join(name));
+        let mut check = Command::new(binary(name));
         check.arg("--check-config").arg("--config");
         check.arg(folder.join(format!("config/{config}.toml"))).env_clear();
         assert_eq!(told(check.output().unwrap()), "", "{name}");
@@ -114,20 +129,24 @@ fn archive_has_working_binaries_and_valid_configs() {
     }
 }
 
+fn assert_checksums_match(release: &Path) {
+    let mut check = Command::new("sha256sum");
+    check.args(["--check", "--quiet", "SHA256SUMS"]).current_dir(release);
+    assert_eq!(told(check.output().unwrap()), "");
+}
+
 #[test]
-fn the_same_programs_make_the_same_release() {
+fn extended_the_same_programs_make_the_same_release() {
     let workshop = Workshop::new();
     let base = format!("oci-archive:{}", workshop.base().display());
     let made = ["022", "077"].map(|umask| {
         let words = ["--base", &base, "archive", "debian", "images", "chart", "sbom"];
-        release(umask, programs(false).path(), &words)
+        release(umask, programs(&["wcdn"]).path(), &words)
     });
     let sums = |release: &TempDir| fs::read_to_string(release.path().join("SHA256SUMS")).unwrap();
     assert_eq!(sums(&made[0]), sums(&made[1]));
     assert_eq!(sums(&made[0]).lines().count(), 12, "{}", sums(&made[0]));
-    let mut check = Command::new("sha256sum");
-    check.args(["--check", "--quiet", "SHA256SUMS"]).current_dir(made[0].path());
-    assert_eq!(told(check.output().unwrap()), "");
+    assert_checksums_match(made[0].path());
     for (image, program) in
         [("node", "wcdn-node"), ("control-plane", "wcdn-control-plane"), ("walrus", "wcdn-dev")]
     {
@@ -170,7 +189,7 @@ impl Image {
 
 #[test]
 fn units_of_the_package_find_their_programs_and_users() {
-    let release = release("022", programs(false).path(), &["debian"]);
+    let release = release("022", programs(&["wcdn"]).path(), &["debian"]);
     let (package, folder) = (named(release.path(), "wcdn_", ".deb"), tempfile::tempdir().unwrap());
     let root = folder.path();
     let mut unpack = Command::new("dpkg-deb");
@@ -196,7 +215,12 @@ fn units_of_the_package_find_their_programs_and_users() {
         assert!(root.join("usr/bin").join(name).exists(), "{name}");
         assert!(users.contains(&format!("{name}:x:")), "{users}");
     }
+}
 
+#[test]
+fn extended_lintian_finds_no_error_in_the_package() {
+    let release = release("022", programs(&["wcdn"]).path(), &["debian"]);
+    let package = named(release.path(), "wcdn_", ".deb");
     let mut lint = Command::new("lintian");
     let lint = lint.args(["--allow-root", "--fail-on", "error"]).arg(package).output();
     assert_eq!(told(lint.expect("lintian is installed; run `scripts/install deploy`")), "");

@@ -24,8 +24,8 @@ fn write_program(folder: &Path, name: &str, text: &str) {
 
 /// Programs of this machine say that they are for the other architecture, and its compiler is that of this one.
 #[test]
-fn a_release_for_the_other_architecture_says_so_everywhere() {
-    let (programs, release) = (programs(false), tempfile::tempdir().unwrap());
+fn extended_a_release_for_the_other_architecture_says_so_everywhere() {
+    let (programs, release) = (programs(&[]), tempfile::tempdir().unwrap());
     for name in PROGRAMS {
         let path = programs.path().join(name);
         let mut bytes = fs::read(&path).unwrap();

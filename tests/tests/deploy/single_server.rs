@@ -22,7 +22,9 @@ fn commands(heading: &str) -> Vec<String> {
 
 /// Builds the package, and runs commands on a simulated server that has it.
 fn run_on_server(commands: &[String]) -> Output {
-    let (programs, release) = (programs(true), tempfile::tempdir().unwrap());
+    // The package does not contain wcdn-dev, which is the largest program.
+    let programs = programs(&["wcdn", "wcdn-node", "wcdn-image", "wcdn-control-plane"]);
+    let release = tempfile::tempdir().unwrap();
     let mut build = script("022");
     build.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg("--programs").arg(programs.path());
     assert_eq!(told(build.arg("--to").arg(release.path()).arg("debian").output().unwrap()), "");
