@@ -5,8 +5,9 @@ mod regions;
 
 use std::{
     net::SocketAddr,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Output},
+    sync::LazyLock,
 };
 
 use http::Method;
@@ -15,7 +16,7 @@ use tempfile::TempDir;
 use wcdn_proto::BlobId;
 
 pub use self::regions::Regions;
-use crate::{client::Client, operator::Operator, program::program};
+use crate::{client::Client, deploy::told, operator::Operator, program::program};
 
 /// A running lab; it is stopped when this is dropped.
 #[derive(Debug)]
@@ -85,9 +86,27 @@ impl Lab {
     /// Returns a lab command without running it.
     pub fn command(&self, words: &[&str]) -> Command {
         let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/lab/lab");
-        let mut command = Command::new(program);
-        command.arg("--home").arg(self.home.path()).args(words);
+        let mut command = Command::new(python());
+        command.arg(program).arg("--home").arg(self.home.path()).args(words);
         command
+    }
+
+    /// Waits until a shell condition holds on a machine. The condition gets `argument` as `$1`.
+    ///
+    /// The loop runs on the machine, because each lab command starts a Python interpreter.
+    ///
+    /// # Panics
+    /// If the condition calls `exit`, or does not hold within a minute.
+    pub fn wait_until(&self, what: &str, machine: &str, condition: &str, argument: &str) {
+        let _waiting = wcdn_failure_report::waiting_for(what);
+        let script = format!("until {condition}; do sleep 0.25; done");
+        let words = ["exec", machine, "timeout", "60", "sh", "-c", &script, "sh", argument];
+        assert_eq!(told(self.try_to_run(&words)), "", "waiting until {what}");
+    }
+
+    /// Returns the host directory that holds a volume claim of a region.
+    pub fn volume(&self, region: &str, claim: &str) -> PathBuf {
+        self.home.path().join("state").join(region).join(claim)
     }
 
     /// How everything is.
@@ -147,6 +166,20 @@ impl Drop for Lab {
             panic!("it does not stop: {}", String::from_utf8_lossy(&output.stderr));
         }
     }
+}
+
+/// Returns the path of the interpreter behind `python3`. A version manager's shim can cost more than the command that it runs.
+///
+/// # Panics
+/// If Python is not installed.
+pub fn python() -> &'static str {
+    static PATH: LazyLock<String> = LazyLock::new(|| {
+        let output =
+            Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
+        let path = String::from_utf8(output.expect("python3 is installed").stdout);
+        path.expect("a UTF-8 path").trim_end().to_owned()
+    });
+    &PATH
 }
 
 /// The folder in which our programs are.

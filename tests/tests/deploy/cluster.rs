@@ -12,6 +12,7 @@ use wcdn_tests::{
     helm::file,
     lab::{Lab, Regions, programs},
     signal::Signal,
+    timed,
 };
 
 use crate::cluster_dns::check_steering;
@@ -23,19 +24,35 @@ const FAR: [&str; 2] = ["asia-pacific-0", "asia-pacific-1"];
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
-async fn timed_regions_of_the_chart_serve_purge_come_back_and_fail_over() {
+async fn timed_regions_of_the_chart_serve_purge_and_fail_over() {
+    let (regions, lab, id) = serve_and_purge(timed::size(1, 2)).await;
+    only_edges_reach_valkey(&lab);
+    check_steering(&lab, &regions, REGIONS, &id);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn extended_regions_of_two_edges_come_back_after_a_kill_and_a_partition() {
+    let (_regions, lab, id) = serve_and_purge(2).await;
+    a_killed_pod_is_back_in_receipts(&lab, &id).await;
+    a_region_that_was_cut_off_serves_nothing_old(&lab, &id).await;
+}
+
+/// Starts the regions with `replicas` edges each, reads a blob in each region, and purges it.
+async fn serve_and_purge(replicas: usize) -> (Regions, Lab, BlobId) {
     let regions = Regions::new(&REGIONS, &file("wcdn"));
+    for region in REGIONS {
+        regions.render(region, &file("wcdn"), &["--set", &format!("edge.replicas={replicas}")]);
+    }
     let lab = Lab::of(&regions, &programs());
-    all_edges_are_live(&lab).await;
+    let edges = replicas * REGIONS.len();
+    all_edges_are_live(&lab, edges).await;
     let id = lab.store(bytes(1, 40_000)).await;
     for region in REGIONS {
         assert_eq!(get(&lab, region, &id).await.body, bytes(1, 40_000), "{region}");
     }
-    assert_eq!(applied(&purge(&lab, &id, &["--wait"])).len(), 6);
-    only_edges_reach_valkey(&lab);
-    a_killed_pod_is_back_in_receipts(&lab, &id).await;
-    a_region_that_was_cut_off_serves_nothing_old(&lab, &id).await;
-    check_steering(&lab, &regions, REGIONS, &id);
+    assert_eq!(applied(&purge(&lab, &id, &["--wait"])).len(), edges);
+    (regions, lab, id)
 }
 
 fn only_edges_reach_valkey(lab: &Lab) {
@@ -57,7 +74,7 @@ async fn a_killed_pod_is_back_in_receipts(lab: &Lab, id: &BlobId) {
         pod["restarts"] == 1 && pod["is_ready"] == true
     })
     .await;
-    all_edges_are_live(lab).await;
+    all_edges_are_live(lab, 6).await;
     assert_eq!(applied(&purge(lab, id, &["--wait"])).len(), 6);
 }
 
@@ -76,12 +93,12 @@ async fn a_region_that_was_cut_off_serves_nothing_old(lab: &Lab, id: &BlobId) {
     assert_eq!(get(lab, "asia-pacific", id).await.header("x-cache"), "MISS");
 }
 
-async fn all_edges_are_live(lab: &Lab) {
+async fn all_edges_are_live(lab: &Lab, edges: usize) {
     eventually("all edges are live", || async {
         let nodes = wcdn(lab, &["nodes"]);
         let nodes = nodes["nodes"].as_array().unwrap();
         nodes.iter().filter(|node| node["state"] == "live" && node["hasSession"] == true).count()
-            == 6
+            == edges
     })
     .await;
 }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use tokio::time::Instant;
 use wcdn_proto::BlobId;
 use wcdn_tests::{
-    lab::{Lab, Regions},
+    lab::{Lab, Regions, python},
     timed,
     tools::script,
 };
@@ -112,7 +112,7 @@ struct Viewer {
 impl Viewer {
     /// Starts a viewer in a region. It caches DNS answers for at most `cache_seconds`.
     fn start(lab: &Lab, region: &str, url: &str, cache_seconds: u64) -> Self {
-        let mut command = lab.command(&["exec", &format!("{region}/viewers"), "python3"]);
+        let mut command = lab.command(&["exec", &format!("{region}/viewers"), python()]);
         command.arg(script("dns_viewer.py")).arg(url).arg(cache_seconds.to_string());
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let output = BufReader::new(process.stdout.take().unwrap()).lines();

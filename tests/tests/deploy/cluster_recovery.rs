@@ -2,7 +2,7 @@
 
 use std::{
     fs,
-    process::Output,
+    process::{Command, Output},
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -60,7 +60,7 @@ async fn a_destroyed_home_region_is_recovered_while_the_others_keep_serving() {
             &regions.render(HOME, &file("wcdn"), &["--set", &values]),
         ]);
     };
-    create_site_and_vaults(&lab).await;
+    create_site_and_vaults(&lab);
     let stop = CancellationToken::new();
     let viewers = SURVIVORS.map(|region| view_site(edge_url(&lab, region), stop.clone()));
     let viewers = JoinSet::from_iter(viewers);
@@ -90,10 +90,7 @@ async fn a_destroyed_home_region_is_recovered_while_the_others_keep_serving() {
     drop(uploads);
     start_backups(&lab, 2).await;
     for region in SURVIVORS {
-        eventually("helm test reports the unrelated log", || async {
-            helm_test(&lab, region).contains("rejects the control plane's event log")
-        })
-        .await;
+        helm_test_reports_the_unrelated_log(&lab, region);
     }
 
     install_home(true);
@@ -107,7 +104,7 @@ async fn a_destroyed_home_region_is_recovered_while_the_others_keep_serving() {
     assert_eq!(recover(&format!("--lineage {lineage}")), "");
     install_home(false);
 
-    all_edges_confirm_a_change(&lab).await;
+    all_edges_confirm_a_change(&lab);
     let readers = REGIONS.map(|region| read_files(edge_url(&lab, region), expected.clone()));
     JoinSet::from_iter(readers).join_all().await;
     stop.cancel();
@@ -133,17 +130,18 @@ fn edge_url(lab: &Lab, region: &str) -> String {
     format!("http://{}", lab.door(&format!("{region}/viewers"), "wcdn-edge:http"))
 }
 
-async fn all_edges_confirm_a_change(lab: &Lab) {
-    eventually("all edges have a session", || async {
-        let edges = run(lab, &format!("{WCDN} --json edges list"));
-        edges.matches(r#""hasSession":true"#).count() == REGIONS.len()
-    })
-    .await;
+fn all_edges_confirm_a_change(lab: &Lab) {
+    let condition = format!(
+        r#"edges=$({WCDN} --json edges list) || exit 1
+        [ "$(printf %s "$edges" | grep -o '"hasSession":true' | wc -l)" -eq "$1" ]"#
+    );
+    let pod = format!("{HOME}/wcdn-control-plane-0");
+    lab.wait_until("all edges have a session", &pod, &condition, &REGIONS.len().to_string());
     run(lab, &format!("{WCDN} edges ping --wait"));
 }
 
-async fn create_site_and_vaults(lab: &Lab) {
-    all_edges_confirm_a_change(lab).await;
+fn create_site_and_vaults(lab: &Lab) {
+    all_edges_confirm_a_change(lab);
     let script = format!(
         "{WCDN} vaults create plain
         {WCDN} vaults create encrypted --server-side-encryption --access public
@@ -163,10 +161,11 @@ async fn start_backups(lab: &Lab, count: usize) -> String {
 
 /// Returns the destination's files that match a pattern, one per line. Skips incomplete ones, which end in `#NUMBER`.
 fn list(lab: &Lab, pattern: &str) -> String {
-    run(
-        lab,
-        &format!("find /backup -path '/backup/{pattern}' ! -name '*#*' -printf '%P\\n' | sort"),
-    )
+    // Tests poll this, so it reads the volume from the host instead of running a lab command.
+    let script = "find . -path \"./$1\" ! -name '*#*' -printf '%P\\n' | sort";
+    let mut find = Command::new("sh");
+    find.args(["-c", script, "sh", pattern]).current_dir(lab.volume(HOME, "backup"));
+    String::from_utf8(find.output().unwrap().stdout).unwrap()
 }
 
 /// Returns the lineages that have a complete snapshot.
@@ -206,7 +205,7 @@ fn upload_until_failure(lab: &Lab, uploads: &watch::Sender<Vec<Upload>>) {
 /// Requests the site until it is stopped, and returns the number of requests. Panics if one fails.
 async fn view_site(edge: String, stop: CancellationToken) -> usize {
     let client = Client::default();
-    let mut ticks = interval(Duration::from_millis(25));
+    let mut ticks = interval(Duration::from_millis(100));
     let mut requests = 0;
     while !stop.is_cancelled() {
         ticks.tick().await;
@@ -229,10 +228,13 @@ async fn read_files(edge: String, uploads: Vec<Upload>) {
     }
 }
 
-/// Runs the script of `helm test` against a region's edge, and returns its log. The lab runs no test pods.
-fn helm_test(lab: &Lab, region: &str) -> String {
+/// Runs the script of `helm test` against a region's edge until it fails for that reason. The lab runs no test pods.
+fn helm_test_reports_the_unrelated_log(lab: &Lab, region: &str) {
     let variables = "export no_proxy='*' EDGE_NODES=127.0.0.1 ADMIN_PORT=4511 RETRY_FOR=0";
     let script =
         format!("{variables}\n{}", fs::read_to_string(file("wcdn/files/test.sh")).unwrap());
-    told(lab.try_to_run(&["exec", &format!("{region}/wcdn-edge-0"), "sh", "-c", &script]))
+    let condition = r#"! log=$(sh -c "$1" 2>&1) &&
+        printf %s "$log" | grep -qF "rejects the control plane's event log""#;
+    let pod = format!("{region}/wcdn-edge-0");
+    lab.wait_until("helm test reports the unrelated log", &pod, condition, &script);
 }

@@ -6,7 +6,7 @@ use http::{HeaderMap, Method, StatusCode};
 use http_body_util::BodyExt as _;
 use tokio::{
     task::{JoinSet, block_in_place},
-    time::timeout,
+    time::{interval, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use wcdn_proto::BlobId;
@@ -17,8 +17,11 @@ use wcdn_tests::{
     lab::{Lab, Regions, programs},
 };
 
-/// Viewers of each kind, who ask without a pause.
+/// Number of viewers of each kind.
 const VIEWERS: usize = 2;
+
+/// Time between a viewer's requests under light load. It is far below the drain delay, so each viewer sees each drain.
+const PACE: Duration = Duration::from_millis(100);
 
 /// Bytes of the blob that they ask for.
 const SIZE: usize = 40_000;
@@ -46,11 +49,15 @@ struct Tally {
     failed: Option<String>,
 }
 
-/// Asks until the end, or until a request fails.
-async fn ask(viewer: Viewer, url: String, end: CancellationToken) -> Tally {
+/// Sends requests until the end, or until one fails. Without a pace, each request follows the previous one immediately.
+async fn ask(viewer: Viewer, url: String, pace: Option<Duration>, end: CancellationToken) -> Tally {
     let client = if viewer == Viewer::Http2 { Client::http2() } else { Client::default() };
     let mut tally = Tally::default();
+    let mut ticks = pace.map(interval);
     while !end.is_cancelled() && tally.failed.is_none() {
+        if let Some(ticks) = &mut ticks {
+            ticks.tick().await;
+        }
         let fetching = timeout(PATIENCE, fetch(&client, viewer, &url));
         match fetching.await.unwrap_or_else(|_| Err("no answer".to_owned())) {
             Ok(headers) => {
@@ -88,11 +95,11 @@ async fn fetch(client: &Client, viewer: Viewer, url: &str) -> Result<HeaderMap, 
 }
 
 /// Changes a region while viewers ask its edges for a blob. Each request is answered, whatever its connection.
-async fn under_load(lab: &Lab, region: &str, id: &BlobId, change: &[&str]) {
+async fn under_load(lab: &Lab, region: &str, id: &BlobId, pace: Option<Duration>, change: &[&str]) {
     let edges = lab.door(&format!("{region}/viewers"), "wcdn-edge:http");
     let (url, end) = (format!("http://{edges}/cdn/{id}"), CancellationToken::new());
     let viewers = [Viewer::Fleeting, Viewer::Kept, Viewer::Http2].map(|viewer| {
-        let asking = (0..VIEWERS).map(|_| ask(viewer, url.clone(), end.clone()));
+        let asking = (0..VIEWERS).map(|_| ask(viewer, url.clone(), pace, end.clone()));
         (viewer, asking.collect::<JoinSet<_>>())
     });
     block_in_place(|| lab.run(change));
@@ -123,12 +130,22 @@ fn revisions(lab: &Lab) -> [String; 2] {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn no_request_fails_while_the_pods_of_a_region_are_replaced() {
+    replace_pods(Some(PACE)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn extended_no_request_fails_while_pods_are_replaced_under_full_load() {
+    replace_pods(None).await;
+}
+
+async fn replace_pods(pace: Option<Duration>) {
     let regions = Regions::new(&["us-west"], &file("wcdn"));
     let lab = Lab::of(&regions, &programs());
     let before = revisions(&lab);
     let next = regions.render("us-west", &file("wcdn"), &["--set", "image.tag=next"]);
     let id = lab.store(bytes(1, SIZE)).await;
-    under_load(&lab, "us-west", &id, &["apply", "--manifests", &next]).await;
+    under_load(&lab, "us-west", &id, pace, &["apply", "--manifests", &next]).await;
     let after = revisions(&lab);
     assert!(before[0] != after[0] && after[0] == after[1], "{before:?}, {after:?}");
 }
@@ -147,6 +164,6 @@ async fn no_request_fails_while_an_older_version_is_replaced() {
     for region in names {
         let next = regions.render(region, &file("wcdn"), &[]);
         let apply = ["apply", "--programs", &programs(), "--manifests", &next];
-        under_load(&lab, region, &id, &apply).await;
+        under_load(&lab, region, &id, None, &apply).await;
     }
 }

@@ -8,7 +8,7 @@ use wcdn_tests::{
     bytes,
     client::{Client, Reply},
     eventually,
-    lab::Lab,
+    lab::{Lab, python},
     operator::{assert_nothing_older, line},
     signal::Signal,
 };
@@ -19,13 +19,15 @@ const EDGES: [&str; 6] =
 /// Where the edges of the last region listen for the operator.
 const FAR: &str = "10.77.0.31:4511";
 
-/// Tells how long a machine takes to connect to an address, in milliseconds.
+/// Prints the shortest of three connection times to an address, in milliseconds. A busy host delays some attempts.
 const CONNECT: &str = "
 import socket, sys, time
 host, port = sys.argv[1].split(':')
-began = time.monotonic()
-socket.create_connection((host, int(port)), 10).close()
-print((time.monotonic() - began) * 1000)
+def connect():
+    began = time.monotonic()
+    socket.create_connection((host, int(port)), 10).close()
+    return time.monotonic() - began
+print(min(connect() for _ in range(3)) * 1000)
 ";
 
 async fn get(lab: &Lab, edge: &str, id: &BlobId) -> Reply {
@@ -36,12 +38,8 @@ async fn get(lab: &Lab, edge: &str, id: &BlobId) -> Reply {
     reply
 }
 
-/// The least of several tries: whoever is busy is late.
 fn round_trip(lab: &Lab, from: &str) -> Duration {
-    let connect = || -> f64 {
-        lab.run(&["exec", from, "python3", "-c", CONNECT, FAR]).trim().parse().unwrap()
-    };
-    let least = (0..3).map(|_| connect()).fold(f64::INFINITY, f64::min);
+    let least: f64 = lab.run(&["exec", from, python(), "-c", CONNECT, FAR]).trim().parse().unwrap();
     Duration::from_secs_f64(least / 1000.0)
 }
 
@@ -86,17 +84,17 @@ async fn a_region_that_was_cut_off_during_a_purge_serves_nothing_old_once_it_is_
     assert_eq!(get(&lab, far[0], &id).await.header("x-source"), "walrus");
     get(&lab, far[1], &id).await;
     assert_nothing_older(&operator, &id, &change).await;
+
+    // This check shares the lab, because starting one costs far more than the check.
+    packets_between_regions_take_their_time(&lab);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs Linux namespaces"]
-async fn packets_between_regions_take_their_time() {
-    let lab = Lab::up(&["--edges", "1"]);
+fn packets_between_regions_take_their_time(lab: &Lab) {
     let there_and_back = Duration::from_millis(170);
-    assert!(round_trip(&lab, "us-west") >= there_and_back);
-    assert!(round_trip(&lab, "asia-pacific") < there_and_back, "it is next to itself");
+    assert!(round_trip(lab, "us-west") >= there_and_back);
+    assert!(round_trip(lab, "asia-pacific") < there_and_back, "it is next to itself");
     lab.run(&["delay", "us-west", "asia-pacific", "5", "0"]);
-    assert!(round_trip(&lab, "us-west") < there_and_back);
+    assert!(round_trip(lab, "us-west") < there_and_back);
     let delay = lab.status()["links"]
         .as_array()
         .unwrap()
