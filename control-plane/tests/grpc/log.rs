@@ -20,7 +20,7 @@ use wcdn_proto::{
     removal_slot,
 };
 
-use crate::stage::{Stage, all, blob, next, reason, register};
+use crate::stage::{Stage, all, blob, next, poll_interval, reason, register};
 
 async fn barrier(stage: &mut Stage) -> Position {
     let answer = stage.admin.barrier(stage.keyed(BarrierRequest {})).await.unwrap();
@@ -106,8 +106,10 @@ async fn what_was_pruned_cannot_be_replayed_and_is_in_the_snapshot() {
 
 /// Polls the floor until it reaches `least`. Pruning raises it in small steps.
 async fn pruned(stage: &mut Stage, least: u64) -> u64 {
+    let mut polls = poll_interval();
     let look = async {
         loop {
+            polls.tick().await;
             let request = stage.keyed(GetStatusRequest {});
             let floor = stage.admin.get_status(request).await.unwrap().into_inner().floor_seq;
             if floor >= least {

@@ -31,7 +31,7 @@ use wcdn_proto::{
     },
 };
 
-use crate::stage::{Stage, all, blob, next};
+use crate::stage::{Stage, all, blob, next, poll_interval};
 
 /// What became true on an edge.
 #[derive(Default)]
@@ -114,10 +114,12 @@ async fn edge_with(stage: &Stage, name: &str, change: impl FnOnce(&mut EdgePlane
     Edge { plane, applied, shutdown }
 }
 
-/// Until the control plane lists so many nodes; it is asked again as fast as it answers.
+/// Polls the control plane until it lists this many live nodes.
 async fn listed(stage: &mut Stage, count: usize) {
+    let mut polls = poll_interval();
     let look = async {
         loop {
+            polls.tick().await;
             let request = stage.keyed(ListNodesRequest {});
             let nodes = stage.admin.list_nodes(request).await.unwrap().into_inner().nodes;
             if nodes.iter().filter(|node| node.state == "live").count() == count {

@@ -12,7 +12,7 @@ use wcdn_proto::pb::{
     event::v1::Position,
 };
 
-use crate::stage::{PATIENCE, Stage, all, blob, next, reason};
+use crate::stage::{PATIENCE, Stage, all, blob, next, poll_interval, reason};
 
 async fn purge(stage: &mut Stage, n: u8) -> Change {
     let request = stage.keyed(PurgeRequest { ids: vec![blob(n)], ..Default::default() });
@@ -100,10 +100,12 @@ async fn an_edge_that_is_silent_is_named_and_one_that_is_gone_is_lost() {
     assert_eq!(dead.state(), NodeState::Lost, "and nobody waits for it");
 }
 
-/// Until the list of nodes says so; it is asked again as fast as it answers.
+/// Polls the list of nodes until this one is lost.
 async fn eventually_lost(stage: &mut Stage, name: &str) {
+    let mut polls = poll_interval();
     let look = async {
         loop {
+            polls.tick().await;
             let request = stage.keyed(ListNodesRequest {});
             let nodes = stage.admin.list_nodes(request).await.unwrap().into_inner().nodes;
             if nodes.iter().any(|node| node.node == name && node.state == "lost") {
@@ -145,11 +147,16 @@ async fn a_late_confirmation_survives_a_restart() {
     let mut store = sqlx::SqliteConnection::connect(&url).await.unwrap();
     let confirm_late = async {
         let stored = || sqlx::query("SELECT 1 FROM receipts WHERE change_id = $1").bind(&change.id);
-        while stored().fetch_optional(&mut store).await.unwrap().is_none() {}
+        let mut polls = poll_interval();
+        while stored().fetch_optional(&mut store).await.unwrap().is_none() {
+            polls.tick().await;
+        }
         edge.report(&change.last, vec![]).await;
         // A receipt that is still open has a time.
         let is_late = |receipt: Receipt| receipt.complete && receipt.nodes[0].applied_after_us == 0;
-        while !is_late(receipt(&mut stage, &change).await) {}
+        while !is_late(receipt(&mut stage, &change).await) {
+            polls.tick().await;
+        }
     };
     timeout(std::time::Duration::from_secs(30), confirm_late).await.expect("the receipt completes");
     store.close().await.unwrap();

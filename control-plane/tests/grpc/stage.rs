@@ -254,3 +254,10 @@ pub(crate) fn blob(n: u8) -> String {
 pub(crate) fn reason(status: &Status) -> String {
     status.get_error_details().error_info().map(|info| info.reason.clone()).unwrap_or_default()
 }
+
+/// Returns a timer for a polling loop, which would otherwise keep a core busy while it waits.
+pub(crate) fn poll_interval() -> tokio::time::Interval {
+    let mut polls = tokio::time::interval(Duration::from_millis(20));
+    polls.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    polls
+}
