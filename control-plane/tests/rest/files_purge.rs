@@ -13,7 +13,8 @@ use crate::{
 
 /// Two pictures and a page, in two vaults.
 async fn stage() -> Stage {
-    let stage = Stage::begin().await;
+    // The cost of a small file's blob ID grows with the square of the number of shards, and one test uploads 250 files.
+    let stage = Stage::with(|config| config.walrus.n_shards = 10).await;
     for (vault, owner) in [("photos", "ann"), ("site", "bob")] {
         let asked = json!({"name": vault, "owner": owner, "tags": [owner]});
         stage.ask("POST", "/vaults").json(&asked).send().await;
