@@ -1,7 +1,8 @@
 /** Stubs for browser APIs that jsdom lacks. */
 
-import { cleanup, configure } from "@testing-library/react";
+import { cleanup, configure, getConfig, prettyDOM } from "@testing-library/react";
 import { afterEach, vi } from "vitest";
+import { getCachedComputedStyle } from "./computed-style";
 
 // Simulates the widest viewport, with no user preferences.
 vi.stubGlobal("matchMedia", (query: string) => ({
@@ -10,6 +11,7 @@ vi.stubGlobal("matchMedia", (query: string) => ({
   removeEventListener() {},
 }));
 vi.stubGlobal("scrollTo", () => {});
+vi.stubGlobal("getComputedStyle", getCachedComputedStyle);
 // jsdom has no layout, and a virtual list would render any number of zero-height rows.
 Object.defineProperty(HTMLElement.prototype, "offsetHeight", { get: () => 33 });
 // Charts draw on a no-op canvas context.
@@ -26,6 +28,14 @@ vi.stubGlobal(
 
 // Allow for slow test hosts.
 configure({ asyncUtilTimeout: 15_000 });
+
+// By default, every failed attempt of `findBy…` or `waitFor` prints the whole DOM into an error that it then discards.
+configure({
+  getElementError(message, container) {
+    const isPolling = Reflect.get(getConfig(), "_disableExpensiveErrorDiagnostics") === true;
+    return new Error(isPolling ? `${message}` : `${message}\n\n${prettyDOM(container)}`);
+  },
+});
 
 afterEach(() => {
   cleanup();
