@@ -2,13 +2,14 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 
-const NAMES = ["chromium", "chromium-browser", "google-chrome"];
+// The headless shell comes first: the full browser also renders its own UI in every window, even in headless mode.
+const NAMES = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 
 export function chromiumPath() {
   const folders = (process.env.PATH ?? "").split(delimiter);
   const candidates = process.env.CHROMIUM
     ? [process.env.CHROMIUM]
-    : folders.flatMap((folder) => NAMES.map((name) => join(folder, name)));
+    : NAMES.flatMap((name) => folders.map((folder) => join(folder, name)));
   const found = candidates.find((path) => {
     try {
       accessSync(path, constants.X_OK);
