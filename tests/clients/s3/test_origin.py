@@ -278,7 +278,8 @@ def test_edges_serve_gzipped_django_static_files_at_once(network, alice, s3, tmp
     )
     flags = ["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]
     flags += ["--no-sandbox"] if os.geteuid() == 0 else []
-    assert "<title>rgb(0, 128, 128)</title>" in run("chromium", *flags, page.as_uri())
+    dom = run("chromium-headless-shell", *flags, page.as_uri())
+    assert "<title>rgb(0, 128, 128)</title>" in dom
 
     for base in [settings["STATIC_URL"], f"{alice.endpoint}/django/"]:
         status, headers, body = network.fetch(
