@@ -86,6 +86,16 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay_text() {
+    Box::pin(inspect_operator_pages("short")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_every_page_passes_axe_in_light_dark_and_on_a_phone() {
+    Box::pin(inspect_operator_pages("full")).await;
+}
+
+/// Opens every page with hostile text in it. `depth` is `short` or `full`, and selects where the script runs axe.
+async fn inspect_operator_pages(depth: &str) {
     let webhook = Receiver::start(|_| (StatusCode::OK, "")).await;
     let (fleet, uploader) = fleet(|_| {}).await;
     let paths = writes(&fleet, &uploader, &webhook.url()).await;
@@ -99,7 +109,7 @@ async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay
     let texts = [MARKUP, SCRIPT, TURNED_SHOWN, RIGHT_TO_LEFT, long.as_str()];
     let written = json!(texts).to_string();
     let more: Vec<&str> =
-        [written.as_str()].into_iter().chain(paths.iter().map(String::as_str)).collect();
+        [depth, written.as_str()].into_iter().chain(paths.iter().map(String::as_str)).collect();
     let mut browser = Browser::open(&fleet, "pages.mjs", &uploader.key, &more).await;
     let told = browser.tells("looked").await;
     let seen = told["seen"].as_array().unwrap();
@@ -113,6 +123,16 @@ async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tenant_deploys_from_the_overview_and_sees_only_pages_that_it_can_use() {
+    Box::pin(inspect_tenant_pages("short")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_every_tenant_page_passes_axe_in_light_dark_and_on_a_phone() {
+    Box::pin(inspect_tenant_pages("full")).await;
+}
+
+/// Deploys a site as a tenant and opens its pages. `depth` is `short` or `full`, and selects where the script runs axe.
+async fn inspect_tenant_pages(depth: &str) {
     let (fleet, operator) = fleet(sites::configure).await;
     let scopes = ["files:write", "analytics:read", "cache:purge", "hooks:admin"];
     let key = json!({"name": "acme-admin", "scopes": scopes, "owners": ["acme"]});
@@ -122,7 +142,7 @@ async fn tenant_deploys_from_the_overview_and_sees_only_pages_that_it_can_use() 
     let build = project.path().join("dist");
     std::fs::create_dir(&build).unwrap();
     std::fs::write(build.join("index.html"), "<h1>Blog</h1>").unwrap();
-    let arguments = [build.to_str().unwrap(), MARKUP];
+    let arguments = [depth, build.to_str().unwrap(), MARKUP];
     let mut browser = Browser::open(&fleet, "tenant.mjs", &tenant.key, &arguments).await;
 
     browser.tells("deployed").await;

@@ -5,6 +5,11 @@ import { basename, join } from "node:path";
 /** The success criteria of WCAG 2.2, levels A and AA, as far as a program can tell. */
 const CRITERIA = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
+/** axe counts the heading order as a best practice, so the criteria omit it. */
+const ALL_RULES = { runOnly: { type: "tag", values: CRITERIA }, rules: { "heading-order": { enabled: true } } };
+
+export const ALL_VIEWS = ["light", "dark", "phone"];
+
 const DESK = { width: 1440, height: 900 };
 const PHONE = { width: 360, height: 780 };
 
@@ -25,21 +30,25 @@ export class Inspector {
     this.#axe = readFileSync(join(modules, "axe-core", "axe.min.js"), "utf8");
   }
 
-  /** Everything that is wrong, in words: in light and dark, at a desk and on a phone. */
-  async faults({ page }) {
+  /**
+   * Returns the page's faults as text. It always checks for injected markup and for overflow on a phone.
+   *
+   * axe takes most of the time, so `views` selects where it runs.
+   */
+  async faults({ page }, views = ALL_VIEWS) {
     const faults = await page.evaluate(strange);
     await page.setViewportSize(DESK);
-    faults.push(...(await this.#violations(page, "light", { type: "tag", values: CRITERIA })));
+    if (views.includes("light")) faults.push(...(await this.#violations(page, "light", ALL_RULES)));
     // Of all rules, one depends on colours, and one on room.
-    const rule = (name) => ({ type: "rule", values: [name] });
-    // axe counts this as a best practice, so the criteria omit it.
-    faults.push(...(await this.#violations(page, "headings", rule("heading-order"))));
-    await page.emulateMedia({ colorScheme: "dark" });
-    faults.push(...(await this.#violations(page, "dark", rule("color-contrast"))));
-    await page.emulateMedia({ colorScheme: "light" });
+    const rule = (name) => ({ runOnly: { type: "rule", values: [name] } });
+    if (views.includes("dark")) {
+      await page.emulateMedia({ colorScheme: "dark" });
+      faults.push(...(await this.#violations(page, "dark", rule("color-contrast"))));
+      await page.emulateMedia({ colorScheme: "light" });
+    }
     await page.setViewportSize(PHONE);
     faults.push(...(await page.evaluate(wide)));
-    faults.push(...(await this.#violations(page, "on a phone", rule("target-size"))));
+    if (views.includes("phone")) faults.push(...(await this.#violations(page, "on a phone", rule("target-size"))));
     if (process.env.WCDN_SCREENSHOTS) await this.#saveScreenshots(page);
     await page.setViewportSize(DESK);
     return faults;
@@ -60,10 +69,10 @@ export class Inspector {
     }
   }
 
-  async #violations(page, where, rules) {
+  async #violations(page, where, options) {
     if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(this.#axe);
-    const run = (runOnly) => window.axe.run({ runOnly, resultTypes: ["violations"] });
-    const { violations } = await page.evaluate(run, rules);
+    const run = (selection) => window.axe.run({ ...selection, resultTypes: ["violations"] });
+    const { violations } = await page.evaluate(run, options);
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(({ html, any, all, none }) => {
         const why = [...any, ...all, ...none].map(({ message }) => message).join("; ");

@@ -1,12 +1,12 @@
 // Inspects a new tenant's empty pages, deploys a site from the overview, then inspects every page and site tab.
 // Any rejected request is a fault, so no page may call an operation that is only for operators.
 //
-// node tenant.mjs MODULES URL KEY FOLDER MESSAGE
-import { Inspector } from "./inspect.mjs";
+// node tenant.mjs MODULES URL KEY short|full FOLDER MESSAGE
+import { ALL_VIEWS, Inspector } from "./inspect.mjs";
 import { Tab, withBrowser } from "./tab.mjs";
 import { ask, tell } from "./test.mjs";
 
-const [modules, url, key, folder, message] = process.argv.slice(2);
+const [modules, url, key, depth, folder, message] = process.argv.slice(2);
 
 await withBrowser(modules, async (browser) => {
   const inspector = new Inspector(modules);
@@ -14,8 +14,9 @@ await withBrowser(modules, async (browser) => {
   const { page } = tab;
   const press = (name) => page.getByRole("button", { name, exact: true }).click();
   const faults = [];
-  const inspect = async (name) => {
-    const found = [...(await inspector.faults(tab)), ...tab.faults()];
+  const inspect = async (name, shortViews = ["light"]) => {
+    const views = depth === "full" ? ALL_VIEWS : shortViews;
+    const found = [...(await inspector.faults(tab, views)), ...tab.faults()];
     faults.push(...found.map((fault) => `${name}: ${fault}`));
   };
   await tab.signIn(key);
@@ -42,7 +43,8 @@ await withBrowser(modules, async (browser) => {
   }
   for (const name of pages) {
     await tab.goTo(name);
-    await inspect(name);
+    // pages.mjs runs axe on the operator's version of each page. These two differ most for a tenant.
+    await inspect(name, ["Overview", "Usage"].includes(name) ? ["light"] : []);
   }
   await tab.goTo("Usage");
   await page.getByRole("table", { name: "Monthly usage" }).getByRole("link", { name: "blog", exact: true }).waitFor();
