@@ -116,11 +116,21 @@ async fn views(fleet: &Fleet, edge: usize) {
     }
 }
 
-/// Takes the pictures into this folder.
-async fn pictures(fleet: &Fleet, uploader: &Uploader, shown: &str, folder: &Path) {
+/// Waits until the analytics pages have traffic to show.
+async fn wait_for_analytics(uploader: &Uploader) {
+    eventually("edges have told what viewers take", async || {
+        let path = "/analytics/top?kind=content";
+        let top = uploader.ask(Method::GET, path, "text/plain", "").await.json();
+        top["items"].as_array().is_some_and(|items| items.len() > 4)
+    })
+    .await;
+}
+
+/// Checks the pages, and saves their pictures if there is a folder.
+async fn pictures(fleet: &Fleet, uploader: &Uploader, shown: &str, folder: Option<&Path>) {
     let home = tempfile::tempdir().unwrap();
     let text = |path: &Path| path.to_str().unwrap().to_owned();
-    let mut more = vec![text(folder), shown.to_owned()];
+    let mut more = vec![folder.map(text).unwrap_or_default(), shown.to_owned()];
     for (seed, (name, length)) in (100..).zip(BROUGHT) {
         let path = home.path().join(name);
         fs::write(&path, bytes(seed, length)).unwrap();
@@ -137,24 +147,42 @@ async fn pictures(fleet: &Fleet, uploader: &Uploader, shown: &str, folder: &Path
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_show_viewer_traffic_during_uploads() {
+    if env::var_os("WCDN_WRITE_IMAGES").is_some() {
+        Box::pin(take_pictures_under_load(true)).await;
+        return;
+    }
+    let (fleet, uploader) = fleet(|_| {}).await;
+    uploader.has_vault(json!({"name": "media"})).await;
+    let mut files = Vec::new();
+    for seed in 0..5 {
+        files.push(uploader.upload_to("media", &format!("{seed}.bin"), &bytes(seed, 5_000)).await);
+    }
+    for id in &files {
+        let file = uploader.sees(id, "certified", 3).await;
+        fleet.everywhere(&format!("/cdn/{}", file["blobId"].as_str().unwrap())).await;
+    }
+    wait_for_analytics(&uploader).await;
+    pictures(&fleet, &uploader, &files[0], None).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_pictures_under_viewer_load_are_small_enough_for_the_manual() {
+    Box::pin(take_pictures_under_load(false)).await;
+}
+
+async fn take_pictures_under_load(is_for_manual: bool) {
     let (fleet, mut uploader) = fleet(sites::configure).await;
     operator(&mut uploader).await;
     let files = stored(&uploader).await;
     deploy_sites(&fleet).await;
     let folder = tempfile::tempdir().unwrap();
     let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/images");
-    let is_for_manual = env::var_os("WCDN_WRITE_IMAGES").is_some();
     let taking = async {
         if is_for_manual {
             sleep(FLOWS).await;
         }
-        eventually("edges have told what viewers take", async || {
-            let path = "/analytics/top?kind=content";
-            let top = uploader.ask(Method::GET, path, "text/plain", "").await.json();
-            top["items"].as_array().is_some_and(|items| items.len() > 4)
-        })
-        .await;
-        pictures(&fleet, &uploader, &files[4], folder.path()).await;
+        wait_for_analytics(&uploader).await;
+        pictures(&fleet, &uploader, &files[4], Some(folder.path())).await;
         if is_for_manual {
             fs::copy(folder.path().join("overview.png"), manual.join("overview.png")).unwrap();
         }

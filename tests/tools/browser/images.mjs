@@ -2,7 +2,8 @@
 //
 // node images.mjs MODULES URL KEY FOLDER SHOWN FILE…
 //
-// They go into FOLDER. SHOWN is what the explorer is asked about, and each FILE is uploaded; the last two are large.
+// They go into FOLDER; if that argument is empty, the script only checks the pages.
+// SHOWN is what the explorer is asked about, and each FILE is uploaded; the last two are large.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { packed } from "./png.mjs";
@@ -24,6 +25,7 @@ await withBrowser(modules, async (browser) => {
     await tab.settled();
   };
   const picture = async (name) => {
+    if (!folder) return;
     // Faces differ from one machine to the next: where there is this one, pictures have it.
     await page.evaluate(() => {
       const { style } = document.documentElement;
