@@ -7,6 +7,10 @@ import pytest
 from network import Network, Tenant
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "extended: a repetition that only `make test-all` runs")
+
+
 def pytest_sessionstart():
     links = subprocess.check_output(["ip", "-oneline", "link", "show", "up"], text=True)
     if [line.split()[1] for line in links.splitlines()] != ["lo:"]:

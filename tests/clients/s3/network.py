@@ -156,7 +156,11 @@ class Network:
         return self.rest("GET", f"/files?vault={bucket}")["items"]
 
     def wait_until_certified(self, bucket):
-        eventually(lambda: all(file["status"] == "certified" for file in self.files(bucket)))
+        def is_certified():
+            return all(file["status"] == "certified" for file in self.files(bucket))
+
+        # A batch takes at least a second, and listing files is expensive in a debug build.
+        eventually(is_certified, interval=0.25)
 
     def spooled(self):
         """Returns the names of the entries in the spool."""

@@ -18,11 +18,16 @@ def noise(seed, size):
     return random.Random(seed).randbytes(size)
 
 
-def eventually(condition):
+def extended(*values):
+    """Returns a test case that only `make test-all` runs."""
+    return pytest.param(*values, marks=pytest.mark.extended)
+
+
+def eventually(condition, interval=0.05):
     deadline = time.monotonic() + 60
     while not condition():
         assert time.monotonic() < deadline, "the condition did not hold within 60 seconds"
-        time.sleep(0.05)
+        time.sleep(interval)
 
 
 def run(*command, env=None, cwd=None):

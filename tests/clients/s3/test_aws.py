@@ -5,7 +5,20 @@ import sys
 
 import pytest
 from network import Network
-from support import MIB, NFD, Upload, fails, form, listing, noise, read, read_tree, run, write_tree
+from support import (
+    MIB,
+    NFD,
+    Upload,
+    extended,
+    fails,
+    form,
+    listing,
+    noise,
+    read,
+    read_tree,
+    run,
+    write_tree,
+)
 
 
 @pytest.fixture(scope="module", params=["http", "tls"])
@@ -16,6 +29,8 @@ def network(request):
         yield network
 
 
+# aws-cli starts slowly, so its two tests use one transport each in `make test`.
+@pytest.mark.parametrize("network", ["http", extended("tls")], indirect=True)
 def test_aws_cli_syncs_up_down_and_with_delete(alice, s3, tmp_path):
     def aws(*arguments):
         return run(sys.executable, "-m", "awscli", "s3", *arguments, env=alice.env())
@@ -48,6 +63,7 @@ def test_aws_cli_syncs_up_down_and_with_delete(alice, s3, tmp_path):
         s3.head_bucket(Bucket="synced")
 
 
+@pytest.mark.parametrize("network", [extended("http"), "tls"], indirect=True)
 def test_aws_cli_syncs_an_encrypted_bucket(network, alice, s3, tmp_path):
     def sync(source, target):
         run(sys.executable, "-m", "awscli", "s3", "sync", source, target, env=alice.env())

@@ -6,7 +6,17 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from botocore.exceptions import BotoCoreError
 from network import EDGES, Network
-from support import MIB, Upload, assert_one_writer_wins, eventually, fails, listing, noise, read
+from support import (
+    MIB,
+    Upload,
+    assert_one_writer_wins,
+    eventually,
+    extended,
+    fails,
+    listing,
+    noise,
+    read,
+)
 
 # Raise this for a soak test.
 OUTAGE_SECONDS = 1
@@ -68,10 +78,14 @@ def test_postgres_lists_in_byte_order(s3, other, bucket):
     assert page["CommonPrefixes"] == [{"Prefix": "a/"}]
 
 
-def test_overwrites_never_go_back_during_a_publisher_outage_and_a_crash(network, alice, s3, other):
-    """Fifty clients share five names. Each write takes its name's next version number."""
+# The number of names is odd, so that each name is written through both control planes.
+@pytest.mark.parametrize(("client_count", "name_count"), [(6, 3), extended(50, 5)])
+def test_overwrites_never_go_back_during_a_publisher_outage_and_a_crash(
+    network, alice, s3, other, client_count, name_count
+):
+    """Several clients share each name. Each write takes its name's next version number."""
     bucket = alice.new_bucket(access="public", batchDelay=1)
-    locks = {f"name-{n}": threading.Lock() for n in range(5)}
+    locks = {f"name-{n}": threading.Lock() for n in range(name_count)}
     versions, served, stop = dict.fromkeys(locks, 0), {}, threading.Event()
 
     def content(key, version):
@@ -102,20 +116,20 @@ def test_overwrites_never_go_back_during_a_publisher_outage_and_a_crash(network,
     def work(n):
         try:
             while not stop.is_set():
-                write(f"name-{n % 5}", [s3, other][n % 2])
+                write(f"name-{n % name_count}", [s3, other][n % 2])
                 for port in EDGES.values():
-                    check(f"name-{n % 5}", port)
+                    check(f"name-{n % name_count}", port)
         finally:
             stop.set()
 
     def wait_for_writes():
-        goal = sum(versions.values()) + 50
+        goal = sum(versions.values()) + 10 * name_count
         eventually(lambda: sum(versions.values()) >= goal or stop.is_set())
 
-    with ThreadPoolExecutor(50) as pool:
+    with ThreadPoolExecutor(client_count) as pool:
         try:
             with network.publisher_down():
-                clients = pool.map(work, range(50))
+                clients = pool.map(work, range(client_count))
                 wait_for_writes()
                 network.restart_control_plane(0)
                 wait_for_writes()

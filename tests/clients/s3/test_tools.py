@@ -2,7 +2,8 @@
 
 import json
 
-from support import MIB, fails, listing, read_tree, run, write_tree
+import pytest
+from support import MIB, extended, fails, listing, read_tree, run, write_tree
 
 
 def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
@@ -41,10 +42,11 @@ def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
         s3.head_bucket(Bucket="rclone")
 
 
-def test_s5cmd_copies_with_its_default_256_workers(alice, tmp_path):
+@pytest.mark.parametrize("file_count", [260, extended(600)])
+def test_s5cmd_copies_with_its_default_256_workers(alice, tmp_path, file_count):
     bucket, source, copy = alice.new_bucket(), tmp_path / "source", tmp_path / "copy"
     source.mkdir()
-    for number in range(600):
+    for number in range(file_count):
         (source / f"{number}.txt").write_text(f"file {number}")
     s5cmd = ["s5cmd", "--endpoint-url", alice.endpoint]
     run(*s5cmd, "cp", f"{source}/", f"s3://{bucket}/", env=alice.env())

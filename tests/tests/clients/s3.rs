@@ -14,8 +14,8 @@ use crate::desk::script;
 /// Enables loopback, adds the host names for virtual-host style, and runs the arguments.
 const SETUP: &str = r#"ip link set lo up && mount --bind hosts /etc/hosts && exec "$@""#;
 
-/// Runs one pytest file in a network namespace that has only loopback, because S3 clients can contact cloud metadata addresses.
-fn pytest(file: &str) {
+/// Runs the selected pytest cases in a network namespace that has only loopback, because S3 clients can contact cloud metadata addresses.
+fn pytest(selection: &[&str]) {
     let home = tempfile::tempdir().unwrap();
     // PostgreSQL runs as another user if the tests run as root.
     fs::set_permissions(&home, Permissions::from_mode(0o711)).unwrap();
@@ -32,7 +32,8 @@ fn pytest(file: &str) {
     }
     command.args(["--net", "--pid", "--fork", "--kill-child", "--mount-proc"]);
     command.args(["sh", "-c", SETUP, "sh"]).arg(tool("aws/bin/python"));
-    command.args(["-B", "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", file]);
+    command.args(["-B", "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"]);
+    command.args(selection);
     command.current_dir(script("s3")).env_clear();
     command.env("PATH", path).env("HOME", home.path()).env("TMPDIR", home.path());
     let output = command.output().unwrap();
@@ -47,7 +48,7 @@ macro_rules! files {
         #[test]
         #[ignore = "needs Linux namespaces"]
         fn $test() {
-            pytest($file);
+            pytest(&["-m", "not extended", $file]);
         }
     )*};
 }
@@ -61,4 +62,10 @@ files! {
     bad_and_unsupported_requests_change_nothing: "test_requests.py",
     public_buckets_lifecycle_rules_and_tags_work: "test_origin.py",
     edges_serve_uploads_before_certification: "test_pending.py",
+}
+
+#[test]
+#[ignore = "needs Linux namespaces"]
+fn extended_s3_works_with_more_clients_files_and_transports() {
+    pytest(&["-m", "extended"]);
 }
