@@ -43,10 +43,11 @@ pub async fn validate(file: &Path) -> Result<(), String> {
 
 /// What a fuzzer finds that makes up requests from the description at this address: server errors, and
 /// answers that are not described. Streams are left out: they do not end.
+/// `examples` is the number of generated requests for each operation.
 ///
 /// # Panics
 /// When it is not installed, or does not come to an end.
-pub async fn fuzz(http: &str, key: &str) -> Result<(), String> {
+pub async fn fuzz(http: &str, key: &str, examples: u32) -> Result<(), String> {
     let mut fuzzer = Command::from(in_python("openapi", "schemathesis"));
     fuzzer.arg("--config-file").arg(script("schemathesis.toml")).arg("run");
     fuzzer.arg(format!("{http}/api/v1/openapi.json")).arg("-H").arg(format!("X-API-Key: {key}"));
@@ -59,20 +60,22 @@ pub async fn fuzz(http: &str, key: &str) -> Result<(), String> {
         Ok(count) => {
             fuzzer.args(["--phases", "examples,coverage,fuzzing", "--max-examples", &count])
         }
-        Err(_) => fuzzer.args(["--phases", "examples,fuzzing", "--max-examples", "3"]),
+        Err(_) => {
+            fuzzer.args(["--phases", "examples,fuzzing", "--max-examples", &examples.to_string()])
+        }
     };
     fuzzer.args(["--seed", "1"]);
     ended(run(&mut fuzzer).await)
 }
 
-/// Opens the description in a browser, and makes a call there. The screenshot is kept.
+/// Opens the description in a browser, and makes a call there. If `depth` is `short` instead of `full`, the page gets only that operation.
 ///
 /// # Panics
 /// When the browser is not installed, or does not come to an end.
-pub async fn browse(http: &str, key: &str, screenshot: &Path) -> Result<Seen, String> {
+pub async fn browse(http: &str, key: &str, depth: &str) -> Result<Seen, String> {
     let mut browser = Command::new("node");
     browser.arg(script("docs.mjs")).arg(tool("browser/node_modules"));
-    browser.arg(format!("{http}/docs/")).arg(key).arg(screenshot);
+    browser.arg(format!("{http}/docs/")).arg(key).arg(depth);
     let output = run(&mut browser).await;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     ended(output)?;

@@ -1,34 +1,38 @@
 // Opens the description of the API in a browser, gives it a key, makes one call, and says what came of it.
 //
-// node docs.mjs MODULES URL KEY SCREENSHOT
-import { chromiumPath } from "./browser/chromium.mjs";
-import { createRequire } from "node:module";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+// node docs.mjs MODULES URL KEY short|full
+import { withBrowser } from "./browser/tab.mjs";
 
-const [modules, url, key, screenshot] = process.argv.slice(2);
-const { chromium } = createRequire(join(modules, "/"))("playwright-core");
+const [modules, url, key, depth] = process.argv.slice(2);
 
-const profile = mkdtempSync(join(tmpdir(), "wcdn-browser-"));
-const browser = await chromium.launchPersistentContext(profile, {
-  executablePath: chromiumPath(),
-  args: [
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-  ],
-  viewport: { width: 1280, height: 1400 },
-});
+/** Reduces the description to the operation that the script calls. Swagger UI is slow to process all of it. */
+function excerpt(description) {
+  const paths = { "/nodes": { get: description.paths["/nodes"].get } };
+  const components = { securitySchemes: description.components.securitySchemes };
+  const addReferences = (value) => {
+    for (const [, kind, name] of JSON.stringify(value).matchAll(/"#\/components\/(\w+)\/([^"]+)"/g)) {
+      components[kind] ??= {};
+      if (name in components[kind]) continue;
+      components[kind][name] = description.components[kind][name];
+      addReferences(components[kind][name]);
+    }
+  };
+  addReferences(paths);
+  return { ...description, paths, components };
+}
+
 const told = { errors: [], requests: [] };
-try {
+await withBrowser(modules, async (browser) => {
   const page = await browser.newPage();
   page.on("console", (message) => message.type() === "error" && told.errors.push(message.text()));
   page.on("pageerror", (error) => told.errors.push(String(error)));
   page.on("request", (request) => told.requests.push(request.url()));
+  if (depth === "short") {
+    await page.route("**/openapi.json", async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, json: excerpt(await response.json()) });
+    });
+  }
   await page.goto(url, { waitUntil: "networkidle" });
   told.title = await page.locator(".info .title").first().innerText();
   told.operations = await page.locator(".opblock").count();
@@ -43,10 +47,5 @@ try {
   await answer.waitFor();
   told.status = (await answer.locator(".response-col_status").innerText()).trim();
   told.body = await answer.locator("pre").first().innerText();
-  await call.scrollIntoViewIfNeeded();
-  await page.screenshot({ path: screenshot });
-} finally {
-  await browser.close();
-  rmSync(profile, { recursive: true, force: true });
-}
+});
 console.log(JSON.stringify(told));
