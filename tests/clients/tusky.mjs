@@ -1,15 +1,17 @@
 // Makes every call that Tusky's own SDK has, and prints their names.
 //
-// node tusky.mjs MODULES API CDN KEY FILE [through]
+// node tusky.mjs MODULES API CDN KEY FILE [through|auth]
 //
 // What passes through a control plane has no calls about keys and sign-ins: those are to fail then.
+// With `auth`, the script stops after those calls.
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const [modules, apiUrl, cdnUrl, apiKey, file, through] = process.argv.slice(2);
+const [modules, apiUrl, cdnUrl, apiKey, file, mode] = process.argv.slice(2);
+const through = mode === "through";
 const sdk = createRequire(join(modules, "/")).resolve("@tusky-io/ts-sdk");
 
 // It knows three places by name, and no other can be given to it: what it asks the local one for goes to this one.
@@ -211,11 +213,7 @@ async function wallet() {
   await it.tusky.signOut();
 }
 
-try {
-  const it = await open({ apiKey });
-  await account(it);
-  await keys(it);
-  await wallet();
+async function remainingCalls(it) {
   await it.me.setupPassword("first");
   await it.tusky.addEncrypter({ password: "first" });
   const sealed = await open({ apiKey, encrypter: { password: "first" } });
@@ -224,6 +222,14 @@ try {
   await archives(it);
   await secrets(it);
   assert.deepEqual([...known].filter((call) => !called.has(call)), []);
+}
+
+try {
+  const it = await open({ apiKey });
+  await account(it);
+  await keys(it);
+  await wallet();
+  if (mode !== "auth") await remainingCalls(it);
   print(JSON.stringify([...called].sort()));
 } catch (error) {
   console.error(error.stack ?? String(error));
