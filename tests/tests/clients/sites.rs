@@ -57,8 +57,11 @@ async fn deploy(fleet: &Fleet, home: &Path, dir: &str, site: &str) -> String {
 async fn vite_and_mkdocs_builds_work_in_chromium_after_one_deploy() {
     let home = tempfile::tempdir().unwrap();
     let (app, docs) = (home.path().join("app"), home.path().join("docs"));
-    let ((fleet, _), (), ()) =
-        tokio::join!(sites::fleet(|_| {}), build_app(&app), build_docs(&docs));
+    let ((fleet, _), (), ()) = tokio::join!(
+        sites::fleet(|topology| topology.regions = 1),
+        build_app(&app),
+        build_docs(&docs)
+    );
     let app_url = deploy(&fleet, home.path(), "app/dist", "app").await;
     let docs_url = deploy(&fleet, home.path(), "docs/site", "manual").await;
 
