@@ -1,14 +1,23 @@
-# Runs the lints and all tests for each pull request. See CONTRIBUTING.md.
+# Runs the lints and the tests for each pull request and each push to main. The release workflow calls it too. See CONTRIBUTING.md.
 name: CI
 
 on:
   pull_request:
+  push:
+    branches: [main]
+  workflow_call:
+    inputs:
+      extended:
+        description: Also run make test-all
+        type: boolean
+        default: false
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  # A new commit replaces the run of its pull request. Every push to main is tested.
+  group: ci-${{ github.ref }}-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 
 defaults:
@@ -51,7 +60,7 @@ jobs:
         with:
           node-version: 20
           package-manager-cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -60,4 +69,4 @@ jobs:
           rustup toolchain install
           cargo install --locked cargo-nextest@0.9.143
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run ${{ inputs.extended && '--extended' || '' }}

@@ -15,6 +15,11 @@ defaults:
     shell: bash
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+    with:
+      extended: true
+
   # Native runners let scripts/release start each image, and avoid a second CLI build for the shell completions.
   build:
     strategy:
@@ -102,7 +107,7 @@ jobs:
 
   # Only this job can write, and it runs no code from dependencies. The runner image has Buildah, Helm and gh.
   publish:
-    needs: [build, macos]
+    needs: [test, build, macos]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
