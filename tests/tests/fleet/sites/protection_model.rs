@@ -41,8 +41,9 @@ async fn protection_ends_only_on_purpose_and_every_edge_agrees() {
     }
 }
 
+/// Only these seeds move an unsent file from an encrypted vault to a plain one.
 #[tokio::test]
-async fn extended_protection_ends_only_on_purpose_with_more_seeds_and_edges() {
+async fn protection_ends_only_on_purpose_with_more_seeds_and_edges() {
     Box::pin(run_seeds(1..4, 3)).await;
 }
 
