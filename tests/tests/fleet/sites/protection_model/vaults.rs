@@ -86,6 +86,10 @@ impl VaultsModel {
             println!("upload {content} as {id}");
             versions.push(content);
         }
+        if version_count > 1 {
+            // An upload has no receipt, and an edge serves the earlier version until the next event arrives.
+            network.deployer.operator.barrier().await;
+        }
         let was_uploaded_plain = !self.vaults[vault].is_encrypted;
         self.files.push(File { id, name, vault, versions, was_uploaded_plain, is_trashed: false });
     }
