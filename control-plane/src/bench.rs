@@ -85,7 +85,7 @@ impl Internals {
     /// When the store refuses.
     pub async fn seed_files(&self, count: u32) -> Result<(), StoreError> {
         let store = &self.0.records.store;
-        store.clone().build_indexes().await;
+        store.build_indexes().await?;
         store.seed_files(count).await
     }
 
@@ -100,7 +100,7 @@ impl Internals {
         term: u32,
     ) -> Result<(), StoreError> {
         let store = &self.0.records.store;
-        store.clone().build_indexes().await;
+        store.build_indexes().await?;
         store.seed_expiring_files(count, end_epochs, term).await
     }
 

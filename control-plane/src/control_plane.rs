@@ -1,7 +1,6 @@
 //! A running control plane, and its end.
 
-mod hosting;
-mod monitoring;
+mod jobs;
 mod open_store;
 mod serve;
 pub(crate) mod start;
@@ -84,6 +83,12 @@ impl ControlPlane {
     /// Where events go from, to edges.
     pub fn gossip_addr(&self) -> Option<SocketAddr> {
         self.addresses.gossip
+    }
+
+    /// Skips time in the schedules of background jobs, so that a test need not wait for one.
+    #[doc(hidden)]
+    pub fn advance_job_clock(&self, time: Duration) {
+        self.services.jobs.clock().advance(time);
     }
 
     /// Whether it is ready, and whether it lives.

@@ -399,6 +399,14 @@ impl AdminService for Service {
             nodes_live: 3,
             checks_by_proof: 3,
             checks_by_id: 1,
+            jobs: vec![wcdn_proto::pb::admin::v1::JobStatus {
+                name: "renew-files".into(),
+                control_plane: "first".into(),
+                problem: "the disk is full".into(),
+                failing_for_ms: 300_000,
+                backlog_items: Some(2),
+                ..Default::default()
+            }],
             backups: Some(BackupStatus {
                 state: "ok".into(),
                 summary: "catalog 5 s old".into(),

@@ -4,16 +4,16 @@ use std::{sync::Arc, time::Duration};
 
 use age::x25519::Recipient;
 use anyhow::{Context as _, Result};
+use futures_util::FutureExt as _;
 use object_store::{ObjectStoreExt as _, PutPayload};
-use tokio::{
-    sync::Notify,
-    task::spawn_blocking,
-    time::{Instant, MissedTickBehavior, interval, sleep, timeout},
-};
+use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 use wcdn_config::{BackupDestination, Config};
-use wcdn_core::{jobs::Jobs, master_key::MasterKey};
+use wcdn_core::{
+    jobs::{Job, Jobs, Next, RetryForever as _},
+    master_key::MasterKey,
+};
 use wcdn_daemon::with_causes;
-use wcdn_proto::Span;
+use wcdn_proto::{Backoff, Span};
 use wcdn_store::{
     Store, StoreError,
     backups::{BackupState, KeyFingerprint},
@@ -60,9 +60,9 @@ enum Round {
     NoRecoveryFile,
 }
 
-/// Starts backups if a destination is configured, and otherwise stops capturing changes for them.
+/// Adds the backup jobs if a destination is configured, and otherwise stops capturing changes for them.
 #[wcdn_boxed::boxed]
-pub async fn start(
+pub async fn add_jobs(
     config: &Config,
     store: &Store,
     master_key: &MasterKey,
@@ -79,7 +79,7 @@ pub async fn start(
         store.record_recovery_file(initial, &keys).await?;
     }
     let Some(destination) = config.backup.destination.clone() else {
-        jobs.spawn(disable(store.clone()));
+        jobs.add(Job::new("disable-backups", store.clone(), |store| disable(store).boxed()));
         return Ok(());
     };
     let job = Arc::new(BackupJob {
@@ -89,12 +89,27 @@ pub async fn start(
         keys,
         round_ended: Notify::new(),
     });
-    jobs.spawn(Arc::clone(&job).track_keys());
-    jobs.run_as_singleton(JOB, move |fence| {
-        let job = Arc::clone(&job);
-        async move {
-            tokio::join!(Box::pin(job.write_catalog(fence)), Box::pin(job.write_snapshots(fence)));
-        }
+    let interval = config.backup.catalog_interval.duration();
+    let track_keys = Job::new("track-backup-keys", Arc::clone(&job), |it| it.track_keys().boxed());
+    jobs.add(track_keys.every(3 * interval));
+    jobs.add_singleton(JOB, move |fence, leased| {
+        let catalog = Job::new("back-up-catalog", Arc::clone(&job), move |it| {
+            it.write_catalog(fence).boxed()
+        });
+        leased.add(catalog.every(interval).retry(Backoff::new(interval, interval)));
+        let snapshots =
+            Job::new("back-up-database", (Arc::clone(&job), 0), move |(job, pruned)| {
+                job.write_snapshot(fence, pruned).boxed()
+            });
+        leased.add(
+            snapshots
+                .delayed()
+                .woken_by(|(job, _)| job.round_ended.notified().boxed())
+                .pause_factor(PAUSE_FACTOR, MAX_PAUSE)
+                // The end of the next catalog round starts the retry.
+                .retry(Backoff::new(MAX_PAUSE, MAX_PAUSE))
+                .without_time_limit(),
+        );
     });
     Ok(())
 }
@@ -121,50 +136,38 @@ pub async fn write_last_segment(config: &Config, store: &Store) {
     );
 }
 
-async fn disable(store: Store) {
-    loop {
-        let state = store.retry_forever("read backup state", || store.backup_state()).await;
-        if state.destination.is_none() {
-            return;
-        }
-        if !store.is_shared() || now_ms().saturating_sub(state.attempted_at_ms) > ABANDONED_AFTER_MS
-        {
-            tracing::warn!("backups have stopped, because backup.destination is no longer set");
-            return store.retry_forever("disable backups", || store.disable_backups()).await;
-        }
-        sleep(Duration::from_secs(60)).await;
+async fn disable(store: &Store) -> Result<Next, StoreError> {
+    let state = store.in_time(store.backup_state()).await?;
+    if state.destination.is_none() {
+        return Ok(Next::Done);
     }
+    if store.is_shared() && now_ms().saturating_sub(state.attempted_at_ms) <= ABANDONED_AFTER_MS {
+        return Ok(Next::After(Duration::from_secs(60)));
+    }
+    store.in_time(store.disable_backups()).await?;
+    tracing::warn!("backups have stopped, because backup.destination is no longer set");
+    Ok(Next::Done)
 }
 
 impl BackupJob {
     /// Records that backups need this control plane's keys, which shows when the recovery file is outdated.
-    async fn track_keys(self: Arc<Self>) {
-        let backup = &self.config.backup;
-        loop {
-            let until_ms = now_ms().saturating_add(millis(backup.retention));
-            let record = || self.store.record_needed_keys(&self.keys, until_ms);
-            self.store.retry_forever("record keys for backups", record).await;
-            sleep(3 * backup.catalog_interval.duration()).await;
-        }
+    async fn track_keys(&self) -> Result<(), StoreError> {
+        let until_ms = now_ms().saturating_add(millis(self.config.backup.retention));
+        self.store.in_time(self.store.record_needed_keys(&self.keys, until_ms)).await
     }
 
-    async fn write_catalog(&self, fence: FencingToken) {
-        let mut ticks = interval(self.config.backup.catalog_interval.duration());
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            ticks.tick().await;
-            match Box::pin(self.run_catalog_round(fence)).await {
-                Ok(Round::Complete) => {}
-                Ok(Round::NoRecoveryFile) => continue,
-                Err(error) => {
-                    let problem = describe(&error);
-                    tracing::warn!(problem, "cannot back up the catalog; will retry");
-                    let record = || self.store.record_catalog_result(fence, Err(&problem));
-                    self.store.retry_forever("record backup failure", record).await;
-                }
-            }
-            self.round_ended.notify_one();
+    async fn write_catalog(&self, fence: FencingToken) -> Result<(), String> {
+        let result = match Box::pin(self.run_catalog_round(fence)).await {
+            Ok(Round::NoRecoveryFile) => return Ok(()),
+            Ok(Round::Complete) => Ok(()),
+            Err(error) => Err(describe(&error)),
+        };
+        if let Err(problem) = &result {
+            let record = || self.store.record_catalog_result(fence, Err(problem));
+            self.store.retry_forever("record backup failure", record).await;
         }
+        self.round_ended.notify_one();
+        result
     }
 
     async fn run_last_round(&self) -> Result<()> {
@@ -216,20 +219,19 @@ impl BackupJob {
         Ok(Round::Complete)
     }
 
-    /// Takes snapshots and applies retention. PostgreSQL only needs the latter.
-    async fn write_snapshots(&self, fence: FencingToken) {
-        let mut pruned_at_ms = 0;
-        loop {
-            self.round_ended.notified().await;
-            let started = Instant::now();
-            if let Err(error) = Box::pin(self.run_snapshot_round(fence, &mut pruned_at_ms)).await {
-                let problem = describe(&error);
-                tracing::warn!(problem, "a scheduled backup failed; will retry");
-                let record = || self.store.record_snapshot_problem(fence, &problem);
-                self.store.retry_forever("record backup failure", record).await;
-            }
-            sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
-        }
+    /// Takes a snapshot if one is due, and applies retention. PostgreSQL only needs the latter.
+    async fn write_snapshot(
+        &self,
+        fence: FencingToken,
+        pruned_at_ms: &mut u64,
+    ) -> Result<(), String> {
+        let Err(error) = Box::pin(self.run_snapshot_round(fence, pruned_at_ms)).await else {
+            return Ok(());
+        };
+        let problem = describe(&error);
+        let record = || self.store.record_snapshot_problem(fence, &problem);
+        self.store.retry_forever("record backup failure", record).await;
+        Err(problem)
     }
 
     async fn run_snapshot_round(&self, fence: FencingToken, pruned_at_ms: &mut u64) -> Result<()> {

@@ -42,11 +42,10 @@ use wcdn_store::{
 pub use self::sources::MetricSources;
 use self::{
     channels::{ChannelSettings, Notifier, SmtpResolver},
-    job::AlertJob,
     message::{AlertNotification, NotificationItem},
     rule::Rule,
 };
-use crate::{jobs::Jobs, records::Records, refusal::Violation, webhooks::OutboundClient};
+use crate::{records::Records, refusal::Violation, webhooks::OutboundClient};
 
 /// A handle to the alerting service, used by its job and by API calls. Clones share state.
 #[derive(Debug, Clone)]
@@ -70,7 +69,6 @@ struct AlertingInner {
 #[derive(Debug)]
 pub struct AlertingDeps {
     pub records: Records,
-    pub sources: MetricSources,
     pub sealer: Sealer,
     pub client: OutboundClient,
 }
@@ -79,21 +77,14 @@ pub struct AlertingDeps {
 pub(crate) type ChannelTestResult = Result<String, String>;
 
 impl Alerting {
-    /// Starts the alerting job, which runs on one control plane at a time.
-    pub fn start(config: &config::Alerts, deps: AlertingDeps, jobs: &Jobs) -> Self {
-        let AlertingDeps { records, sources, sealer, client } = deps;
+    pub fn new(config: &config::Alerts, deps: AlertingDeps) -> Self {
+        let AlertingDeps { records, sealer, client } = deps;
         let relay = SmtpResolver::new(config.private_relay);
         let [interval, group_wait, retention] =
             [config.interval, config.gather, config.retention].map(Span::duration);
         let shared =
             AlertingInner { records, sealer, client, relay, interval, group_wait, retention };
-        let (alerting, sources) = (Self(Arc::new(shared)), Arc::new(sources));
-        let job_alerting = alerting.clone();
-        jobs.run_as_singleton("alerts", move |fence| {
-            let job = AlertJob::new(job_alerting.clone(), Arc::clone(&sources), fence);
-            async move { job.run().await }
-        });
-        alerting
+        Self(Arc::new(shared))
     }
 
     /// Returns all rules by name, each with whether it is an unmodified built-in rule.

@@ -5,4 +5,4 @@ mod live;
 pub mod ops;
 mod work;
 
-pub use self::{live::LiveTrafficStats, work::start};
+pub use self::{live::LiveTrafficStats, work::add_jobs};

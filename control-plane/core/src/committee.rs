@@ -11,13 +11,14 @@ mod source;
 
 use std::{error::Error, sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use prometheus_client::{
     metrics::{counter::Counter, gauge::Gauge},
     registry::{Registry, Unit},
 };
 use prost::Message as _;
-use tokio::{sync::watch, time::sleep};
+use tokio::sync::watch;
 use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
@@ -30,7 +31,7 @@ use self::{
     schedule::RefreshSchedule,
     source::{ChainSource, CommitteeSnapshot, CommitteeSource},
 };
-use crate::jobs::Jobs;
+use crate::jobs::{Job, JobError, Jobs, Next};
 
 /// Handle to the latest committee and epoch. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -55,6 +56,13 @@ struct CommitteeTrackerInner {
     metrics: CommitteeMetrics,
 }
 
+/// The state of a job that reads the committee or the epoch.
+struct Poller {
+    tracker: CommitteeTracker,
+    store: Store,
+    schedule: RefreshSchedule,
+}
+
 /// The most recently read committee.
 #[derive(Debug, Clone, Default)]
 pub struct CommitteeState {
@@ -74,17 +82,15 @@ struct CommitteeMetrics {
 
 #[wcdn_boxed::boxed]
 impl CommitteeTracker {
-    /// Starts the refresh tasks on `jobs`: for the epoch if a full node is available, and for the committee if edges
-    /// need it. Until a source responds, the epoch follows from the saved schedule.
+    /// Loads the saved epoch. Until a source responds, the epoch follows from the saved schedule.
     ///
     /// # Errors
     /// Fails if the saved epoch cannot be read.
-    pub async fn start(
+    pub async fn load(
         config: &Config,
         headers: Headers,
         store: &Store,
         registry: &mut Registry,
-        jobs: &Jobs,
     ) -> Result<Self, StoreError> {
         let network = config.walrus.chain().map(|(_, staking)| staking.to_string());
         let saved = match &network {
@@ -92,12 +98,6 @@ impl CommitteeTracker {
             None => None,
         };
         let source = CommitteeSource::from_config(&config.walrus, headers.clone());
-        let has_chain = matches!(source, Some(CommitteeSource::Chain(_)));
-        let chain = if has_chain {
-            None
-        } else {
-            ChainSource::from_config(&config.walrus, headers.clone())
-        };
         let metrics = CommitteeMetrics::default();
         if source.is_some() {
             metrics.register(registry);
@@ -127,22 +127,43 @@ impl CommitteeTracker {
             status_client,
             metrics,
         });
-        let this = Self { shared };
-        if let Some(network) = network {
-            jobs.spawn(this.clone().save_clock(store.clone(), network));
+        Ok(Self { shared })
+    }
+
+    /// Adds the jobs that read the epoch if a full node is available, and the committee if edges need it.
+    pub fn add_jobs(&self, store: &Store, jobs: &Jobs) {
+        let (walrus, headers) = &self.shared.source;
+        if let Some((_, staking)) = walrus.chain() {
+            self.add_clock_saver(store, staking.to_string(), jobs);
         }
+        let poller = || Poller {
+            tracker: self.clone(),
+            store: store.clone(),
+            schedule: RefreshSchedule::new(self.shared.refresh_interval),
+        };
+        let retry = schedule::backoff(self.shared.refresh_interval);
+        let source = CommitteeSource::from_config(walrus, headers.clone());
+        let has_chain = matches!(source, Some(CommitteeSource::Chain(_)));
         if let Some(source) = source {
-            jobs.spawn(this.clone().poll_committee(source, store.clone()));
+            let job = Job::new("read-committee", (poller(), source), |(poller, source)| {
+                poller.read_committee(source).boxed()
+            });
+            jobs.add(job.retry(retry));
         }
-        if let Some(chain) = chain {
-            jobs.spawn(this.clone().poll_epochs(chain, store.clone()));
-        } else if !has_chain {
+        if has_chain {
+            return;
+        }
+        let Some(chain) = ChainSource::from_config(walrus, headers.clone()) else {
             tracing::info!(
                 "the current Walrus epoch is unknown, so files will not be renewed before they expire; set \
                  walrus.full_node"
             );
-        }
-        Ok(this)
+            return;
+        };
+        let job = Job::new("read-epoch", (poller(), chain), |(poller, chain)| {
+            poller.read_epoch(chain).boxed()
+        });
+        jobs.add(job.retry(retry));
     }
 
     /// Subscribes to the committee that is sent to edges.
@@ -173,48 +194,6 @@ impl CommitteeTracker {
             .read(self.shared.allow_private)
             .await;
         snapshot.err().map(|error| wcdn_daemon::with_causes(&error))
-    }
-
-    async fn poll_committee(self, mut source: CommitteeSource, store: Store) {
-        let mut schedule = RefreshSchedule::new(self.shared.refresh_interval);
-        loop {
-            let snapshot = source.read(self.shared.allow_private).await;
-            let delay = match snapshot {
-                Ok(snapshot) => {
-                    self.apply_snapshot(&snapshot);
-                    self.apply_epoch(&snapshot, &store).await;
-                    schedule.after_success(snapshot.ends_at_ms, now_ms())
-                }
-                Err(error) => {
-                    self.record_failure(&error);
-                    self.read_epoch_from_fallbacks(&store).await;
-                    schedule.after_failure()
-                }
-            };
-            sleep(delay).await;
-        }
-    }
-
-    /// Polls the chain for the epoch only. Used when the committee comes from a file or is not read.
-    async fn poll_epochs(self, mut chain: ChainSource, store: Store) {
-        let mut schedule = RefreshSchedule::new(self.shared.refresh_interval);
-        loop {
-            let delay = match chain.read().await {
-                Ok(snapshot) => {
-                    self.apply_epoch(&snapshot, &store).await;
-                    schedule.after_success(snapshot.ends_at_ms, now_ms())
-                }
-                Err(error) => {
-                    tracing::warn!(
-                        error = &error as &dyn Error,
-                        "cannot read the current Walrus epoch; renewals follow the last known schedule"
-                    );
-                    self.read_epoch_from_fallbacks(&store).await;
-                    schedule.after_failure()
-                }
-            };
-            sleep(delay).await;
-        }
     }
 
     /// Applies the epoch of a snapshot. A committee file has none.
@@ -266,10 +245,35 @@ impl CommitteeTracker {
         let messages: Vec<_> = causes.map(ToString::to_string).collect();
         *self.shared.last_error.lock() = messages.join(": ");
         self.shared.metrics.failures.inc();
-        tracing::warn!(
-            error,
-            "cannot read the Walrus storage node committee; edges keep using the last known one"
-        );
+    }
+}
+
+impl Poller {
+    /// Reads the committee. After a failure, edges keep using the last known one.
+    async fn read_committee(&mut self, source: &mut CommitteeSource) -> Result<Next, JobError> {
+        let snapshot = source.read(self.tracker.shared.allow_private).await;
+        match &snapshot {
+            Ok(snapshot) => self.tracker.apply_snapshot(snapshot),
+            Err(error) => self.tracker.record_failure(error),
+        }
+        self.apply_epoch(snapshot).await
+    }
+
+    /// Reads only the epoch. Used when the committee comes from a file or is not read.
+    async fn read_epoch(&mut self, chain: &mut ChainSource) -> Result<Next, JobError> {
+        self.apply_epoch(chain.read().await).await
+    }
+
+    async fn apply_epoch(
+        &mut self,
+        snapshot: Result<CommitteeSnapshot, source::CommitteeSourceError>,
+    ) -> Result<Next, JobError> {
+        if snapshot.is_err() {
+            self.tracker.read_epoch_from_fallbacks(&self.store).await;
+        }
+        let snapshot = snapshot?;
+        self.tracker.apply_epoch(&snapshot, &self.store).await;
+        Ok(Next::After(self.schedule.after_success(snapshot.ends_at_ms, now_ms())))
     }
 }
 

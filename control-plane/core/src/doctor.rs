@@ -14,6 +14,7 @@ mod event_log;
 mod fleet;
 mod full_nodes;
 mod global_url;
+mod jobs;
 pub mod ops;
 mod public_urls;
 mod publishers;
@@ -34,9 +35,9 @@ use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
-    backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, master_key::MasterKey,
-    origins::Monitor, refusal::Refusal, renewal::RenewalPlanner, secrets::ServerTls,
-    walrus_sites::full_nodes::FullNodePool,
+    backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, jobs::Jobs,
+    master_key::MasterKey, origins::Monitor, refusal::Refusal, renewal::RenewalPlanner,
+    secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
@@ -67,6 +68,7 @@ pub struct Deployment<'a> {
     pub health: &'a Monitor,
     pub committees: &'a CommitteeTracker,
     pub planner: &'a RenewalPlanner,
+    pub jobs: &'a Jobs,
 }
 
 #[wcdn_boxed::boxed]
@@ -94,7 +96,7 @@ impl Doctor {
         deployment: Deployment<'_>,
         blob: Option<BlobId>,
     ) -> Result<Vec<Check>, Refusal> {
-        let Deployment { store, master_key, nodes, health, committees, planner } = deployment;
+        let Deployment { store, master_key, nodes, health, committees, planner, jobs } = deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
@@ -169,6 +171,7 @@ impl Doctor {
         checks.extend(blob_urls);
         checks.extend(quilts);
         checks.extend(master_keys);
+        checks.extend(Box::pin(jobs::check(jobs)).await);
         checks.push(backups);
         Ok(checks)
     }

@@ -53,18 +53,17 @@ impl DomainManager {
         &self.config
     }
 
-    /// Starts the background job.
+    /// Creates the manager.
     ///
     /// # Errors
     /// See [`load_acme_roots`].
-    pub fn start(
+    pub fn new(
         config: &Config,
         store: Store,
         sealer: Sealer,
         nodes: Arc<Nodes>,
-        jobs: &Jobs,
     ) -> Result<Self, Problems> {
-        let manager = Self {
+        Ok(Self {
             config: Arc::new(config.sites.clone()),
             walrus_sites_domain: config.walrus_sites.domain.as_str().into(),
             s3_host: config.s3.public_host(),
@@ -73,10 +72,15 @@ impl DomainManager {
             nodes,
             dns: Arc::new(DnsChecker::new(&config.sites.dns_servers)),
             acme_roots: load_acme_roots(&config.sites)?,
-        };
-        let shared = manager.clone();
-        jobs.run_as_singleton("domains", move |fence| DomainJob::new(shared.clone(), fence).run());
-        Ok(manager)
+        })
+    }
+
+    /// Adds the jobs that check domains and order certificates. They run on one control plane at a time.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        let manager = self.clone();
+        jobs.add_singleton("domains", move |fence, leased| {
+            DomainJob::new(manager.clone(), fence).add_to(leased);
+        });
     }
 
     /// Returns the deployment's own host names, as far as it knows them.

@@ -19,14 +19,15 @@ mod reading;
 
 use std::{fmt, sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use tokio::{
     sync::Notify,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 use wcdn_config::{Config, WalrusNetwork};
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
 use wcdn_store::{
-    Store,
+    Store, StoreError,
     imports::model::Import,
     jobs::FencingToken,
     vaults::model::{VaultAccessPolicy, VaultSettings},
@@ -39,7 +40,7 @@ use self::presence::ContentPresenceProber;
 use crate::{
     committee::CommitteeTracker,
     fleet::Nodes,
-    jobs::Jobs,
+    jobs::{Job, Jobs, Next, RetryForever as _},
     origins::Monitor,
     publishing::{EndEpochResolver, TuskyAccount, TuskyEndpoints},
     uploads::UploadPipeline,
@@ -104,8 +105,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 const MAX_RETRY_TIME: Duration = Duration::from_secs(3_600);
 
 impl Importer {
-    /// Starts the import job. It runs here only while no other control plane runs it.
-    pub fn start(config: &Config, deps: ImporterDeps, jobs: &Jobs) -> Self {
+    pub fn new(config: &Config, deps: ImporterDeps) -> Self {
         let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
         let (end_epochs, sources) =
             (EndEpochResolver::new(committees.clone()), ContentPresenceProber::new(nodes, health));
@@ -120,7 +120,7 @@ impl Importer {
             batches: config.storing.batch_by_default,
             ..VaultSettings::default()
         };
-        let shared = Arc::new(ImporterInner {
+        Self(Arc::new(ImporterInner {
             accounts,
             store,
             intake,
@@ -132,18 +132,24 @@ impl Importer {
             new_vault_settings,
             sources,
             wake,
-        });
-        let importer = Self(Arc::clone(&shared));
-        jobs.run_as_singleton("importing", move |fence| {
+        }))
+    }
+
+    /// Adds the jobs that run imports and measure imported quilts. They run on one control plane at a time.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        let shared = Arc::clone(&self.0);
+        jobs.add_singleton("importing", move |fence, leased| {
             let worker = ImportWorker { shared: Arc::clone(&shared), fence };
-            async move {
-                let shared = Arc::clone(&worker.shared);
-                let measure =
-                    quilt_lengths::measure_warm_quilts(&shared.store, &shared.sources, fence);
-                tokio::join!(worker.run(), Box::pin(measure));
-            }
+            let import = Job::new("run-imports", worker, |worker| worker.run_next().boxed())
+                .every(POLL_INTERVAL)
+                .woken_by(|worker| worker.shared.wake.notified().boxed())
+                .without_time_limit();
+            leased.add(import);
+            let measure = Job::new("measure-quilts", Arc::clone(&shared), move |shared| {
+                quilt_lengths::measure_warm_quilts(&shared.store, &shared.sources, fence).boxed()
+            });
+            leased.add(measure.every(quilt_lengths::POLL_INTERVAL));
         });
-        importer
     }
 
     /// Returns the names of the accounts that can be imported.
@@ -167,17 +173,13 @@ impl Importer {
 }
 
 impl ImportWorker {
-    async fn run(self) {
-        loop {
-            match self
-                .store()
-                .retry_forever("find next import", || self.store().next_unfinished_import())
-                .await
-            {
-                Some(import) => Box::pin(self.run_or_resume_import(&import)).await,
-                None => drop(timeout(POLL_INTERVAL, self.shared.wake.notified()).await),
-            }
-        }
+    async fn run_next(&self) -> Result<Next, StoreError> {
+        let store = self.store();
+        let Some(import) = store.in_time(store.next_unfinished_import()).await? else {
+            return Ok(Next::Idle);
+        };
+        Box::pin(self.run_or_resume_import(&import)).await;
+        Ok(Next::More)
     }
 
     /// Runs or resumes an import, and records its outcome.

@@ -1,47 +1,56 @@
-//! What only one of several control planes may do at a time.
+//! The runner of all background work in a control plane.
 //!
-//! A job is held for a lease by the database's clock, and renewed while it is done. Whoever cannot renew
-//! it stops, by its own clock, before the lease ends; and whoever wrote all the same, because it stood
-//! still, is refused by the number of its turn: see [`FencingToken::hold`].
+//! A [`Job`] is a function that makes one pass over its work, and a schedule. The runner owns the loop around it: leases,
+//! waiting, backoff, shutdown and status. Every failure therefore reaches `wcdn status`, `wcdn doctor`, the metrics and the
+//! `job-failing` alert without further code.
 
-use std::{sync::Arc, time::Duration};
+mod clock;
+mod current;
+mod items;
+mod job;
+mod lease;
+mod metrics;
+mod replicas;
+mod run;
+mod status;
 
-use tokio::time::{Instant, sleep, timeout_at};
+use std::sync::Arc;
+
+use futures_util::{FutureExt as _, future::join_all};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_proto::NodeId;
-use wcdn_store::{Store, StoreError, jobs::FencingToken};
+use wcdn_store::{Store, jobs::FencingToken};
 
-/// When a holder does what.
-#[derive(Debug, Clone, Copy)]
-struct Timing {
-    /// How long a holder that says nothing more keeps others away.
-    lease: Duration,
-    /// Between two renewals, and between two tries of those who wait.
-    renew: Duration,
-    /// By how much a holder stops earlier: clocks differ in speed, and what it began takes a moment to
-    /// end.
-    margin: Duration,
-}
-
-const TIMING: Timing = Timing {
-    lease: Duration::from_secs(15),
-    renew: Duration::from_secs(3),
-    margin: Duration::from_secs(2),
+pub use self::{
+    clock::Clock,
+    current::{RetryForever, record_item, report_backlog},
+    job::{Job, JobError, Next},
+    status::{JobFailure, JobStatus},
 };
+pub(crate) use self::{current::Retries, items::ItemTasks, job::on_change};
+use self::{lease::Timing, run::Runnable, status::StatusBoard};
 
-/// Where jobs are done.
+/// The job runner of one control plane. Clones share its state.
 #[derive(Debug, Clone)]
 pub struct Jobs {
     store: Store,
-    /// Who we are; of this start.
+    /// Identifies this process in leases and reports.
     holder: Arc<str>,
     timing: Timing,
+    board: Arc<StatusBoard>,
     tasks: TaskTracker,
     shutdown: CancellationToken,
 }
 
+/// The jobs that run while this control plane holds one lease.
+#[derive(Default)]
+pub struct LeasedJobs {
+    prerequisites: Vec<Box<dyn Runnable>>,
+    jobs: Vec<Box<dyn Runnable>>,
+}
+
 impl Jobs {
-    /// Jobs of this control plane; they run on `tasks` until `shutdown`.
+    /// Creates a runner whose jobs run on `tasks` until `shutdown`.
     pub fn new(
         store: Store,
         node: &NodeId,
@@ -49,83 +58,71 @@ impl Jobs {
         shutdown: CancellationToken,
     ) -> Self {
         let holder = format!("{node} {:016x}", rand::random::<u64>()).into();
-        Self { store, holder, timing: TIMING, tasks, shutdown }
+        let board = Arc::new(StatusBoard::new(node.to_string()));
+        Self { store, holder, timing: lease::TIMING, board, tasks, shutdown }
     }
 
-    /// Does this, here as on every other control plane; it is dropped at any await at the end.
-    pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    /// Starts a job that every control plane runs. A shutdown drops it at any await, unless it has [`Job::at_shutdown`].
+    pub fn add<S: Send + 'static>(&self, job: Job<S>) {
+        let status = self.board.register(job.name);
+        self.tasks.spawn(Box::new(job).run(status, self.shutdown.clone()));
+    }
+
+    /// Starts jobs that only the holder of `lease` runs. `build` creates them each time this control plane acquires the lease.
+    ///
+    /// They are dropped at any await when the lease ends. Each of their write transactions must hold the fencing token.
+    /// Versions run side by side during an upgrade, so the name of a lease must never change.
+    pub fn add_singleton(
+        &self,
+        lease: &'static str,
+        build: impl Fn(FencingToken, &mut LeasedJobs) + Send + Sync + 'static,
+    ) {
+        let runner = self.clone();
+        let run_term = move |fence| {
+            let mut jobs = LeasedJobs::default();
+            build(fence, &mut jobs);
+            runner.clone().run_leased(jobs).boxed()
+        };
+        self.tasks.spawn(self.clone().compete_for_lease(lease, Box::new(run_term)));
+    }
+
+    /// Runs one piece of work that a request started and that may outlive it. It has no schedule and no status.
+    pub fn spawn_for_request(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(self.shutdown.clone().run_until_cancelled_owned(work));
     }
 
-    /// Does this whenever no other control plane does; it is dropped when the turn is over, at any await,
-    /// and begun again with the next one. Each write of it must hold the fence in its transaction.
-    pub fn run_as_singleton<W>(
-        &self,
-        job: &'static str,
-        work: impl Fn(FencingToken) -> W + Send + 'static,
-    ) where
-        W: Future<Output = ()> + Send + 'static,
-    {
-        let jobs = self.clone();
-        let shutdown = self.shutdown.clone();
-        self.tasks.spawn(async move {
-            while let Some(turn) = shutdown.run_until_cancelled(jobs.wait_for(job)).await {
-                let (fence, until) = turn;
-                tracing::info!(job, "acquired the lease for a background job");
-                tokio::select! {
-                    biased;
-                    () = shutdown.cancelled() => {}
-                    () = jobs.keep(fence, until) => tracing::warn!(job, "lost the lease for a background job"),
-                    () = work(fence) => {}
-                }
-                jobs.leave(fence).await;
-                shutdown.run_until_cancelled(sleep(jobs.timing.renew)).await;
-            }
-        });
+    /// Returns the clock that schedules the jobs.
+    pub fn clock(&self) -> &Clock {
+        &self.board.clock
     }
 
-    /// A turn, and until when it may be used.
-    async fn wait_for(&self, job: &'static str) -> (FencingToken, Instant) {
-        let Timing { lease, renew, margin } = self.timing;
-        loop {
-            let asked = Instant::now();
-            match self.store.take_job(job, &self.holder, lease).await {
-                Ok(Some(fence)) => return (fence, asked + lease - margin),
-                Ok(None) => {}
-                Err(error) => report(job, &error),
+    /// Runs the jobs of one lease. They share a task, so that all have stopped once this future is dropped.
+    async fn run_leased(self, jobs: LeasedJobs) {
+        let mut statuses = Vec::new();
+        for stage in [jobs.prerequisites, jobs.jobs] {
+            let mut running = Vec::new();
+            for job in stage {
+                let status = self.board.register(job.name());
+                statuses.push(status.remove_on_drop());
+                running.push(job.run(status, self.shutdown.clone()));
             }
-            sleep(renew).await;
+            join_all(running).await;
         }
-    }
-
-    /// Renews a turn until it is over.
-    async fn keep(&self, fence: FencingToken, mut until: Instant) {
-        let Timing { lease, renew, margin } = self.timing;
-        loop {
-            sleep(renew.min(until.saturating_duration_since(Instant::now()))).await;
-            let asked = Instant::now();
-            match timeout_at(until, self.store.renew_job(fence, lease)).await {
-                Ok(Ok(true)) => until = asked + lease - margin,
-                Ok(Ok(false)) | Err(_) => return,
-                Ok(Err(error)) => report(fence.job(), &error),
-            }
-        }
-    }
-
-    /// Lets another one have it at once.
-    async fn leave(&self, fence: FencingToken) {
-        if let Err(error) = self.store.leave_job(fence).await {
-            report(fence.job(), &error);
-        }
+        // Releasing the lease would make another control plane repeat the finished jobs.
+        std::future::pending().await
     }
 }
 
-fn report(job: &'static str, error: &StoreError) {
-    tracing::warn!(
-        job,
-        error = error as &dyn std::error::Error,
-        "database operation for a background job lease failed"
-    );
+impl LeasedJobs {
+    /// Adds a job.
+    pub fn add<S: Send + 'static>(&mut self, job: Job<S>) {
+        self.jobs.push(Box::new(job));
+    }
+
+    /// Adds a job that must finish before the others start.
+    pub fn add_prerequisite<S: Send + 'static>(&mut self, job: Job<S>) {
+        self.prerequisites.push(Box::new(job));
+    }
 }
 
 #[cfg(test)]

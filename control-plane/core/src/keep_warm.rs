@@ -5,10 +5,13 @@ pub(crate) mod status;
 
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use futures_util::FutureExt as _;
 use wcdn_store::{Store, StoreError, now_ms};
 
-use crate::log::Log;
+use crate::{
+    jobs::{Job, Jobs, Next, on_change},
+    log::Log,
+};
 
 /// Minimum interval between checks for work, so that a busy log causes few queries.
 const MIN_INTERVAL: Duration = Duration::from_millis(200);
@@ -16,30 +19,20 @@ const MIN_INTERVAL: Duration = Duration::from_millis(200);
 /// Interval between checks while the log is idle. They resume work that failed or that another control plane left.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Applies changed settings, deploys and allowances to the warm set, until the future is dropped.
-#[wcdn_boxed::boxed]
-pub async fn maintain(store: Store, log: Log) {
-    let mut heads = log.heads();
-    let mut is_failing = false;
-    loop {
-        let result = run_due_steps(&store, &log).await;
-        if let Err(error) = &result
-            && !is_failing
-        {
-            let error = error as &dyn std::error::Error;
-            tracing::warn!(error, "cannot update the set of warm files; retrying");
-        }
-        is_failing = result.is_err();
-        sleep(MIN_INTERVAL).await;
-        if let Ok(Err(_closed)) = timeout(IDLE_INTERVAL, heads.changed()).await {
-            return;
-        }
-    }
+/// Adds the job that applies changed settings, deploys and allowances to the warm set.
+pub fn add_jobs(store: &Store, log: &Log, jobs: &Jobs) {
+    let state = (store.clone(), log.clone(), log.heads());
+    let job = Job::new("update-warm-set", state, |(store, log, _)| run_step(store, log).boxed())
+        .every(IDLE_INTERVAL)
+        .woken_by(|(_, _, heads)| on_change(heads))
+        .min_pause(MIN_INTERVAL);
+    jobs.add(job);
 }
 
-async fn run_due_steps(store: &Store, log: &Log) -> Result<(), StoreError> {
-    while store.in_time(store.has_warm_work(now_ms())).await? {
-        log.paced(store.run_warm_step(now_ms())).await?;
+async fn run_step(store: &Store, log: &Log) -> Result<Next, StoreError> {
+    if !store.in_time(store.has_warm_work(now_ms())).await? {
+        return Ok(Next::Idle);
     }
-    Ok(())
+    log.paced(store.run_warm_step(now_ms())).await?;
+    Ok(Next::More)
 }

@@ -8,7 +8,7 @@
 //! - `limits`: rate, concurrency and connection limits
 //! - `secrets`: keys and certificates in files
 //! - `metrics`: Prometheus metrics
-//! - `jobs`: leader election for singleton jobs
+//! - `jobs`: the runner of all background work
 //! - `backups`: the age and health of automatic backups
 //! - `analytics`: live traffic, and compaction of stored analytics
 //! - `webhooks`: webhook delivery and outbound HTTP
@@ -35,7 +35,7 @@
 //! - `sites`: host names, routes and manifests of sites
 //! - `domains`: verification of custom domains, and their certificates
 //! - `auth`: authentication, and the table of operations with their scopes
-//! - `background`: periodic cleanup
+//! - `background`: jobs that save the state of edges, and prune the logs
 //! - `purge`: matching of blocks with batched uploads
 //! - `explain`, `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations

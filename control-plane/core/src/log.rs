@@ -45,7 +45,7 @@ use wcdn_store::{
 
 pub use self::announcer::NameAnnouncer;
 use self::{pacer::BulkWorkPacer, writer::Writer};
-use crate::metrics::Metrics;
+use crate::{jobs::Jobs, metrics::Metrics};
 
 /// How long whoever wants to know of others' commits waits for them.
 const LOOK: Duration = Duration::from_secs(3);
@@ -193,9 +193,10 @@ impl Log {
         Box::pin(self.pacer.run_batch(batch))
     }
 
-    /// Runs bulk jobs and publishes moved names, until the future is dropped.
-    pub async fn run_background(self, store: Store) {
-        tokio::join!(self.run_jobs(&store), self.clone().run_name_publisher(store.clone()));
+    /// Adds the jobs that run bulk operations and publish changed names.
+    pub fn add_jobs(&self, store: &Store, jobs: &Jobs) {
+        self.add_bulk_worker(store, jobs);
+        self.add_name_publisher(store, jobs);
     }
 
     /// Begins a new log if this one ends before what is known of it; says where it ends then.

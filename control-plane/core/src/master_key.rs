@@ -15,7 +15,7 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
-use tokio::time::sleep;
+use futures_util::FutureExt as _;
 use wcdn_config::Config;
 use wcdn_crypto::{
     content::{ContentKey, KeyTransport},
@@ -25,7 +25,11 @@ use wcdn_daemon::secret::Key;
 use wcdn_proto::pb::edge::v1::SealedContentKey;
 use wcdn_store::{Store, StoreError, base32, files::model::WrappedKey, jobs::FencingToken};
 
-use crate::{jobs::Jobs, refusal::Refusal, secrets::create_key};
+use crate::{
+    jobs::{Job, Jobs, Next},
+    refusal::Refusal,
+    secrets::create_key,
+};
 
 /// Interval between checks for keys that another control plane has wrapped with the previous master key.
 const REWRAP_INTERVAL: Duration = Duration::from_secs(5);
@@ -217,22 +221,17 @@ impl MasterKey {
         Ok(status)
     }
 
-    /// Starts the job that moves keys from the previous master key to the current one.
-    pub fn start_rotation(&self, store: &Store, jobs: &Jobs) {
+    /// Adds the job that moves keys from the previous master key to the current one.
+    pub fn add_jobs(&self, store: &Store, jobs: &Jobs) {
         let Some(previous) = self.0.ids.get(1).cloned() else { return };
-        let (master_key, store) = (self.clone(), store.clone());
-        jobs.run_as_singleton("key_rotation", move |fence| {
-            master_key.clone().rewrap(store.clone(), previous.clone(), fence)
+        let state = (self.clone(), store.clone(), previous);
+        jobs.add_singleton("key_rotation", move |fence, leased| {
+            let job = Job::new("rewrap-keys", state.clone(), move |(key, store, previous)| {
+                let page = store.in_time(key.rewrap_page(store, previous, fence));
+                async { page.await.map(Next::more_if) }.boxed()
+            });
+            leased.add(job.every(REWRAP_INTERVAL));
         });
-    }
-
-    async fn rewrap(self, store: Store, previous: String, fence: FencingToken) {
-        loop {
-            let rewrap = || self.rewrap_page(&store, &previous, fence);
-            if !store.retry_forever("rewrap keys", rewrap).await {
-                sleep(REWRAP_INTERVAL).await;
-            }
-        }
     }
 
     /// Moves all keys to the current master key. A restored database can use more master keys than a control plane loads.

@@ -37,7 +37,6 @@ pub struct Metrics {
     refused: Family<Reason, Counter>,
     /// Whether the audit log lacks what this control plane has seen of it.
     pub(crate) audit_rewritten: Gauge,
-    chores_failed: Family<Chore, Counter>,
     s3_requests: Family<S3Outcome, Counter>,
     /// Connections above their client's limit.
     pub rejected_connections: Counter,
@@ -63,11 +62,6 @@ struct ByResult {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Reason {
     reason: &'static str,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Chore {
-    chore: &'static str,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -98,7 +92,6 @@ impl Metrics {
             pruned_frames: Counter::default(),
             refused: Family::default(),
             audit_rewritten: Gauge::default(),
-            chores_failed: Family::default(),
             s3_requests: Family::default(),
             rejected_connections: Counter::default(),
             pending_read_bytes: Counter::default(),
@@ -141,8 +134,6 @@ impl Metrics {
         let help =
             "Whether audit log entries that this control plane saw earlier are missing or changed";
         registry.register("audit_rewritten", help, self.audit_rewritten.clone());
-        let help = "Failed runs of periodic maintenance tasks, by task";
-        registry.register("chores_failed", help, self.chores_failed.clone());
         let help = "Connections rejected because their client had too many";
         registry.register("rejected_connections", help, self.rejected_connections.clone());
         let help = "Bytes that edges read of files that were not on Walrus yet";
@@ -187,11 +178,6 @@ impl Metrics {
         for (result, count) in [("done", done), ("failed", failed)] {
             self.preloads.get_or_create(&ByResult { result }).inc_by(count);
         }
-    }
-
-    /// What is done from time to time could not be.
-    pub(crate) fn chore_failed(&self, chore: &'static str) {
-        self.chores_failed.get_or_create(&Chore { chore }).inc();
     }
 
     /// Counts a response of the S3 API.

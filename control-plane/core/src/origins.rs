@@ -6,6 +6,7 @@
 
 mod evidence;
 mod inspector;
+mod jobs;
 mod metrics;
 mod operators;
 pub mod ops;
@@ -21,10 +22,9 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::{
-    sync::{mpsc, oneshot},
+    sync::{Mutex as AsyncMutex, mpsc, oneshot},
     time::Instant,
 };
-use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_proto::pb::edge::v1::{Lie, OriginTraffic};
 use wcdn_store::{
@@ -33,22 +33,16 @@ use wcdn_store::{
     jobs::FencingToken,
     origins::model::{
         probe::Probe,
-        record::Rules,
         target::Key,
         traffic::{Claim, Traffic},
     },
 };
 
 use self::{
-    inspector::Inspector,
-    metrics::HealthMetrics,
-    operators::Lists,
-    pools::Pools,
-    prober::Prober,
-    recorder::{Answers, Recorder},
+    metrics::HealthMetrics, operators::Lists, pools::Pools, prober::Prober, recorder::Answers,
     verify::Verifier,
 };
-use crate::{jobs::Jobs, log::Log};
+use crate::log::Log;
 
 /// What is known of origins, and how to know more. Clones share it.
 #[derive(Debug, Clone)]
@@ -63,6 +57,9 @@ pub struct Monitor {
     metrics: Arc<HealthMetrics>,
     answers: mpsc::Sender<Answers>,
     claims: mpsc::Sender<Claim>,
+    /// The receivers of those two queues, for the jobs that consume them.
+    queued_answers: Arc<AsyncMutex<mpsc::Receiver<Answers>>>,
+    queued_claims: Arc<AsyncMutex<mpsc::Receiver<Claim>>>,
     interval: Duration,
 }
 
@@ -77,14 +74,7 @@ const CLAIMS: usize = 256;
 
 #[wcdn_boxed::boxed]
 impl Monitor {
-    /// Starts the tasks; they run until `shutdown`.
-    pub fn start(
-        config: &Config,
-        store: Store,
-        log: Log,
-        registry: &mut Registry,
-        jobs: &Jobs,
-    ) -> Self {
+    pub fn new(config: &Config, store: Store, log: Log, registry: &mut Registry) -> Self {
         let metrics = Arc::new(HealthMetrics::default());
         metrics.register(registry);
         let health = &config.health;
@@ -93,19 +83,7 @@ impl Monitor {
         let (sender, answers) = mpsc::channel(WAITING);
         let (claims, claimed) = mpsc::channel(CLAIMS);
         let pools = Pools::new(log, config.base_pool());
-        let rules = Rules { eject_after: health.eject_after, return_after: health.return_after };
-        let recorder = Recorder {
-            store: store.clone(),
-            pools: pools.clone(),
-            answers,
-            traffic: Arc::clone(&traffic),
-            metrics: Arc::clone(&metrics),
-            interval,
-            rules,
-            ejects: health.eject,
-        };
-        jobs.spawn(recorder.run());
-        let monitor = Self {
+        Self {
             pools,
             prober: Prober::new(config),
             lists: Lists::new(config),
@@ -115,32 +93,10 @@ impl Monitor {
             metrics,
             answers: sender,
             claims,
+            queued_answers: Arc::new(AsyncMutex::new(answers)),
+            queued_claims: Arc::new(AsyncMutex::new(claimed)),
             interval,
-        };
-        let inspector = Inspector::new(monitor.clone(), claimed);
-        monitor.watch(health, inspector, jobs);
-        monitor
-    }
-
-    /// What only one control plane does. Claims that come meanwhile to the others are dropped when there are
-    /// too many: edges report to all.
-    fn watch(&self, health: &config::Health, inspector: Inspector, jobs: &Jobs) {
-        let (monitor, inspector) = (self.clone(), Arc::new(tokio::sync::Mutex::new(inspector)));
-        let (from, every) = (health.operators.clone(), health.operators_interval.duration());
-        jobs.run_as_singleton("health", move |turn| {
-            let (monitor, inspector, from) =
-                (monitor.clone(), Arc::clone(&inspector), from.clone());
-            async move {
-                let _shown = Arc::clone(&monitor.metrics).show();
-                let mut inspector = inspector.lock().await;
-                tokio::join!(
-                    monitor.rounds(turn),
-                    monitor.follow(),
-                    monitor.refresh(&from, every),
-                    inspector.run(),
-                );
-            }
-        });
+        }
     }
 
     /// Takes what an edge reports of its origins.

@@ -37,21 +37,20 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::join_all;
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::{
     sync::{Mutex as AsyncMutex, Notify},
-    time::{Instant, sleep},
+    time::Instant,
 };
 use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_daemon::fair::Capacity;
 use wcdn_proto::BlobId;
 use wcdn_store::{
-    Store,
+    Store, StoreError,
     jobs::FencingToken,
-    now_ms,
     publishing::{blob_key::BlobKey, budget::RenewalReserves, pending::BackendKind},
 };
 use wcdn_walrus::Encoding;
@@ -68,7 +67,7 @@ use self::{
 use crate::{
     committee::CommitteeTracker,
     fleet::Nodes,
-    jobs::Jobs,
+    jobs::{Job, Jobs, LeasedJobs},
     origins::Monitor,
     price::PriceModel,
     quilt_limits::QuiltLimits,
@@ -80,13 +79,10 @@ use crate::{
 /// The author name that this job uses in changes and in the audit log.
 const AUDIT_AUTHOR: &str = "storing";
 
-/// Delay between retries of a database operation that must succeed.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
-
 /// Interval between updates of the gauge of pending blobs.
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Maximum interval at which waiting loops check the wall clock and their other conditions.
+/// Maximum interval at which waiting jobs check the wall clock and their other conditions.
 const MAX_TICK: Duration = Duration::from_secs(1);
 
 /// The pause after a scan of the store is at least this many times its duration, which limits the load on a large store.
@@ -154,19 +150,13 @@ struct PublishingLeader {
     tusky_state: TuskyEndpointState,
     /// The budget that uploads leave to urgent renewals.
     reserves: Mutex<Arc<RenewalReserves>>,
-    /// Counters by which one loop notices the work of another.
+    /// Counters by which one job notices the work of another.
     finished_rounds: AtomicU64,
     expiries: AtomicU64,
 }
 
 impl Publishing {
-    /// Starts the publishing job, which runs on one control plane at a time.
-    pub fn start(
-        config: &Config,
-        deps: PublishingDeps,
-        registry: &mut Registry,
-        jobs: &Jobs,
-    ) -> Self {
+    pub fn new(config: &Config, deps: PublishingDeps, registry: &mut Registry) -> Self {
         let PublishingDeps {
             records,
             spool,
@@ -183,7 +173,7 @@ impl Publishing {
         let encoding = config.walrus.encoding();
         let storing = config.storing.clone();
         let batching = batching_limits(&storing, encoding, config.uploads.serve_pending);
-        let shared = Arc::new(PublishingContext {
+        Self(Arc::new(PublishingContext {
             config: storing,
             uploads: config.uploads.clone(),
             empty_blob: wcdn_walrus::empty_blob_id(encoding),
@@ -202,13 +192,22 @@ impl Publishing {
             price: Mutex::default(),
             metrics,
             wake,
+        }))
+    }
+
+    /// Adds the jobs that store, preload, renew and expire files. They run on one control plane at a time.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        let shared = Arc::clone(&self.0);
+        jobs.add_singleton("storing", move |fence, leased| {
+            let leader = Arc::new(PublishingLeader::new(Arc::clone(&shared), fence));
+            let take_over =
+                Job::new("take-over-publishing", Arc::clone(&leader), |it| it.take_over().boxed());
+            leased.add_prerequisite(take_over);
+            leader.add_workers(leased);
+            leader.add_preload_jobs(leased);
+            leader.add_expiry_jobs(leased);
+            leader.add_renewal_jobs(leased);
         });
-        let handle = Self(Arc::clone(&shared));
-        jobs.run_as_singleton("storing", move |fence| {
-            let leader = PublishingLeader::new(Arc::clone(&shared), fence);
-            async move { leader.run().await }
-        });
-        handle
     }
 
     /// Notifies the workers that there may be something to store.
@@ -278,59 +277,40 @@ impl PublishingLeader {
         }
     }
 
-    async fn run(self) {
-        self.store()
-            .retry_forever("take over storing", || {
-                self.store().take_over_pending_uploads(self.fence)
-            })
-            .await;
-        let price =
-            self.store().retry_forever("read price", || self.store().observed_price()).await;
+    async fn take_over(&self) -> Result<(), StoreError> {
+        let store = self.store();
+        store.in_time(store.take_over_pending_uploads(self.fence)).await?;
+        let price = store.in_time(store.observed_price()).await?;
         *self.shared.price.lock() = PriceModel::new(price);
         // Urgent renewals reserve their budget before any upload can take it.
         self.plan_renewals().await;
-        let (leader, concurrency) = (&self, job_slots(&self.shared.config).total());
-        let workers = [BackendKind::Publishers, BackendKind::Tusky]
-            .into_iter()
-            .flat_map(move |kind| (0..concurrency).map(move |_| leader.run_worker(kind)));
-        tokio::join!(
-            join_all(workers),
-            self.run_preloads(),
-            self.run_expiry_loop(),
-            self.check_expiry(),
-            Box::pin(self.run_census_loop()),
-            Box::pin(self.run_renewal_loop()),
-            self.update_pending_gauge(),
-        );
+        Ok(())
+    }
+
+    fn add_workers(self: &Arc<Self>, leased: &mut LeasedJobs) {
+        for kind in [BackendKind::Publishers, BackendKind::Tusky] {
+            for _ in 0..job_slots(&self.shared.config).total() {
+                let worker = Job::new("store-uploads", Arc::clone(self), move |leader| {
+                    leader.run_next_job(kind).boxed()
+                });
+                leased.add(worker.continuous());
+            }
+        }
+        let count = Job::new("count-uploads", Arc::clone(self), |it| it.count_uploads().boxed());
+        leased.add(count.every(METRICS_INTERVAL));
     }
 
     fn store(&self) -> &Store {
         &self.shared.records.store
     }
 
-    /// Waits until `interval` has passed on the wall clock, or until `is_due` returns true. Expiry follows the wall
-    /// clock, and a monotonic timer stands still while the host is suspended.
-    async fn wait_for(&self, interval: Duration, mut is_due: impl FnMut() -> bool) {
-        let started_ms = now_ms();
-        while !is_due() && Duration::from_millis(now_ms().abs_diff(started_ms)) < interval {
-            sleep(self.shared.tick).await;
-        }
-    }
-
-    async fn update_pending_gauge(&self) {
-        loop {
-            let count = self
-                .store()
-                .retry_forever("count pending blobs", || self.store().count_pending_blobs())
-                .await;
-            self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
-            let bytes = self
-                .store()
-                .retry_forever("sum suspended uploads", || self.store().suspended_upload_bytes())
-                .await;
-            self.shared.metrics.suspended_bytes.set(i64::try_from(bytes).unwrap_or(i64::MAX));
-            sleep(METRICS_INTERVAL).await;
-        }
+    async fn count_uploads(&self) -> Result<(), StoreError> {
+        let store = self.store();
+        let count = store.in_time(store.count_pending_blobs()).await?;
+        self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
+        let bytes = store.in_time(store.suspended_upload_bytes()).await?;
+        self.shared.metrics.suspended_bytes.set(i64::try_from(bytes).unwrap_or(i64::MAX));
+        Ok(())
     }
 }
 

@@ -19,6 +19,7 @@ use crate::{
     files::ops::FileView,
     fleet::{Nodes, healing::Cordons, regions::RegionDrains},
     imports::Importer,
+    jobs::Jobs,
     lifecycle::Lifecycle,
     limits::windows::WindowBudget,
     metrics::Metrics,
@@ -46,6 +47,8 @@ pub struct Services {
     pub limits: Limits,
     pub metrics: Arc<Metrics>,
     pub lifecycle: Lifecycle,
+    /// The runner of background work.
+    pub jobs: Jobs,
     pub records: Records,
     /// The same records, with the database connections for edges' lookups.
     pub edge_records: Records,

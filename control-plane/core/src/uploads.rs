@@ -61,9 +61,7 @@ use self::{
     spool_writer::{SpoolWriter, next_chunk},
     writers::ActiveWriters,
 };
-use crate::{
-    jobs::Jobs, lifecycle::Lifecycle, log::NameAnnouncer, master_key::MasterKey, refusal::Refusal,
-};
+use crate::{lifecycle::Lifecycle, log::NameAnnouncer, master_key::MasterKey, refusal::Refusal};
 
 /// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -157,8 +155,7 @@ impl From<SpoolError> for Refusal {
 }
 
 impl UploadPipeline {
-    /// Starts the pipeline, and the cleanup of abandoned uploads.
-    pub fn start(config: &Uploads, deps: UploadPipelineDeps, jobs: &Jobs) -> Self {
+    pub fn new(config: &Uploads, deps: UploadPipelineDeps) -> Self {
         let UploadPipelineDeps {
             store,
             spool,
@@ -170,7 +167,7 @@ impl UploadPipeline {
             max_batched_bytes,
             master_key,
         } = deps;
-        let intake = Self(Arc::new(UploadPipelineInner {
+        Self(Arc::new(UploadPipelineInner {
             store,
             spool,
             lifecycle,
@@ -193,10 +190,7 @@ impl UploadPipeline {
             hasher,
             paused_hashers: PausedHashers::default(),
             writers: Arc::default(),
-        }));
-        jobs.spawn(intake.clone().run_sweep_loop());
-        jobs.spawn(intake.0.spool.clone().run_lease_expiry());
-        intake
+        }))
     }
 
     /// Returns the upload settings.

@@ -26,7 +26,7 @@ mod read_limits;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use futures_util::{StreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use prometheus_client::registry::Registry;
 use wcdn_config::{self as config, Config};
 use wcdn_daemon::config::Problems;
@@ -37,9 +37,9 @@ use wcdn_store::{
 };
 
 pub use self::error::SiteError;
-pub(crate) use self::expiry::EXPIRY_WARNING_MS;
-pub(crate) use self::lookup::manifest_pages;
+pub(crate) use self::{expiry::EXPIRY_WARNING_MS, lookup::manifest_pages};
 use self::{
+    expiry::ExpiryJob,
     freshness::FreshnessChecks,
     full_nodes::{FullNodePool, Priority},
     load::Load,
@@ -47,7 +47,11 @@ use self::{
     policy::{AllowList, Policy},
     read_limits::ReadLimits,
 };
-use crate::{committee::CommitteeTracker, jobs::Jobs, origins::Monitor};
+use crate::{
+    committee::CommitteeTracker,
+    jobs::{Job, Jobs},
+    origins::Monitor,
+};
 
 /// Number of sites that [`WalrusSites::refresh_all`] reads at once.
 const MAX_CONCURRENT_REFRESHES: usize = 4;
@@ -77,12 +81,9 @@ struct Chain {
 }
 
 impl WalrusSites {
-    /// Starts the background jobs. If the feature is disabled, removes the stored sites instead.
-    pub fn start(
+    pub fn new(
         config: &Config,
         store: Store,
-        committees: &CommitteeTracker,
-        health: &Monitor,
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Result<Self, Problems> {
@@ -98,34 +99,45 @@ impl WalrusSites {
             sites_config: Arc::new(config.sites.clone()),
             policy: Arc::new(Policy::new(&settings.allow, &settings.block)),
             chain,
-            store: store.clone(),
+            store,
             discovery: Arc::default(),
             checks: Arc::default(),
             jobs: jobs.clone(),
         };
-        let Some(pool) = sites.pool().cloned() else {
-            jobs.spawn(poller::remove_all(store));
-            return Ok(sites);
-        };
-        pool.register(registry);
-        let checked_pool = pool.clone();
-        jobs.spawn(async move { checked_pool.run_health_checks().await });
-        jobs.spawn(freshness::run(sites.clone()));
-        if store.is_shared() {
-            jobs.spawn(poller::invalidate_all(store.clone()));
+        if let Some(pool) = sites.pool() {
+            pool.register(registry);
         }
-        let (polled, committees, health) = (sites.clone(), committees.clone(), health.clone());
-        let staking = config.walrus.chain().map(|(_, id)| id);
-        jobs.run_as_singleton("walrus-sites", move |fence| {
-            let poll = Box::pin(poller::run(polled.clone(), fence));
-            let (store, pool) = (store.clone(), pool.clone());
-            let expiry =
-                Box::pin(expiry::run(store, pool, committees.clone(), health.clone(), staking));
-            async move {
-                tokio::join!(poll, expiry);
-            }
-        });
         Ok(sites)
+    }
+
+    /// Adds the jobs that keep the sites current. If the feature is disabled, removes the stored sites instead.
+    pub fn add_jobs(
+        &self,
+        config: &Config,
+        committees: &CommitteeTracker,
+        health: &Monitor,
+        jobs: &Jobs,
+    ) {
+        let store = self.store.clone();
+        let Some(pool) = self.pool().cloned() else {
+            jobs.add(Job::new("remove-walrus-sites", store, |it| poller::remove_all(it).boxed()));
+            return;
+        };
+        pool.add_jobs(jobs);
+        freshness::add_job(self, jobs);
+        if store.is_shared() {
+            // In a rolling restart, the previous process may have answered edges with an old configuration.
+            jobs.add(Job::new("invalidate-walrus-sites", store.clone(), |store| {
+                store.invalidate_walrus_sites(None).boxed()
+            }));
+        }
+        let sites = self.clone();
+        let staking = config.walrus.chain().map(|(_, id)| id);
+        let expiry = ExpiryJob::new(store, pool, committees.clone(), health.clone(), staking);
+        jobs.add_singleton("walrus-sites", move |fence, leased| {
+            poller::add_jobs(&sites, fence, leased);
+            expiry.add_to(leased);
+        });
     }
 
     pub fn config(&self) -> &config::WalrusSites {

@@ -25,7 +25,7 @@ use wcdn_store::{
 };
 
 pub use self::client::{OutboundClient, OutboundResponse, SendError};
-use self::{custom::CustomEventQueue, worker::DeliveryWorker};
+use self::custom::CustomEventQueue;
 use crate::jobs::Jobs;
 
 /// The webhook delivery service. Clones share its state.
@@ -45,26 +45,19 @@ struct DeliveryAttemptLabels {
 
 #[wcdn_boxed::boxed]
 impl WebhookSender {
-    /// Starts webhook delivery as a job that runs on one control plane at a time.
-    pub fn start(
-        config: &Outgoing,
-        store: Store,
-        root_key: Root,
-        registry: &mut Registry,
-        jobs: &Jobs,
-    ) -> Self {
-        let (custom_events, writer_task) = CustomEventQueue::new(store.clone());
-        jobs.spawn(writer_task);
+    pub fn new(config: &Outgoing, root_key: Root, registry: &mut Registry) -> Self {
+        let custom_events = CustomEventQueue::new();
         let (client, attempts) = (OutboundClient::new(config), Family::default());
         let sender = Self { client, custom_events, root_key, attempts };
         let help = "Webhook delivery attempts, by result";
         registry.register("webhook_tries", help, sender.attempts.clone());
-        let shared = sender.clone();
-        jobs.run_as_singleton("webhooks", move |fence| {
-            let worker = DeliveryWorker { sender: shared.clone(), store: store.clone(), fence };
-            async move { worker.run().await }
-        });
         sender
+    }
+
+    /// Adds the jobs that queue and deliver events. One control plane at a time delivers them.
+    pub fn add_jobs(&self, store: &Store, jobs: &Jobs) {
+        self.custom_events.add_writer(store, jobs);
+        worker::add_jobs(self.clone(), store.clone(), jobs);
     }
 
     /// Returns the outbound HTTP client, for other components to use.

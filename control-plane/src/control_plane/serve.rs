@@ -1,6 +1,6 @@
-//! Starts the API servers and the periodic tasks of a control plane whose components are built.
+//! Starts the API servers of a control plane whose components are built.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use prometheus_client::registry::Registry;
 use serde_json::json;
@@ -8,8 +8,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use wcdn_config::Config;
 use wcdn_core::{
-    analytics, background::BackgroundTasks, jobs::Jobs, limits::connections::ConnectionLimits,
-    records::Records, secrets::ServerTls, services::Services,
+    limits::connections::ConnectionLimits, records::Records, secrets::ServerTls, services::Services,
 };
 use wcdn_daemon::{
     admin,
@@ -21,9 +20,6 @@ use wcdn_store::audit::model::{AuditAction, AuditDraft};
 use wcdn_ui::guides::GUIDES;
 
 use super::{Addresses, ControlPlane};
-
-/// Interval between checks of the certificate files for changes.
-const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The S3 port allows this multiple of `limits.max_connections_per_client`, because s5cmd alone opens 256.
 const S3_CONNECTIONS_FACTOR: usize = 4;
@@ -43,17 +39,11 @@ impl ControlPlane {
         sockets: ClientListeners,
         tls: Option<ServerTls>,
         registry: Registry,
-        jobs: &Jobs,
         shutdown: CancellationToken,
     ) {
         let health = self.health.clone();
         let admin_pages = admin::Admin::new(registry, health.clone());
         self.background.spawn(admin::serve(sockets.admin, admin_pages, self.close.clone()));
-        self.spawn_background_tasks(config, jobs);
-        if let Some(ServerTls { certificates, .. }) = tls.clone() {
-            self.background
-                .spawn(certificates.keep_fresh(CERTIFICATE_RELOAD_INTERVAL, self.close.clone()));
-        }
         let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
         let cors = Cors::new(&config.cors);
         let guides = GUIDES.iter().map(|guide| (guide.name, guide.page().into())).collect();
@@ -109,28 +99,6 @@ impl ControlPlane {
             issuer_key = %self.issuer,
             "control plane started"
         );
-    }
-
-    fn spawn_background_tasks(&self, config: &Config, jobs: &Jobs) {
-        let Services { records, access, nodes, metrics, .. } = &*self.services;
-        if let Some(gossip) = &nodes.gossip {
-            let follow_task = gossip.follow(Arc::clone(&nodes.tracker));
-            self.background.spawn(self.rest.clone().run_until_cancelled_owned(follow_task));
-        }
-        let background = BackgroundTasks {
-            records: records.clone(),
-            access: Arc::clone(access),
-            nodes: Arc::clone(nodes),
-            metrics: Arc::clone(metrics),
-        };
-        let (sweeper, stop_background) = (background.clone(), self.rest.clone());
-        self.background.spawn(async move { sweeper.sweep_loop(stop_background).await });
-        let (log, audit) = (config.log.clone(), config.audit.clone());
-        analytics::start(jobs, records.store.clone(), Arc::clone(metrics), &config.analytics);
-        jobs.run_as_singleton("prune", move |fence| {
-            let (background, log, audit) = (background.clone(), log.clone(), audit.clone());
-            async move { background.prune_loop(log, audit, fence).await }
-        });
     }
 }
 

@@ -11,22 +11,24 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_config::{Config, Limits};
 use wcdn_core::{
+    alerts::{Alerting, AlertingDeps},
     analytics::LiveTrafficStats,
     audit::AuditLog,
     auth::{AccessControl, Keyring, MAX_KEYS, s3::S3Credentials},
     committee::CommitteeTracker,
     doctor::Doctor,
+    domains::DomainManager,
     files::ops::FileView,
     fleet::{
         Nodes, gossip,
         gossip::Gossip,
+        healing::Cordons,
         regions::RegionDrains,
         tracker::{Tracker, Windows},
     },
     imports,
     imports::Importer,
     jobs::Jobs,
-    keep_warm,
     keys::bootstrap,
     lifecycle::Lifecycle,
     limits::Limiter,
@@ -42,10 +44,11 @@ use wcdn_core::{
         ops::urls::{S3Addresses, UrlContext},
     },
     records::Records,
-    renewal::{RenewalPlanner, Wallets, export_expiry_losses},
+    renewal::{RenewalPlanner, Wallets},
     s3::{api::S3Api, downloads::Downloads},
     secrets::Secrets,
     services::Services,
+    sites::SiteHosting,
     uploads,
     uploads::{ContentHasher, UploadPipeline, spool::Spool},
     walrus_sites::WalrusSites,
@@ -59,10 +62,7 @@ use wcdn_daemon::{
 };
 use wcdn_store::{Location, Store, StoreError, keep_warm::model::WarmDefaults, log::Most};
 
-use super::{
-    Addresses, ControlPlane, hosting, monitoring, open_store::open_with_retry,
-    serve::ClientListeners,
-};
+use super::{Addresses, ControlPlane, jobs, open_store::open_with_retry, serve::ClientListeners};
 use crate::listeners::Listeners;
 
 /// Failure to start a control plane.
@@ -176,18 +176,13 @@ async fn start_components(
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let jobs =
         Jobs::new(store.clone(), &config.gossip.node, background.clone(), stop_background.clone());
-    jobs.spawn(log.clone().run_background(store.clone()));
-    jobs.spawn(keep_warm::maintain(store.clone(), log.clone()));
-    jobs.spawn(store.clone().build_indexes());
-    let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
+    let health = Monitor::new(&config, store.clone(), log.clone(), sub_registry);
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
     let committees =
-        CommitteeTracker::start(&config, secrets.full_node.clone(), &store, sub_registry, &jobs);
-    let committees = Box::pin(committees).await?;
-    let sub_registry = registry.sub_registry_with_prefix("wcdn");
-    let wallets = Wallets::start(&config, secrets.full_node, sub_registry, &jobs);
+        CommitteeTracker::load(&config, secrets.full_node.clone(), &store, sub_registry).await?;
+    let wallets =
+        Wallets::new(&config, secrets.full_node, registry.sub_registry_with_prefix("wcdn"));
     let planner = RenewalPlanner::new(&config, store.clone(), committees.clone(), wallets);
-    export_expiry_losses(store.clone(), registry.sub_registry_with_prefix("wcdn"), &jobs);
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);
@@ -208,8 +203,6 @@ async fn start_components(
     let (instance, issuer) = (rand::random_range(1..=u64::MAX), secrets.signing.public());
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
-    master_key.start_rotation(&store, &jobs);
-    Box::pin(wcdn_backup::job::start(&config, &store, &master_key, &jobs)).await?;
     let records = Records { store, log, audit: Arc::new(audit), master_key };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(
@@ -228,7 +221,7 @@ async fn start_components(
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
     let matches_blocks = config.uploads.match_blocked_blobs;
     let block_matcher =
-        BlockMatcher::start(&jobs, &records, &health, config.walrus.encoding(), matches_blocks);
+        BlockMatcher::new(&records, &health, config.walrus.encoding(), matches_blocks);
     let deps = publishing::PublishingDeps {
         records: records.clone(),
         spool: spool.clone(),
@@ -241,7 +234,7 @@ async fn start_components(
         tusky: tusky.clone(),
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
-    let publishing = Publishing::start(&config, deps, sub_registry, &jobs);
+    let publishing = Publishing::new(&config, deps, sub_registry);
     let storing = publishing.clone();
     let deps = uploads::UploadPipelineDeps {
         store: records.store.clone(),
@@ -254,7 +247,7 @@ async fn start_components(
         stall_timeout: config.limits.stall_timeout.duration(),
         on_ingested: Box::new(move || storing.wake()),
     };
-    let intake = UploadPipeline::start(&config.uploads, deps, &jobs);
+    let intake = UploadPipeline::new(&config.uploads, deps);
     let deps = imports::ImporterDeps {
         accounts: tusky.clone(),
         store: records.store.clone(),
@@ -263,44 +256,23 @@ async fn start_components(
         nodes: Arc::clone(&nodes),
         health: health.clone(),
     };
-    let importer = Importer::start(&config, deps, &jobs);
+    let importer = Importer::new(&config, deps);
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
-    let hook_root = access.hook_root.clone();
-    let webhook_sender = WebhookSender::start(
-        &config.outgoing,
-        records.store.clone(),
-        hook_root,
-        sub_registry,
-        &jobs,
-    );
-    let (sites, domains) =
-        hosting::start(&config, &records.store, &secrets.sealer, &nodes, &committees, &jobs)
+    let webhook_sender =
+        WebhookSender::new(&config.outgoing, access.hook_root.clone(), sub_registry);
+    let store = &records.store;
+    let sites = SiteHosting::new(config.sites.clone(), Arc::clone(&nodes), committees.clone());
+    let domains =
+        DomainManager::new(&config, store.clone(), secrets.sealer.clone(), Arc::clone(&nodes))
             .map_err(StartError::Config)?;
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
-    let walrus_sites = WalrusSites::start(
-        &config,
-        records.store.clone(),
-        &committees,
-        &health,
-        sub_registry,
-        &jobs,
-    )
-    .map_err(StartError::Config)?;
-    let deps = monitoring::MonitoringDeps {
-        config: &config,
-        records: &records,
-        nodes: &nodes,
-        live: &live,
-        health: &health,
-        metrics: &metrics,
-        walrus_sites: &walrus_sites,
-        planner: &planner,
-        tls: secrets.tls.as_ref(),
-        sealer: secrets.sealer,
-        outbound_client: webhook_sender.outbound_client(),
-    };
-    let (cordons, alerting) = Box::pin(monitoring::start(deps, &mut registry, &jobs)).await?;
-    let region_drains = Box::pin(RegionDrains::start(records.store.clone(), &jobs)).await?;
+    let walrus_sites = WalrusSites::new(&config, store.clone(), sub_registry, &jobs)
+        .map_err(StartError::Config)?;
+    let client = webhook_sender.outbound_client().clone();
+    let deps = AlertingDeps { records: records.clone(), sealer: secrets.sealer, client };
+    let alerting = Alerting::new(&config.alerts, deps);
+    let cordons = Cordons::load(&config.healing, store.clone()).await?;
+    let region_drains = RegionDrains::load(store.clone()).await?;
     let view = FileView::new(Arc::clone(&nodes), records.log.clone(), committees.clone(), &config);
     let view = Arc::new(view);
     let s3_roots = secrets.s3_roots.iter().map(|root| *root.expose()).collect();
@@ -315,7 +287,6 @@ async fn start_components(
         address: addresses.s3,
         uses_tls: secrets.tls.is_some(),
     };
-    wcdn_core::s3::expiry::start(s3.clone(), &jobs);
     let urls = UrlContext {
         records: records.clone(),
         nodes: Arc::clone(&nodes),
@@ -330,6 +301,7 @@ async fn start_components(
         limits: config.limits.clone(),
         metrics,
         lifecycle,
+        jobs,
         edge_records: records.for_edges(),
         records,
         access,
@@ -360,6 +332,8 @@ async fn start_components(
         retention: config.analytics.clone(),
         storing: config.storing.clone(),
     };
+    let certificates = secrets.tls.as_ref().map(|tls| &tls.certificates);
+    Box::pin(jobs::start(&config, &services, certificates, &mut registry)).await?;
     let plane = ControlPlane {
         addresses,
         health: Health::new(),
@@ -382,7 +356,7 @@ async fn start_components(
         s3: s3_listener,
         admin: listeners.admin,
     };
-    plane.serve(&config, sockets, secrets.tls, registry, &jobs, shutdown);
+    plane.serve(&config, sockets, secrets.tls, registry, shutdown);
     Ok(plane)
 }
 

@@ -10,7 +10,6 @@ pub(crate) mod location;
 pub(crate) mod lock;
 mod migrations;
 pub(crate) mod read_shares;
-mod retry;
 pub(crate) mod row;
 pub mod seed;
 pub mod spool_files;

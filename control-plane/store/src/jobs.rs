@@ -1,6 +1,7 @@
 //! Leases and fencing tokens for jobs that run on one control plane at a time.
 
 pub mod fence;
+mod reports;
 
 use std::time::Duration;
 

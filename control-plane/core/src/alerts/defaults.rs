@@ -43,6 +43,13 @@ fn operation_rules() -> Vec<Rule> {
              plane over TCP, and over UDP for gossip.",
         ),
         build_rule(
+            "job-failing",
+            Warning,
+            threshold_above(AlertMetric::JobsFailing, GroupBy::Job, 0.0, 5 * MINUTE_SECS),
+            "A background job of a control plane keeps failing. Run `wcdn status --jobs` to see its error and its \
+             last success. WCDN retries automatically once you fix the cause.",
+        ),
+        build_rule(
             "errors",
             Critical,
             threshold_above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE_SECS),

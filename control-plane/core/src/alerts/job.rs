@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{Interval, MissedTickBehavior, interval};
+use futures_util::FutureExt as _;
 use wcdn_store::{Store, StoreError, alerts::StoredAlertChannel, jobs::FencingToken, now_ms};
 
 use super::{
@@ -18,10 +18,11 @@ use super::{
     rule::{DetectionMethod, Rule, RuleCondition},
     trend::Trend,
 };
+use crate::jobs::{Job, Jobs, record_item};
 
-/// One run of the alerting job, while this control plane holds it.
-#[derive(Debug)]
-pub(super) struct AlertJob {
+/// The state that the alerting jobs share while this control plane holds their lease.
+#[derive(Debug, Clone)]
+struct AlertJob {
     alerting: Alerting,
     sources: Arc<MetricSources>,
     fence: FencingToken,
@@ -42,33 +43,35 @@ const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between cleanups.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(3_600);
 
+impl Alerting {
+    /// Adds the alerting jobs, which run on one control plane at a time.
+    pub fn add_jobs(&self, sources: MetricSources, jobs: &Jobs) {
+        let alerting = self.clone();
+        let sources = Arc::new(sources);
+        jobs.add_singleton("alerts", move |fence, leased| {
+            let job = AlertJob { alerting: alerting.clone(), sources: Arc::clone(&sources), fence };
+            let state = (job.clone(), EvaluationState::default());
+            let evaluate = Job::new("evaluate-alerts", state, |(job, state)| {
+                async { job.evaluate(state).await.inspect_err(|_| state.evaluator = None) }.boxed()
+            });
+            leased.add(evaluate.every(alerting.0.interval));
+            let notify = Job::new("send-alerts", job.clone(), |job| {
+                job.alerting.send_notifications(job.fence).boxed()
+            });
+            leased.add(notify.every(NOTIFY_INTERVAL));
+            let reseal = Job::new("reseal-alert-channels", job.clone(), |job| {
+                job.reseal_channel_settings().boxed()
+            });
+            leased.add(reseal.every(CLEANUP_INTERVAL));
+            let prune = Job::new("prune-alerts", job, |job| job.prune().boxed());
+            leased.add(prune.every(CLEANUP_INTERVAL));
+        });
+    }
+}
+
 impl AlertJob {
-    pub(super) fn new(
-        alerting: Alerting,
-        sources: Arc<MetricSources>,
-        fence: FencingToken,
-    ) -> Self {
-        Self { alerting, sources, fence }
-    }
-
-    pub(super) async fn run(self) {
-        tokio::join!(self.evaluate_loop(), self.notify_loop(), self.cleanup_loop());
-    }
-
     fn store(&self) -> &Store {
         &self.alerting.0.records.store
-    }
-
-    async fn evaluate_loop(&self) {
-        let (mut ticker, mut state) =
-            (new_interval(self.alerting.0.interval), EvaluationState::default());
-        loop {
-            ticker.tick().await;
-            if let Err(error) = self.evaluate(&mut state).await {
-                state.evaluator = None;
-                log_store_error("look", &error);
-            }
-        }
     }
 
     async fn evaluate(&self, state: &mut EvaluationState) -> Result<(), StoreError> {
@@ -84,10 +87,10 @@ impl AlertJob {
             .values(AlertMetric::Requests, GroupBy::Region)
             .map(|(region, _)| region.to_owned())
             .collect();
-        if let Err(error) = state.baseline_cache.refresh(store, &rules, regions, now_ms).await {
+        let refreshed = state.baseline_cache.refresh(store, &rules, regions, now_ms).await;
+        if record_item("baselines", refreshed).is_none() {
             // The baselines of an earlier hour could fire false alerts.
             state.baseline_cache = BaselineCache::default();
-            log_store_error("baselines", &error);
         }
         state.record_trends(&rules, &readings, now_ms);
         if state.evaluator.is_none() {
@@ -138,8 +141,7 @@ impl AlertJob {
             };
             let counting = store.count_audit_entries(action, *window, now_ms);
             let counted = store.in_time(counting).await;
-            let Ok((count, latest)) = counted.inspect_err(|error| log_store_error("audit", error))
-            else {
+            let Some((count, latest)) = record_item(format!("rule {}", rule.name), counted) else {
                 continue;
             };
             matches.insert(rule.name.clone(), MatchingAuditEntries { count: count as f64, latest });
@@ -147,29 +149,10 @@ impl AlertJob {
         matches
     }
 
-    async fn notify_loop(&self) {
-        let mut ticker = new_interval(NOTIFY_INTERVAL);
-        loop {
-            ticker.tick().await;
-            if let Err(error) = self.alerting.send_notifications(self.fence).await {
-                log_store_error("tell", &error);
-            }
-        }
-    }
-
-    async fn cleanup_loop(&self) {
-        let mut ticker = new_interval(CLEANUP_INTERVAL);
-        loop {
-            ticker.tick().await;
-            if let Err(error) = self.reseal_channel_settings().await {
-                log_store_error("seal", &error);
-            }
-            let retention = u64::try_from(self.alerting.0.retention.as_millis());
-            let before_ms = now_ms().saturating_sub(retention.unwrap_or(u64::MAX));
-            if let Err(error) = self.store().prune_alerts(before_ms, self.fence).await {
-                log_store_error("forget", &error);
-            }
-        }
+    async fn prune(&self) -> Result<(), StoreError> {
+        let retention = u64::try_from(self.alerting.0.retention.as_millis());
+        let before_ms = now_ms().saturating_sub(retention.unwrap_or(u64::MAX));
+        self.store().prune_alerts(before_ms, self.fence).await.map(drop)
     }
 
     /// Re-encrypts channel settings after a cluster key rotation.
@@ -203,15 +186,4 @@ impl EvaluationState {
         }
         self.trends.retain(|_, trend| !trend.is_stale(now_ms));
     }
-}
-
-fn new_interval(period: Duration) -> Interval {
-    let mut ticker = interval(period);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticker
-}
-
-pub(super) fn log_store_error(what: &'static str, error: &StoreError) {
-    let error = error as &dyn std::error::Error;
-    tracing::warn!(what, error, "database operation for alerts failed; retrying");
 }

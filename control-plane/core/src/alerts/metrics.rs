@@ -21,6 +21,8 @@ pub enum GroupBy {
     /// WAL or SUI.
     Coin,
     ControlPlane,
+    /// A background job, by name.
+    Job,
 }
 
 /// The unit of a metric's values.
@@ -139,6 +141,8 @@ figures! {
         "Whether backups have a destination, but the recovery file is missing or outdated";
     MasterKeysUnavailable = "master_keys_unavailable", Count [ControlPlane] "control planes without the master key",
         "Control planes whose master key is missing or wrong";
+    JobsFailing = "jobs_failing", Count [Job] "failing background jobs",
+        "Background jobs that have failed repeatedly or are stuck, on any control plane";
     WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
         "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
     VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
@@ -236,6 +240,7 @@ impl GroupBy {
             Self::Budget => "budget",
             Self::Coin => "coin",
             Self::ControlPlane => "control_plane",
+            Self::Job => "job",
         }
     }
 }

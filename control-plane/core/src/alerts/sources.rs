@@ -22,7 +22,6 @@ use wcdn_store::{
 };
 
 use super::{
-    job::log_store_error,
     metrics::{AlertMetric, GroupBy},
     readings::{MetricReadings, percent},
     recovery, renewals,
@@ -35,6 +34,7 @@ use crate::{
         healing::Cordons,
         tracker::{NodeStatus, State},
     },
+    jobs::{Jobs, record_item},
     metrics::Metrics,
     origins::Monitor,
     renewal::RenewalPlanner,
@@ -57,6 +57,7 @@ pub struct MetricSources {
     pub walrus_sites: WalrusSites,
     pub planner: RenewalPlanner,
     pub backups: BackupMonitor,
+    pub jobs: Jobs,
     /// Whether a Sui full node is configured to report the epoch.
     pub has_chain: bool,
 }
@@ -71,7 +72,7 @@ const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
 const MIN_ORIGIN_REQUESTS: u64 = 20;
 
 impl MetricSources {
-    /// Reads the current value of every metric. A source that fails is logged, and its metrics have no data.
+    /// Reads the current value of every metric. A source that fails is reported, and its metrics have no data.
     pub async fn read_metrics(&self, now_ms: u64) -> Result<MetricReadings, StoreError> {
         let mut readings = MetricReadings::default();
         readings.record_traffic(
@@ -84,20 +85,24 @@ impl MetricSources {
             disks.iter().map(|(region, node, failed)| (region.as_str(), node.as_str(), *failed)),
         );
         let results = [
-            self.read_node_metrics(&mut readings).await,
-            self.read_origin_metrics(&mut readings, now_ms).await,
-            self.read_store_metrics(&mut readings, now_ms).await,
-            self.read_walrus_site_metrics(&mut readings, now_ms).await,
-            self.read_audit_metrics(&mut readings).await,
-            renewals::read_losses(&self.store, &mut readings).await,
-            renewals::read_blocked_uploads(&self.store, &mut readings).await,
-            renewals::read_outlook(&self.planner, self.has_chain, &mut readings).await,
-            recovery::read_backups(&self.backups, &self.store, &mut readings).await,
-            recovery::read_unrelated_edges(&self.store, &mut readings).await,
-            recovery::read_master_keys(&self.store, &mut readings).await,
+            ("edges", self.read_node_metrics(&mut readings).await),
+            ("origins", self.read_origin_metrics(&mut readings, now_ms).await),
+            ("uploads and caps", self.read_store_metrics(&mut readings, now_ms).await),
+            ("Walrus Sites", self.read_walrus_site_metrics(&mut readings, now_ms).await),
+            ("audit log", self.read_audit_metrics(&mut readings).await),
+            ("expired files", renewals::read_losses(&self.store, &mut readings).await),
+            ("blocked uploads", renewals::read_blocked_uploads(&self.store, &mut readings).await),
+            (
+                "renewal plan",
+                renewals::read_outlook(&self.planner, self.has_chain, &mut readings).await,
+            ),
+            ("backups", recovery::read_backups(&self.backups, &self.store, &mut readings).await),
+            ("event log", recovery::read_unrelated_edges(&self.store, &mut readings).await),
+            ("master keys", recovery::read_master_keys(&self.store, &mut readings).await),
+            ("jobs", self.read_job_metrics(&mut readings).await),
         ];
-        for error in results.into_iter().filter_map(Result::err) {
-            log_store_error("metrics", &error);
+        for (source, result) in results {
+            record_item(source, result);
         }
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
@@ -105,6 +110,14 @@ impl MetricSources {
             readings.set_ungrouped_value(AlertMetric::CertificateDays, days);
         }
         Ok(readings)
+    }
+
+    async fn read_job_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
+        let jobs = self.jobs.status().await?;
+        let failing = jobs.iter().filter(|job| job.is_failing_persistently());
+        let problems = failing.filter_map(|job| Some((job.name.clone(), job.describe_failure()?)));
+        readings.set_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
+        Ok(())
     }
 
     async fn read_audit_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use prometheus_client::{
     metrics::{family::Family, gauge::Gauge},
     registry::Registry,
 };
-use tokio::time::sleep;
 use wcdn_store::Store;
 
 use super::{BackupHealth, BackupMonitor};
-use crate::jobs::Jobs;
+use crate::jobs::{Job, Jobs};
 
 type GaugeByPart = Family<[(&'static str, &'static str); 1], Gauge>;
 
@@ -33,15 +33,11 @@ pub fn export(monitor: BackupMonitor, store: Store, registry: &mut Registry, job
     registry.register("backup_max_age_seconds", help, gauges.max_age.clone());
     let help = "Whether backups have a destination, but the recovery file is missing or outdated";
     registry.register("backup_recovery_file_needed", help, gauges.recovery_file_needed.clone());
-    jobs.spawn(async move {
-        loop {
-            match monitor.read(&store).await {
-                Ok(health) => gauges.update(&health),
-                Err(error) => tracing::warn!(%error, "cannot read the state of backups; retrying"),
-            }
-            sleep(monitor.config.catalog_interval.duration()).await;
-        }
+    let interval = monitor.config.catalog_interval.duration();
+    let job = Job::new("measure-backups", (monitor, store, gauges), |(monitor, store, gauges)| {
+        async { monitor.read(store).await.map(|health| gauges.update(&health)) }.boxed()
     });
+    jobs.add(job.every(interval));
 }
 
 impl Gauges {

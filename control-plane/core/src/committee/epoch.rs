@@ -1,8 +1,10 @@
 //! The current Walrus epoch: reported by the full node, extrapolated without it, and corrected by storage nodes and publishers.
 
-use std::{ops::Range, time::Duration};
+use std::ops::Range;
 
+use futures_util::FutureExt as _;
 use prost::Message as _;
+use tokio::sync::watch;
 use wcdn_store::{
     Store, StoreError, now_ms,
     publishing::epoch::{EpochClock, SavedEpoch},
@@ -10,6 +12,7 @@ use wcdn_store::{
 use wcdn_walrus::Network;
 
 use super::CommitteeTracker;
+use crate::jobs::{Job, Jobs, on_change};
 
 /// A source's statement about the current epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,8 +33,27 @@ const TESTNET_EPOCH_MS: u64 = 86_400_000;
 /// How far the saved times may lag behind. A source that confirms the same epoch every second causes no write.
 const SAVE_TOLERANCE_MS: u64 = 600_000;
 
-/// Delay after a failure to save the epoch.
-const SAVE_RETRY_DELAY: Duration = Duration::from_secs(5);
+/// The state of the job that saves the clock.
+struct ClockSaver {
+    tracker: CommitteeTracker,
+    store: Store,
+    network: String,
+    clocks: watch::Receiver<Option<EpochClock>>,
+    last_saved: Option<EpochClock>,
+}
+
+impl ClockSaver {
+    async fn save(&mut self) -> Result<(), StoreError> {
+        let Some(clock) = *self.clocks.borrow_and_update() else { return Ok(()) };
+        self.tracker.shared.metrics.record_clock(&clock);
+        if self.last_saved.is_none_or(|saved| differs_materially(&saved, &clock)) {
+            let saved = SavedEpoch { clock, committee: self.tracker.encoded_committee() };
+            self.store.save_epoch(&self.network, &saved).await?;
+            self.last_saved = Some(clock);
+        }
+        Ok(())
+    }
+}
 
 impl CommitteeTracker {
     /// Returns the epoch and its schedule, unless no source has ever reported one.
@@ -116,28 +138,17 @@ impl CommitteeTracker {
         Ok(())
     }
 
-    /// Saves the clock whenever it changes, and exports it as metrics.
-    pub(super) async fn save_clock(self, store: Store, network: String) {
-        let mut clocks = self.shared.clock.subscribe();
-        let mut last_saved = None;
-        loop {
-            let clock = *clocks.borrow_and_update();
-            if let Some(clock) = clock {
-                self.shared.metrics.record_clock(&clock);
-                if last_saved.is_none_or(|saved| differs_materially(&saved, &clock)) {
-                    let saved = SavedEpoch { clock, committee: self.encoded_committee() };
-                    if let Err(error) = store.save_epoch(&network, &saved).await {
-                        tracing::warn!(%error, "cannot save the Walrus epoch; retrying");
-                        tokio::time::sleep(SAVE_RETRY_DELAY).await;
-                        continue;
-                    }
-                    last_saved = Some(clock);
-                }
-            }
-            if clocks.changed().await.is_err() {
-                return;
-            }
-        }
+    /// Adds the job that saves the clock whenever it changes, and exports it as metrics.
+    pub(super) fn add_clock_saver(&self, store: &Store, network: String, jobs: &Jobs) {
+        let saver = ClockSaver {
+            tracker: self.clone(),
+            store: store.clone(),
+            network,
+            clocks: self.shared.clock.subscribe(),
+            last_saved: None,
+        };
+        let job = Job::new("save-epoch", saver, |saver| saver.save().boxed());
+        jobs.add(job.woken_by(|saver| on_change(&mut saver.clocks)));
     }
 
     /// Encodes the committee. The result is empty if none has been read.

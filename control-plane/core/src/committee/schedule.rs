@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use wcdn_proto::{Backoff, Jitter};
 
-/// Backoff state: the number of consecutive reads that failed or did not show the new epoch.
+/// Backoff state: the number of consecutive reads that did not show the new epoch.
 #[derive(Debug)]
 pub(super) struct RefreshSchedule {
     /// Refresh interval within an epoch. Addresses and keys can change at any time.
@@ -27,24 +27,24 @@ impl RefreshSchedule {
     pub(super) fn after_success(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
         let remaining_ms = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
         if remaining_ms == 0 {
-            return self.next_backoff(MAX_EPOCH_CHANGE_BACKOFF);
+            return self.next_backoff();
         }
         self.failed_attempts = 0;
         // No jitter on the epoch's end: an earlier read would find nothing new.
         Jitter::Tenth.apply(self.interval).min(Duration::from_millis(remaining_ms))
     }
 
-    /// Returns the delay after a failed read.
-    pub(super) fn after_failure(&mut self) -> Duration {
-        self.next_backoff(self.interval)
-    }
-
-    fn next_backoff(&mut self, max: Duration) -> Duration {
-        let max = max.min(self.interval);
-        let delay = Backoff::new(INITIAL_BACKOFF.min(max), max).delay(self.failed_attempts);
+    fn next_backoff(&mut self) -> Duration {
+        let delay =
+            backoff(self.interval.min(MAX_EPOCH_CHANGE_BACKOFF)).delay(self.failed_attempts);
         self.failed_attempts = self.failed_attempts.saturating_add(1);
-        Jitter::Tenth.apply(delay)
+        delay
     }
+}
+
+/// Returns the delays after failed reads, which grow to `max`.
+pub(super) fn backoff(max: Duration) -> Backoff {
+    Backoff::new(INITIAL_BACKOFF, max).with_jitter(Jitter::Tenth)
 }
 
 #[cfg(test)]
@@ -70,12 +70,10 @@ mod tests {
     }
 
     #[test]
-    fn polling_backs_off_until_it_succeeds() {
-        let mut schedule = RefreshSchedule::new(Duration::from_secs(3_600));
+    fn failed_reads_back_off_to_the_interval() {
+        let mut backoff = backoff(Duration::from_secs(3_600));
         for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600, 3_600] {
-            assert!(is_about(schedule.after_failure(), seconds));
+            assert!(is_about(backoff.next_delay(), seconds));
         }
-        schedule.after_success(Some(90_000), 0);
-        assert!(is_about(schedule.after_failure(), 1));
     }
 }

@@ -9,6 +9,7 @@ use crate::{
     committee::CommitteeTracker,
     doctor::{Deployment, Doctor},
     fleet::Nodes,
+    jobs::Jobs,
     origins::Monitor,
     records::Records,
     refusal::Refusal,
@@ -26,6 +27,7 @@ pub async fn diagnose(
     health: &Monitor,
     committees: &CommitteeTracker,
     planner: &RenewalPlanner,
+    jobs: &Jobs,
     caller: &Caller,
     request: admin::DiagnoseRequest,
 ) -> Result<admin::DiagnoseResponse, Refusal> {
@@ -38,6 +40,6 @@ pub async fn diagnose(
     );
     records.audit.note_often(draft, Instant::now());
     let (store, master_key) = (&records.store, &records.master_key);
-    let deployment = Deployment { store, master_key, nodes, health, committees, planner };
+    let deployment = Deployment { store, master_key, nodes, health, committees, planner, jobs };
     Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })
 }

@@ -1,9 +1,8 @@
 //! The background job that checks domains, orders their certificates and re-encrypts their keys.
 
-use std::{collections::HashMap, error::Error, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
-use futures_util::future::BoxFuture;
-use tokio::{task::JoinSet, time::sleep};
+use futures_util::FutureExt as _;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_store::{
     StoreError,
@@ -17,12 +16,12 @@ use super::{
     acme::AcmeClient,
     certificate::{open_key, seal_key},
 };
+use crate::jobs::{ItemTasks, Job, LeasedJobs, record_item};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval between searches for old ciphertexts and schedules. Other control planes may write them during a rollout.
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(60 * 60);
-const RECONCILE_RETRY: Duration = Duration::from_secs(10);
 const RECONCILE_BATCH_SIZE: usize = 50;
 
 /// Domains that are processed at once.
@@ -41,43 +40,40 @@ impl DomainJob {
         Self { acme: AcmeClient::new(manager.clone(), fence), manager, fence }
     }
 
-    /// Runs until it is dropped, which aborts all checks and orders.
-    pub(super) fn run(self) -> BoxFuture<'static, ()> {
+    pub(super) fn add_to(self, leased: &mut LeasedJobs) {
         let job = Arc::new(self);
-        Box::pin(async move {
-            let reconcile = async {
-                loop {
-                    let done = log_failure(job.reconcile().await);
-                    sleep(done.map_or(RECONCILE_RETRY, |()| RECONCILE_INTERVAL)).await;
-                }
-            };
-            tokio::join!(job.process_due_domains(), reconcile);
-        })
+        let state = (Arc::clone(&job), ItemTasks::default(), FairSemaphore::new(DOMAIN_SLOTS));
+        let check = Job::new("check-domains", state, |(job, tasks, slots)| {
+            job.start_due_domains(tasks, slots).boxed()
+        });
+        leased.add(check.every(POLL_INTERVAL).delayed());
+        let reconcile = Job::new("reconcile-domains", job, |job| job.reconcile().boxed());
+        leased.add(reconcile.every(RECONCILE_INTERVAL));
     }
 
-    async fn process_due_domains(self: &Arc<Self>) {
-        let (store, mut tasks) = (&self.manager.store, JoinSet::new());
-        let (mut running, slots) = (HashMap::new(), FairSemaphore::new(DOMAIN_SLOTS));
-        loop {
-            sleep(POLL_INTERVAL).await;
-            while let Some(finished) = tasks.try_join_next_with_id() {
-                running.remove(&finished.map_or_else(|error| error.id(), |(id, ())| id));
-            }
-            let due = store.in_time(store.due_domains(now_ms(), 2 * DOMAIN_SLOTS.total())).await;
-            for domain in log_failure(due).unwrap_or_default() {
-                let key = (domain.vault.clone(), domain.host.clone());
-                if !running.values().any(|it| *it == key)
-                    && let Some(slot) = slots.try_acquire(OwnerKey::new(&domain.owner))
-                {
-                    let job = Arc::clone(self);
-                    let task = tasks.spawn(async move {
-                        log_failure(Box::pin(job.process(domain)).await);
-                        drop(slot);
-                    });
-                    running.insert(task.id(), key);
-                }
+    /// Starts a task for each due domain whose owner has a free slot.
+    async fn start_due_domains(
+        self: &Arc<Self>,
+        tasks: &mut ItemTasks<(String, String)>,
+        slots: &FairSemaphore,
+    ) -> Result<(), StoreError> {
+        let store = &self.manager.store;
+        tasks.collect_finished();
+        let due = store.in_time(store.due_domains(now_ms(), 2 * DOMAIN_SLOTS.total())).await?;
+        for domain in due {
+            let key = (domain.vault.clone(), domain.host.clone());
+            if !tasks.is_running(&key)
+                && let Some(slot) = slots.try_acquire(OwnerKey::new(&domain.owner))
+            {
+                let job = Arc::clone(self);
+                tasks.start(key, async move {
+                    let host = domain.host.clone();
+                    record_item(host, Box::pin(job.process(domain)).await);
+                    drop(slot);
+                });
             }
         }
+        Ok(())
     }
 
     async fn process(&self, domain: Domain) -> Result<(), StoreError> {
@@ -125,11 +121,4 @@ impl DomainJob {
         }
         Ok(())
     }
-}
-
-fn log_failure<T>(result: Result<T, StoreError>) -> Option<T> {
-    let log = |error: &StoreError| {
-        tracing::warn!(error = error as &dyn Error, "database operation for custom domains failed");
-    };
-    result.inspect_err(log).ok()
 }

@@ -3,11 +3,12 @@
 
 use std::{fmt, net::SocketAddr, sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::{
     net::UdpSocket,
-    time::{Instant, sleep},
+    time::Instant,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_config::Config;
@@ -23,6 +24,7 @@ use wcdn_proto::Position;
 use wcdn_store::{Store, fleet::model::NodeRegistration};
 
 use super::tracker::Tracker;
+use crate::jobs::{Job, Jobs, on_change};
 
 /// Between two looks at what nodes have confirmed. Receipts are late by so much at most, and many
 /// confirmations are one look.
@@ -94,18 +96,13 @@ impl Gossip {
         tracker.lock().acknowledged(nodes, Instant::now());
     }
 
-    /// Tells the tracker whenever there is something new.
-    pub fn follow(
-        &self,
-        tracker: Arc<Mutex<Tracker>>,
-    ) -> impl Future<Output = ()> + Send + 'static {
-        let (plane, mut changed) = (Self(self.0.clone()), self.0.changed());
-        async move {
-            while changed.changed().await.is_ok() {
-                plane.confirm(&tracker);
-                sleep(COALESCE).await;
-            }
-        }
+    /// Adds the job that passes new confirmations to the tracker.
+    pub fn add_jobs(&self, tracker: &Arc<Mutex<Tracker>>, jobs: &Jobs) {
+        let state = (self.clone(), Arc::clone(tracker), self.0.changed());
+        let job = Job::new("collect-confirmations", state, |(gossip, tracker, _)| {
+            async { gossip.confirm(tracker) }.boxed()
+        });
+        jobs.add(job.woken_by(|(_, _, changes)| on_change(changes)).min_pause(COALESCE));
     }
 }
 

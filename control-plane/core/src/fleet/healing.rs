@@ -65,19 +65,18 @@ struct RegionLabels {
 }
 
 /// Guard that clears the autoscaler metrics on drop.
-struct ClearMetricsOnDrop<'a>(&'a AutoscalerMetrics);
+struct ClearMetricsOnDrop(Family<RegionLabels, Gauge>);
 
-/// Starts the self-healing job. It runs here only while no other control plane runs it.
-pub fn start(config: &config::Healing, deps: HealingDeps, registry: &mut Registry, jobs: &Jobs) {
+/// Adds the self-healing jobs, which run on one control plane at a time.
+pub fn add_jobs(config: &config::Healing, deps: HealingDeps, registry: &mut Registry, jobs: &Jobs) {
     let HealingDeps { records, nodes, live, cordons } = deps;
     let metrics = AutoscalerMetrics::default();
     let help = "Recommended number of edges in a region, based on CPU usage";
     registry.register("wanted_nodes", help, metrics.desired_nodes.clone());
     let config = effective_config(config);
     let shared = Arc::new(HealingContext { config, records, nodes, live, cordons, metrics });
-    jobs.run_as_singleton("healing", move |fence| {
-        let controller = HealingController::new(Arc::clone(&shared), fence);
-        async move { controller.run().await }
+    jobs.add_singleton("healing", move |fence, leased| {
+        HealingController::new(Arc::clone(&shared), fence).add_jobs(leased);
     });
 }
 
@@ -103,8 +102,8 @@ fn is_cordon_cause_managed(config: &config::Healing, cause: CordonCause) -> bool
 }
 
 impl AutoscalerMetrics {
-    fn clear_on_drop(&self) -> ClearMetricsOnDrop<'_> {
-        ClearMetricsOnDrop(self)
+    fn clear_on_drop(&self) -> ClearMetricsOnDrop {
+        ClearMetricsOnDrop(self.desired_nodes.clone())
     }
 
     fn set_desired_nodes(&self, regions: &[(Region, u32)]) {
@@ -116,9 +115,9 @@ impl AutoscalerMetrics {
     }
 }
 
-impl Drop for ClearMetricsOnDrop<'_> {
+impl Drop for ClearMetricsOnDrop {
     fn drop(&mut self) {
-        self.0.desired_nodes.clear();
+        self.0.clear();
     }
 }
 

@@ -21,8 +21,15 @@ use super::{
     urls::UrlRestrictions,
 };
 use crate::{
-    analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, doctor::Doctor,
-    ops::parse, purge::ops::urls::UrlContext, records::Records, refusal::Refusal,
+    analytics::LiveTrafficStats,
+    auth::Caller,
+    committee::CommitteeTracker,
+    doctor::Doctor,
+    jobs::{JobStatus, Jobs},
+    ops::parse,
+    purge::ops::urls::UrlContext,
+    records::Records,
+    refusal::Refusal,
 };
 
 /// How long a node may take to say what it holds.
@@ -190,11 +197,13 @@ pub async fn status(
     nodes: &Nodes,
     committees: &CommitteeTracker,
     doctor: &Doctor,
+    jobs: &Jobs,
     _: &Caller,
     _: admin::GetStatusRequest,
 ) -> Result<admin::GetStatusResponse, Refusal> {
     let pruned = records.store.pruned().await?;
     let backups = doctor.backups.read(&records.store).await?;
+    let jobs = jobs.status().await?;
     let known = nodes.tracker.lock().nodes(Instant::now());
     let live = known.iter().filter(|node| node.state == State::Live).count();
     let checks = nodes.verification.sum();
@@ -207,5 +216,6 @@ pub async fn status(
         checks_by_proof: checks.by_proof,
         checks_by_id: checks.by_id,
         backups: Some(backups.to_wire()),
+        jobs: jobs.iter().map(JobStatus::to_wire).collect(),
     })
 }

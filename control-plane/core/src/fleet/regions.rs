@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use tokio::{sync::watch, time::sleep};
+use futures_util::FutureExt as _;
+use tokio::sync::watch;
 use wcdn_proto::{Region, pb::edge::v1 as edge};
 use wcdn_store::{Store, StoreError, fleet::regions::model::DrainStates};
 
-use crate::jobs::Jobs;
+use crate::jobs::{Job, Jobs};
 
 /// Polling interval for changes by other control planes.
 const SHARED_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,14 +32,13 @@ pub struct DrainWatcher {
 
 #[wcdn_boxed::boxed]
 impl RegionDrains {
-    /// Loads the drain states, and keeps polling them.
+    /// Loads the drain states.
     ///
     /// # Errors
     /// Database errors.
-    pub async fn start(store: Store, jobs: &Jobs) -> Result<Self, StoreError> {
+    pub async fn load(store: Store) -> Result<Self, StoreError> {
         let drains = Self { store, states: watch::Sender::default() };
         drains.refresh().await?;
-        jobs.spawn(drains.clone().poll());
         Ok(drains)
     }
 
@@ -56,15 +56,14 @@ impl RegionDrains {
         Ok(states)
     }
 
-    async fn poll(self) {
+    /// Adds the job that polls the drain states.
+    pub fn add_jobs(&self, jobs: &Jobs) {
         let interval =
             if self.store.is_shared() { SHARED_POLL_INTERVAL } else { LOCAL_POLL_INTERVAL };
-        loop {
-            sleep(interval).await;
-            if let Err(error) = self.refresh().await {
-                tracing::debug!(%error, "cannot read the list of drained regions");
-            }
-        }
+        let job = Job::new("load-drains", self.clone(), |drains| {
+            async { drains.refresh().await.map(drop) }.boxed()
+        });
+        jobs.add(job.every(interval).delayed());
     }
 }
 

@@ -10,7 +10,7 @@ use wcdn_store::imports::model::{FileImportResult, Import, ImportFile, LinkedCon
 use wcdn_tusky::{Content, RemoteId, Tusky};
 
 use super::{ImportStopReason, ImportWorker, error_chain, presence::ContentPresence};
-use crate::{refusal::Refusal, uploads::UploadSpec};
+use crate::{jobs::RetryForever as _, refusal::Refusal, uploads::UploadSpec};
 
 /// Maximum concurrent file transfers from an account.
 const MAX_CONCURRENT_TRANSFERS: u32 = 8;

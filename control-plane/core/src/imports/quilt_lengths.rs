@@ -3,39 +3,35 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use wcdn_proto::BlobId;
-use wcdn_store::{Store, jobs::FencingToken, now_ms};
+use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms};
 
 use super::presence::ContentPresenceProber;
+use crate::jobs::{Next, record_item};
 
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 const CONCURRENT_QUILTS: u32 = 8;
 
 /// Timeout for one source, which may have to read the quilt from Walrus.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Records the length of each warm quilt whose size is an estimate, until the future is dropped.
+/// Records the length of some warm quilts whose size is an estimate.
 pub(super) async fn measure_warm_quilts(
     store: &Store,
     sources: &ContentPresenceProber,
     fence: FencingToken,
-) {
-    loop {
-        let list = || store.warm_quilts_to_measure(now_ms(), CONCURRENT_QUILTS);
-        let quilts = store.retry_forever("list quilts of unknown length", list).await;
-        if quilts.is_empty() {
-            sleep(POLL_INTERVAL).await;
-            continue;
-        }
-        let requests: Vec<_> = quilts.iter().map(|quilt| request_length(sources, *quilt)).collect();
-        let lengths = join_all(requests).await;
-        for (quilt, length) in quilts.into_iter().zip(lengths) {
-            let record = || store.record_warm_quilt_length(fence, &quilt, length, now_ms());
-            store.retry_forever("record quilt length", record).await;
-        }
+) -> Result<Next, StoreError> {
+    let quilts = store.in_time(store.warm_quilts_to_measure(now_ms(), CONCURRENT_QUILTS)).await?;
+    let requests: Vec<_> = quilts.iter().map(|quilt| request_length(sources, *quilt)).collect();
+    let lengths = join_all(requests).await;
+    let mut has_advanced = false;
+    for (quilt, length) in quilts.into_iter().zip(lengths) {
+        let record = store.record_warm_quilt_length(fence, &quilt, length, now_ms());
+        has_advanced |= record_item(quilt, store.in_time(record).await).is_some();
     }
+    Ok(Next::more_if(has_advanced))
 }
 
 async fn request_length(sources: &ContentPresenceProber, quilt: BlobId) -> Option<u64> {

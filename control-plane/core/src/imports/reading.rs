@@ -16,6 +16,7 @@ use super::{
     ImportStopReason, ImportWorker,
     names::{self, RemoteFolderTree},
 };
+use crate::jobs::RetryForever as _;
 
 /// Maximum vaults per account and folders per vault. They are held in memory.
 const MAX_VAULTS_PER_ACCOUNT: usize = 10_000;

@@ -1,127 +1,254 @@
-//! What only one may do is done by one.
+//! Schedules and status. The tests skip time with the runner's clock, and never wait for it.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering::SeqCst},
+use std::{future::pending, time::Duration};
+
+use tokio::{
+    sync::{Notify, mpsc},
+    task::yield_now,
 };
 
-use tokio::sync::mpsc;
-
 use super::*;
-use crate::testing::{Backend, TestStore, on_both};
+use crate::testing::{Backend, TestStore};
 
-on_both!(superseded_lease_cannot_write);
+const HOUR: Duration = Duration::from_secs(3_600);
+const MINUTE: Duration = Duration::from_secs(60);
 
-const SHORT: Duration = Duration::from_millis(200);
+type Outcome = Result<Next, &'static str>;
 
-/// Outlasts a stall of the host. Leases expire by the database's clock, which a test cannot pause.
-const LEASE: Duration = Duration::from_secs(6);
-
-/// Longer than anything takes that is to happen.
-const PATIENCE: Duration = Duration::from_secs(20);
-
-async fn superseded_lease_cannot_write(on: Backend) {
-    let (_fresh, store) = on.store().await;
-    let first = store.take_job("a", "one", Duration::ZERO).await.unwrap().unwrap();
-    let second = store.take_job("a", "two", PATIENCE).await.unwrap().unwrap();
-    assert!(second.number() > first.number());
-    assert!(!store.renew_job(first, PATIENCE).await.unwrap());
-    assert!(store.renew_job(second, PATIENCE).await.unwrap());
-    let mut tx = store.write().await.unwrap();
-    assert!(matches!(first.hold(&mut tx).await, Err(StoreError::Superseded { job: "a" })));
-    second.hold(&mut tx).await.unwrap();
-    tx.commit().await.unwrap();
-    store.leave_job(first).await.unwrap();
-    if store.is_shared() {
-        assert_eq!(store.take_job("a", "three", PATIENCE).await.unwrap(), None);
-    }
-    store.leave_job(second).await.unwrap();
-    assert!(store.take_job("a", "three", PATIENCE).await.unwrap().is_some());
-    assert!(store.take_job("b", "one", PATIENCE).await.unwrap().is_some());
+struct Runner {
+    jobs: Jobs,
+    _database: TestStore,
 }
 
-/// A control plane that says when it has a turn and when it has it no longer.
-struct Replica {
-    store: Store,
-    shutdown: CancellationToken,
-    tasks: TaskTracker,
-    turns: mpsc::Receiver<FencingToken>,
-    /// Of all.
-    working: Arc<AtomicUsize>,
+/// Controls a job whose passes return the outcomes that the test sends.
+struct Script {
+    outcomes: mpsc::UnboundedSender<Outcome>,
+    starts: mpsc::UnboundedReceiver<()>,
 }
 
-struct Working(Arc<AtomicUsize>);
+fn scripted(name: &'static str) -> (Job<impl Send + 'static>, Script) {
+    let (outcomes, next_outcome) = mpsc::unbounded_channel::<Outcome>();
+    let (started, starts) = mpsc::unbounded_channel();
+    let job = Job::new(name, (started, next_outcome), |(started, next_outcome)| {
+        started.send(()).unwrap();
+        async { next_outcome.recv().await.unwrap_or(Ok(Next::Done)) }.boxed()
+    });
+    (job, Script { outcomes, starts })
+}
 
-impl Drop for Working {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, SeqCst);
+/// Lets the other tasks of this single-threaded runtime run until they wait.
+async fn settle() {
+    for _ in 0..20 {
+        yield_now().await;
     }
 }
 
-impl Replica {
-    async fn start(fresh: &TestStore, working: &Arc<AtomicUsize>) -> Self {
-        let (store, tasks) = (fresh.open().await, TaskTracker::new());
-        let shutdown = CancellationToken::new();
-        let name = "control-plane".parse().unwrap();
-        let mut jobs = Jobs::new(store.clone(), &name, tasks.clone(), shutdown.clone());
-        jobs.timing = Timing { lease: LEASE, renew: SHORT, margin: 2 * SHORT };
-        let (told, turns) = mpsc::channel(16);
-        let count = Arc::clone(working);
-        jobs.run_as_singleton("a", move |fence| {
-            assert_eq!(count.fetch_add(1, SeqCst), 0, "somebody works already");
-            let working = Working(Arc::clone(&count));
-            told.try_send(fence).unwrap();
-            async move {
-                let _working = working;
-                std::future::pending().await
+impl Script {
+    async fn has_started(&mut self) -> bool {
+        settle().await;
+        self.starts.try_recv().is_ok()
+    }
+
+    /// Asserts that a pass is running, and ends it.
+    async fn finish(&mut self, outcome: Outcome) {
+        assert!(self.has_started().await, "no pass has started");
+        self.outcomes.send(outcome).unwrap();
+        settle().await;
+    }
+}
+
+impl Runner {
+    async fn start() -> Self {
+        let (database, store) = Backend::Sqlite.store().await;
+        Self { jobs: new_runner(store, "first"), _database: database }
+    }
+
+    async fn skip(&self, time: Duration) {
+        self.jobs.clock().advance(time);
+        settle().await;
+    }
+
+    fn status(&self, name: &str) -> JobStatus {
+        self.jobs.local_status().into_iter().find(|job| job.name == name).unwrap()
+    }
+}
+
+fn new_runner(store: Store, node: &str) -> Jobs {
+    Jobs::new(store, &node.parse().unwrap(), TaskTracker::new(), CancellationToken::new())
+}
+
+#[tokio::test]
+async fn a_job_waits_for_its_interval_unless_it_has_a_backlog() {
+    let runner = Runner::start().await;
+    let (job, mut script) = scripted("a");
+    runner.jobs.add(job.every(HOUR).delayed());
+    assert!(!script.has_started().await);
+    runner.skip(HOUR).await;
+    script.finish(Ok(Next::More)).await;
+    runner.skip(MINUTE).await;
+    assert!(runner.status("a").backlog_ms >= 60_000);
+    script.finish(Ok(Next::Idle)).await;
+    assert_eq!(runner.status("a").backlog_ms, 0);
+
+    runner.skip(HOUR / 2).await;
+    assert!(!script.has_started().await);
+    runner.skip(HOUR / 2).await;
+    script.finish(Ok(Next::After(MINUTE))).await;
+    runner.skip(MINUTE).await;
+    script.finish(Ok(Next::Done)).await;
+    runner.skip(2 * HOUR).await;
+    assert!(!script.has_started().await);
+}
+
+#[tokio::test]
+async fn failures_back_off_and_show_until_a_pass_succeeds() {
+    let runner = Runner::start().await;
+    let (job, mut script) = scripted("a");
+    runner.jobs.add(job.retry(wcdn_proto::Backoff::new(10 * MINUTE, HOUR)));
+    script.finish(Err("disk\nfull")).await;
+    let status = runner.status("a");
+    assert_eq!(status.describe_failure().unwrap(), "job a is failing on first: disk full");
+    assert!(!status.is_failing_persistently() && status.last_success_at_ms.is_none());
+
+    runner.skip(10 * MINUTE).await;
+    script.finish(Err("still full")).await;
+    assert!(runner.status("a").is_failing_persistently());
+    runner.skip(10 * MINUTE).await;
+    assert!(!script.has_started().await, "the delay has doubled");
+    runner.skip(10 * MINUTE).await;
+    script.finish(Ok(Next::Idle)).await;
+    let status = runner.status("a");
+    assert!(status.failure.is_none() && status.last_success_at_ms.is_some());
+    assert_eq!(status.last_error.unwrap().0, "still full");
+}
+
+#[tokio::test]
+async fn a_wake_up_ends_a_wait_but_not_the_minimum_pause() {
+    let runner = Runner::start().await;
+    let (job, mut script) = scripted("a");
+    let wake = Arc::new(Notify::new());
+    let waker = Arc::clone(&wake);
+    let job = job.woken_by(move |_| Arc::clone(&wake).notified_owned().boxed());
+    runner.jobs.add(job.every(24 * HOUR).min_pause(HOUR));
+    script.finish(Ok(Next::Idle)).await;
+    waker.notify_one();
+    assert!(!script.has_started().await);
+    runner.skip(HOUR).await;
+    assert!(script.has_started().await);
+}
+
+#[tokio::test]
+async fn one_workers_success_does_not_hide_anothers_failure_or_a_stuck_pass() {
+    let runner = Runner::start().await;
+    let (first, mut failing) = scripted("a");
+    let (second, mut working) = scripted("a");
+    runner.jobs.add(first);
+    runner.jobs.add(second);
+    runner.jobs.add(Job::new("stuck", (), |()| pending::<()>().boxed()));
+    runner.jobs.add(Job::new("waiting", (), |()| pending::<()>().boxed()).continuous());
+    failing.finish(Err("broken")).await;
+    working.finish(Ok(Next::Idle)).await;
+    assert_eq!(runner.status("a").failure.unwrap().error, "broken");
+
+    assert_eq!(runner.status("stuck").failure, None);
+    runner.skip(HOUR).await;
+    assert!(runner.status("stuck").is_failing_persistently());
+    assert_eq!(runner.status("waiting").failure, None);
+}
+
+#[tokio::test]
+async fn a_failing_item_shows_until_it_succeeds_or_is_gone() {
+    let runner = Runner::start().await;
+    let passes =
+        vec![("gone", Err("lost")), ("bad", Ok(())), ("good", Ok(())), ("bad", Err("torn"))];
+    let job = Job::new("a", passes, |passes| {
+        let item = passes.pop();
+        async move {
+            if let Some((name, result)) = item {
+                record_item(name, result);
             }
-        });
-        Self { store, shutdown, tasks, turns, working: Arc::clone(working) }
-    }
-
-    async fn has_a_turn(&mut self) -> FencingToken {
-        tokio::time::timeout(PATIENCE, self.turns.recv()).await.expect("a turn").unwrap()
-    }
-
-    async fn stop(self) {
-        self.shutdown.cancel();
-        self.tasks.close();
-        self.tasks.wait().await;
-        self.store.close().await;
+        }
+        .boxed()
+    });
+    runner.jobs.add(job.every(5 * MINUTE).delayed());
+    let (torn, lost) = (Some("bad: torn"), Some("gone: lost"));
+    for expected in [torn, torn, None, lost, lost, lost, None] {
+        runner.skip(5 * MINUTE).await;
+        assert_eq!(runner.status("a").failure.map(|it| it.error).as_deref(), expected);
     }
 }
 
 #[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn standby_takes_over_when_the_leader_stops() {
-    let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
-    let mut first = Replica::start(&fresh, &working).await;
-    let before = first.has_a_turn().await;
-    let mut second = Replica::start(&fresh, &working).await;
-    // Longer than the lease of one that is not renewed.
-    let waited = tokio::time::timeout(LEASE + 2 * SHORT, second.turns.recv()).await;
-    assert!(waited.is_err(), "two at once");
-    first.stop().await;
-    assert!(second.has_a_turn().await.number() > before.number());
-    second.stop().await;
+async fn retries_inside_a_pass_show_as_a_failure() {
+    let runner = Runner::start().await;
+    let state = (runner.jobs.store.clone(), std::sync::atomic::AtomicU8::new(0));
+    runner.jobs.add(Job::new("a", state, |(store, attempts)| {
+        let attempts = &*attempts;
+        let save = move || async move {
+            match attempts.fetch_add(1, std::sync::atomic::Ordering::Relaxed) {
+                0 => Err(wcdn_store::StoreError::Overdue),
+                _ => Ok(()),
+            }
+        };
+        store.retry_forever("save", save).boxed()
+    }));
+    settle().await;
+    assert!(runner.status("a").last_error.unwrap().0.starts_with("save: "));
+    runner.skip(MINUTE).await;
+    let status = runner.status("a");
+    assert!(status.failure.is_none() && status.last_success_at_ms.is_some());
+}
+
+#[tokio::test]
+async fn a_shutdown_waits_only_for_jobs_with_a_last_pass() {
+    let runner = Runner::start().await;
+    let (job, mut script) = scripted("a");
+    runner.jobs.add(job.every(HOUR).at_shutdown(|_| async { Err::<(), _>("last") }.boxed()));
+    runner.jobs.add(Job::new("dropped", (), |()| pending::<()>().boxed()));
+    settle().await;
+    runner.jobs.shutdown.cancel();
+    settle().await;
+    assert_eq!(runner.jobs.tasks.len(), 1);
+    script.finish(Ok(Next::Idle)).await;
+    assert_eq!(runner.status("a").failure.unwrap().error, "last");
+    assert!(runner.jobs.tasks.is_empty());
+}
+
+#[tokio::test]
+async fn leased_jobs_start_after_their_prerequisite() {
+    let runner = Runner::start().await;
+    let (scripts, mut next_term) = mpsc::unbounded_channel();
+    runner.jobs.add_singleton("lease", move |_, leased| {
+        let (prerequisite, first) = scripted("prepare");
+        let (job, second) = scripted("work");
+        leased.add(job);
+        leased.add_prerequisite(prerequisite);
+        scripts.send((first, second)).unwrap();
+    });
+    let (mut prepare, mut work) = next_term.recv().await.unwrap();
+    prepare.finish(Err("not yet")).await;
+    runner.skip(MINUTE).await;
+    assert!(!work.has_started().await);
+    prepare.finish(Ok(Next::Idle)).await;
+    assert!(work.has_started().await);
+
+    runner.jobs.shutdown.cancel();
+    settle().await;
+    let names = Vec::from_iter(runner.jobs.local_status().into_iter().map(|job| job.name));
+    assert_eq!(names, ["hold-leases"]);
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn leader_that_cannot_renew_stops_before_the_next_starts() {
-    let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
-    let mut first = Replica::start(&fresh, &working).await;
-    let before = first.has_a_turn().await;
-    // Its connections are all in use, as if the server did not answer; another one's are not.
-    let mut taken = Vec::new();
-    while let Ok(tx) = first.store.write().await {
-        taken.push(tx);
-    }
-    let mut second = Replica::start(&fresh, &working).await;
-    assert!(second.has_a_turn().await.number() > before.number());
-    assert_eq!(second.working.load(SeqCst), 1);
-    drop(taken);
-    second.stop().await;
-    first.has_a_turn().await;
-    first.stop().await;
+async fn a_control_plane_sees_the_failing_job_of_another() {
+    let (database, store) = Backend::Postgres.store().await;
+    let first = new_runner(store, "first");
+    let second = new_runner(database.open().await, "second");
+    let (job, mut script) = scripted("a");
+    first.add(job);
+    script.finish(Err("broken")).await;
+    first.save_report(&first.local_status()).await.unwrap();
+    let failures =
+        Vec::from_iter(second.status().await.unwrap().iter().map(JobStatus::describe_failure));
+    assert_eq!(failures, [Some("job a is failing on first: broken".to_owned())]);
 }

@@ -12,10 +12,11 @@ use std::{
     time::Duration,
 };
 
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, watch},
-    time::{Instant, timeout_at},
+    time::Instant,
 };
 use wcdn_proto::BlobId;
 use wcdn_store::{
@@ -33,6 +34,7 @@ use wcdn_store::{
 };
 
 use super::{Log, LogError};
+use crate::jobs::{Job, Jobs, Next, record_item, report_backlog};
 
 /// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
 const JOB_LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(3);
@@ -59,6 +61,50 @@ struct RunningJob {
     saved_at: Instant,
     /// The number of files that the job had deleted at its last attempt to delete the vault.
     deleted_before: Option<u64>,
+}
+
+/// The state of the worker between its steps.
+struct BulkWorker {
+    log: Log,
+    store: Store,
+    /// Whether to claim jobs whose lease has not expired.
+    claims_all: bool,
+    claim_at: Instant,
+}
+
+impl BulkWorker {
+    /// Runs one step of the next job.
+    async fn step(&mut self) -> Next {
+        if self.claim_at <= Instant::now() {
+            self.renew_and_claim().await;
+        }
+        let Self { log, store, .. } = &*self;
+        report_backlog(log.queue.runs.lock().len() as u64);
+        let Some(mut run) = log.queue.next() else {
+            return Next::After(self.claim_at.saturating_duration_since(Instant::now()));
+        };
+        let continues = match log.paced(log.run_job_step(store, &mut run)).await {
+            Err(LogError::Refused(LogRequestRefused::Superseded)) => Ok(false),
+            result => result,
+        };
+        // A failed job resumes when its lease expires.
+        if record_item(&run.job.lease.job, continues) == Some(true) {
+            log.queue.runs.lock().push_back(run);
+        }
+        Next::More
+    }
+
+    async fn renew_and_claim(&mut self) {
+        let Self { log, store, .. } = &*self;
+        let leases = Vec::from_iter(log.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
+        record_item("renewing leases", store.renew_leases(&leases).await);
+        let claimed = store.in_time(store.claim_jobs(self.claims_all)).await;
+        for job in record_item("claiming operations", claimed).unwrap_or_default() {
+            log.queue.add(job);
+        }
+        self.claims_all = false;
+        self.claim_at = Instant::now() + JOB_LEASE_RENEWAL_INTERVAL;
+    }
 }
 
 impl BulkJobQueue {
@@ -111,37 +157,16 @@ impl Log {
         self.queue.finished.subscribe()
     }
 
-    /// Runs jobs until the future is dropped.
-    pub(super) async fn run_jobs(&self, store: &Store) {
-        // No other process uses a SQLite file, so its leases are left over from before the restart.
-        let (mut claim_all, mut claim_at) = (!store.is_shared(), Instant::now());
-        loop {
-            if claim_at <= Instant::now() {
-                let leases =
-                    Vec::from_iter(self.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
-                if let Err(error) = store.renew_leases(&leases).await {
-                    tracing::debug!(%error, "cannot renew the leases of bulk jobs");
-                }
-                match store.in_time(store.claim_jobs(claim_all)).await {
-                    Ok(jobs) => jobs.into_iter().for_each(|job| self.queue.add(job)),
-                    Err(error) => tracing::debug!(%error, "cannot check for bulk jobs"),
-                }
-                (claim_all, claim_at) = (false, Instant::now() + JOB_LEASE_RENEWAL_INTERVAL);
-            }
-            let Some(mut run) = self.queue.next() else {
-                drop(timeout_at(claim_at, self.queue.wake.notified()).await);
-                continue;
-            };
-            match self.paced(self.run_job_step(store, &mut run)).await {
-                Ok(true) => self.queue.runs.lock().push_back(run),
-                Ok(false) | Err(LogError::Refused(LogRequestRefused::Superseded)) => {}
-                Err(error) => tracing::warn!(
-                    job = run.job.lease.job,
-                    error = &error as &dyn std::error::Error,
-                    "bulk job failed; it resumes when its lease expires"
-                ),
-            }
-        }
+    pub(super) fn add_bulk_worker(&self, store: &Store, jobs: &Jobs) {
+        let worker = BulkWorker {
+            log: self.clone(),
+            store: store.clone(),
+            // No other process uses a SQLite file, so its leases are left over from before the restart.
+            claims_all: !store.is_shared(),
+            claim_at: Instant::now(),
+        };
+        let job = Job::new("run-bulk-operations", worker, |worker| worker.step().boxed());
+        jobs.add(job.woken_by(|worker| worker.log.queue.wake.notified().boxed()));
     }
 
     /// Reads one page, deletes one batch or publishes one batch. Returns whether the job continues here.

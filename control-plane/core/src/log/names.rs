@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use tokio::time::{MissedTickBehavior, interval};
+use futures_util::FutureExt as _;
 use wcdn_store::{
     Store,
     audit::author::Author,
@@ -14,6 +14,7 @@ use wcdn_store::{
 };
 
 use super::{Log, LogError};
+use crate::jobs::{Job, Jobs, Next};
 
 /// Polling interval of each control plane. Changes within one interval are published together.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,22 +23,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_BACKLOG_BATCHES_PER_CALLER: usize = 40;
 
 impl Log {
-    /// Polls for pending name changes and publishes them, forever.
-    pub(crate) async fn run_name_publisher(self, store: Store) {
-        let (mut ticks, mut is_failing) = (interval(POLL_INTERVAL), false);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            tokio::select! { _ = ticks.tick() => {}, () = self.names.wait_for_uploads() => {} }
-            let result = self.publish_pending_names(&store).await;
-            // Log only the first of consecutive failures.
-            if let Err(error) = &result
-                && !is_failing
-            {
-                let error = error as &dyn std::error::Error;
-                tracing::warn!(error, "cannot notify edges of changed file names; retrying");
-            }
-            is_failing = result.is_err();
-        }
+    pub(super) fn add_name_publisher(&self, store: &Store, jobs: &Jobs) {
+        let job = Job::new("publish-names", (self.clone(), store.clone()), |(log, store)| {
+            log.publish_pending_names(store).boxed()
+        });
+        jobs.add(
+            job.every(POLL_INTERVAL).woken_by(|(log, _)| log.names.wait_for_uploads().boxed()),
+        );
     }
 
     /// Publishes a backlog of names that callers moved, in small batches, so that the change that a caller requests next is small.
@@ -58,23 +50,19 @@ impl Log {
         self.paced(self.append(request)).await.map(|change| change.ids)
     }
 
-    async fn publish_pending_names(&self, store: &Store) -> Result<(), LogError> {
-        loop {
-            let announced = self.names.announced();
-            let pending = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
-            let mut is_drained = true;
-            if pending > 0 {
-                is_drained = self.publish_name_batch().await? < u64::from(NAME_BATCH_SIZE)
-                    || !store.in_time(store.has_caller_names()).await?;
-            }
-            if is_drained {
-                self.names.mark_published(announced);
-            }
-            // After a full batch, continue without waiting for the next poll.
-            if is_drained && pending < u64::from(NAME_BATCH_SIZE) {
-                return Ok(());
-            }
+    async fn publish_pending_names(&self, store: &Store) -> Result<Next, LogError> {
+        let announced = self.names.announced();
+        let pending = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
+        let mut is_drained = true;
+        if pending > 0 {
+            is_drained = self.publish_name_batch().await? < u64::from(NAME_BATCH_SIZE)
+                || !store.in_time(store.has_caller_names()).await?;
         }
+        if is_drained {
+            self.names.mark_published(announced);
+        }
+        // After a full batch, continue without waiting for the next poll.
+        Ok(Next::more_if(!is_drained || pending >= u64::from(NAME_BATCH_SIZE)))
     }
 }
 
@@ -110,10 +98,10 @@ mod tests {
         // Whoever moved it has ended.
         store.run(MOVED).await;
         let mut heads = log.heads();
-        tokio::select! {
-            () = log.clone().run_name_publisher(store.clone()) => {}
-            told = heads.changed() => told.unwrap(),
-        }
+        let jobs =
+            Jobs::new(store.clone(), &"test".parse().unwrap(), tasks, CancellationToken::new());
+        log.add_name_publisher(&store, &jobs);
+        heads.changed().await.unwrap();
         assert_eq!((log.head().seq, store.count_pending_names(9).await.unwrap()), (1, 0));
         assert!(store.unsettled(0, 9).await.unwrap().is_empty());
     }

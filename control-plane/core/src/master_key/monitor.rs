@@ -1,12 +1,12 @@
 //! Reports an unusable master key to Prometheus and, through the database, to the other control planes.
 
+use futures_util::FutureExt as _;
 use prometheus_client::{metrics::gauge::Gauge, registry::Registry};
-use tokio::time::sleep;
 use wcdn_proto::NodeId;
 use wcdn_store::{Store, StoreError, alerts::master_keys::REPORT_INTERVAL};
 
 use super::MasterKey;
-use crate::jobs::Jobs;
+use crate::jobs::{Job, Jobs};
 
 struct Reporter {
     node: NodeId,
@@ -19,7 +19,7 @@ struct Reporter {
 
 /// Checks the key now, and then periodically, because another control plane can start to use a different one.
 #[wcdn_boxed::boxed]
-pub async fn start(
+pub async fn add_jobs(
     node: &NodeId,
     master_key: &MasterKey,
     store: &Store,
@@ -35,23 +35,15 @@ pub async fn start(
     };
     let help = "Whether this control plane's master key is missing or wrong";
     registry.register("master_key_unavailable", help, reporter.unavailable.clone());
-    reporter.report().await;
-    jobs.spawn(async move {
-        loop {
-            sleep(REPORT_INTERVAL).await;
-            reporter.report().await;
-        }
-    });
+    // The problem must be visible before the first request. After a failure, the job repeats the check at once.
+    let is_reported = reporter.report().await.is_ok();
+    let job =
+        Job::new("check-master-key", reporter, |it| it.report().boxed()).every(REPORT_INTERVAL);
+    jobs.add(if is_reported { job.delayed() } else { job });
 }
 
 impl Reporter {
-    async fn report(&mut self) {
-        if let Err(error) = self.try_report().await {
-            tracing::warn!(%error, "cannot report the state of the master key; retrying");
-        }
-    }
-
-    async fn try_report(&mut self) -> Result<(), StoreError> {
+    async fn report(&mut self) -> Result<(), StoreError> {
         let store = &self.store;
         let problem = store.in_time(self.master_key.find_problem(store)).await?;
         self.unavailable.set(i64::from(problem.is_some()));

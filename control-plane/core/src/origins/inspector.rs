@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use rand::seq::SliceRandom as _;
-use tokio::{sync::mpsc, time::Instant};
+use tokio::time::Instant;
 use wcdn_proto::BlobId;
 use wcdn_store::origins::model::{
     probe::Probe,
@@ -20,26 +20,25 @@ use super::{
 #[derive(Debug)]
 pub(super) struct Inspector {
     monitor: Monitor,
-    claims: mpsc::Receiver<Claim>,
     evidence: Evidence,
 }
 
 impl Inspector {
-    pub(super) fn new(monitor: Monitor, claims: mpsc::Receiver<Claim>) -> Self {
-        Self { monitor, claims, evidence: Evidence::default() }
+    pub(super) fn new(monitor: Monitor) -> Self {
+        Self { monitor, evidence: Evidence::default() }
     }
 
-    /// Runs until it is cancelled.
-    pub(super) async fn run(&mut self) {
-        while let Some(claim) = self.claims.recv().await {
-            let result = match self.evidence.hear(&claim, Instant::now()) {
-                Hearing::Doubted => "doubted",
-                Hearing::Known => "known",
-                Hearing::Late => "late",
-                Hearing::Look => self.look(&claim).await,
-            };
-            self.monitor.metrics.claimed(result);
-        }
+    /// Waits for an edge's report of corrupt data, and checks it.
+    pub(super) async fn inspect_next(&mut self) {
+        let next = self.monitor.queued_claims.lock().await.recv().await;
+        let Some(claim) = next else { return };
+        let result = match self.evidence.hear(&claim, Instant::now()) {
+            Hearing::Doubted => "doubted",
+            Hearing::Known => "known",
+            Hearing::Late => "late",
+            Hearing::Look => self.look(&claim).await,
+        };
+        self.monitor.metrics.claimed(result);
     }
 
     async fn look(&mut self, claim: &Claim) -> &'static str {

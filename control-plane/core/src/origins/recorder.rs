@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{
-    sync::{mpsc, oneshot},
+    sync::{Mutex as AsyncMutex, mpsc, oneshot},
     time::Instant,
 };
 use wcdn_proto::{Region, pb::edge::v1::OriginPool};
@@ -29,7 +29,7 @@ use wcdn_store::{
 };
 
 use super::{BY, metrics::HealthMetrics, pools::Pools};
-use crate::log::LogError;
+use crate::{jobs::record_item, log::LogError};
 
 /// Answers of origins, to be taken in.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ enum NoteError {
 pub(super) struct Recorder {
     pub(super) store: Store,
     pub(super) pools: Pools,
-    pub(super) answers: mpsc::Receiver<Answers>,
+    pub(super) answers: Arc<AsyncMutex<mpsc::Receiver<Answers>>>,
     pub(super) traffic: Arc<Mutex<Traffic>>,
     pub(super) metrics: Arc<HealthMetrics>,
     /// Between two rounds.
@@ -78,16 +78,17 @@ const TRIES: usize = 5;
 const FEW: usize = 3;
 
 impl Recorder {
-    /// Runs until it is cancelled.
-    pub(super) async fn run(mut self) {
-        while let Some(answers) = self.answers.recv().await {
-            let Answers { probes, turn, done } = answers;
-            if let Err(error) = self.note(probes, turn).await {
-                let error: &dyn std::error::Error = &error;
-                tracing::error!(error, "cannot save origin health");
-            }
-            let _has_left = done.send(()).is_err();
-        }
+    /// Waits for the results of probes, and records them.
+    pub(super) async fn record_next(&self) {
+        let next = self.answers.lock().await.recv().await;
+        let Some(Answers { probes, turn, done }) = next else { return };
+        let result = match self.note(probes, turn).await {
+            // The new leader probes again.
+            Err(NoteError::Store(StoreError::Superseded { .. })) => Ok(()),
+            result => result,
+        };
+        record_item("latest probes", result);
+        let _has_left = done.send(()).is_err();
     }
 
     /// Notes answers, and what follows from them. Another control plane may note something meanwhile; then
@@ -200,13 +201,11 @@ impl Recorder {
             ejections = Ejections::apply(pool, candidates);
             Ok(!ejections.is_empty() && self.is_ours(pool))
         };
-        match self.pools.edit(&Author::internal(BY), edit).await {
-            Ok(Some(_)) => done.add(ejections),
-            Ok(None) => done.spared = ejections.spared,
-            Err(error) => {
-                let error: &dyn std::error::Error = &error;
-                tracing::error!(error, "cannot eject or restore origins");
-            }
+        let edited = self.pools.edit(&Author::internal(BY), edit).await;
+        match record_item("ejecting or restoring origins", edited) {
+            Some(Some(_)) => done.add(ejections),
+            Some(None) => done.spared = ejections.spared,
+            None => {}
         }
         self.metrics.spared(&done.spared);
         if done.is_empty() {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use tokio::time::sleep;
 use wcdn_proto::{Backoff, pb::edge::v1::OriginPool};
 use wcdn_store::{audit::author::Author, log::model::CommittedChange};
 
@@ -20,40 +19,18 @@ pub(crate) enum RefreshError {
     Log(#[from] LogError),
 }
 
-/// Backoff after a failed refresh. The refresh interval also caps it.
-const BACKOFF: Backoff = Backoff::new(Duration::from_secs(60), Duration::from_secs(1_024 * 60));
+/// Returns the backoff after a failed refresh, which is never longer than the refresh interval.
+pub(super) fn refresh_backoff(interval: Duration) -> Backoff {
+    Backoff::new(Duration::from_secs(60), interval.min(Duration::from_secs(1_024 * 60)))
+}
 
 impl Monitor {
-    /// Brings the pool up to date with a list, if there is one, again and again.
-    pub(super) async fn refresh(&self, from: &str, every: Duration) {
-        let mut failures = 0;
-        while !from.is_empty() {
-            let done = self.refresh_once(from).await;
-            let pause = match &done {
-                Ok(_) => every,
-                Err(_) => every.min(BACKOFF.delay(failures)),
-            };
-            failures = if done.is_ok() { 0 } else { failures.saturating_add(1) };
-            match done {
-                Ok(None) => {}
-                Ok(Some(change)) => {
-                    tracing::info!(
-                        from,
-                        change = change.id,
-                        "origin pool updated from the operator list"
-                    );
-                }
-                Err(error) => {
-                    let error: &dyn std::error::Error = &error;
-                    tracing::warn!(
-                        from,
-                        error,
-                        "cannot update the origin pool from the operator list"
-                    );
-                }
-            }
-            sleep(pause).await;
+    /// Updates the pool from the list at `from`.
+    pub(super) async fn refresh(&self, from: &str) -> Result<(), RefreshError> {
+        if let Some(change) = self.refresh_once(from).await? {
+            tracing::info!(from, change = change.id, "origin pool updated from the operator list");
         }
+        Ok(())
     }
 
     async fn refresh_once(&self, from: &str) -> Result<Option<CommittedChange>, RefreshError> {

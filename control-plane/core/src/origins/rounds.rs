@@ -1,9 +1,9 @@
 //! Rounds: everybody is asked, again and again.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use wcdn_store::{
     jobs::FencingToken,
     now_ms,
@@ -13,31 +13,42 @@ use wcdn_store::{
     },
 };
 
-use super::{Monitor, evidence::Finding};
+use super::{Monitor, evidence::Finding, metrics::Shown};
+use crate::jobs::Next;
 
 /// A round comes so much earlier or later, at random: control planes that started together do not ask all
 /// at the same time.
 const JITTER: f64 = 0.1;
 
+/// The state of the probing job during one lease.
+pub(super) struct Rounds {
+    monitor: Monitor,
+    fence: FencingToken,
+    is_first: bool,
+    _metrics: Shown,
+}
+
+impl Rounds {
+    pub(super) fn new(monitor: Monitor, fence: FencingToken) -> Self {
+        let metrics = Arc::clone(&monitor.metrics).show();
+        Self { monitor, fence, is_first: true, _metrics: metrics }
+    }
+
+    /// Probes every origin, unless the previous leader has just done so.
+    pub(super) async fn run(&mut self) -> Next {
+        if std::mem::take(&mut self.is_first) {
+            let delay = self.monitor.due().await;
+            if !delay.is_zero() {
+                return Next::After(delay);
+            }
+        }
+        self.monitor.round(self.fence).await;
+        let jitter = rand::random_range(1.0 - JITTER..1.0 + JITTER);
+        Next::After(self.monitor.interval.mul_f64(jitter))
+    }
+}
+
 impl Monitor {
-    /// Tells of whoever is ejected by hand as of all others.
-    pub(super) async fn follow(&self) {
-        let mut pools = self.pools.watch();
-        while pools.changed().await.is_ok() {
-            self.take(HashMap::new()).await;
-        }
-    }
-
-    /// Asks everybody, again and again.
-    pub(super) async fn rounds(&self, turn: FencingToken) {
-        sleep(self.due().await).await;
-        loop {
-            self.round(turn).await;
-            let jitter = rand::random_range(1.0 - JITTER..1.0 + JITTER);
-            sleep(self.interval.mul_f64(jitter)).await;
-        }
-    }
-
     /// How long until a round is due: at once, unless everybody was asked not long ago.
     async fn due(&self) -> Duration {
         let known = self.store.origins().await.unwrap_or_default();

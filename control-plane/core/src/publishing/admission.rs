@@ -9,6 +9,7 @@ use super::{
     PublishingLeader,
     publish::{PublishFailure, RetrySchedule},
 };
+use crate::jobs::RetryForever as _;
 
 const BUDGET_PROBLEM: &str =
     "storing the file would exceed the daily budget (storing.max_frost_per_day)";

@@ -1,9 +1,14 @@
 //! Expiry warnings, expiry of uploaded blobs, and emptying of the trash.
 
-use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
+use futures_util::FutureExt as _;
 use tokio::time::Instant;
 use wcdn_store::{
+    StoreError,
     audit::author::Author,
     files::log_change::FileDeletion,
     now_ms,
@@ -12,6 +17,7 @@ use wcdn_store::{
 };
 
 use super::{AUDIT_AUTHOR, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
+use crate::jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _};
 
 /// Interval between checks. A new epoch triggers one earlier.
 const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(600);
@@ -28,52 +34,55 @@ const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
 const VAULTS_WARNED_PER_TRANSACTION: usize = 1_000;
 
 impl PublishingLeader {
-    /// Expires blobs and empties the trash periodically, while this control plane is the leader.
-    pub(super) async fn run_expiry_loop(&self) {
-        let committees = &self.shared.committees;
-        loop {
-            let confirmed = committees.confirmed_epoch();
-            if let Some(epoch) = confirmed {
-                self.mark_expired_blobs(epoch).await;
-            }
-            self.empty_trash().await;
-            self.wait_for(EXPIRY_CHECK_INTERVAL, || committees.confirmed_epoch() != confirmed)
-                .await;
-        }
+    /// Adds the jobs that expire blobs, warn of expiry and empty the trash. Each remembers the epoch of its last pass.
+    pub(super) fn add_expiry_jobs(self: &Arc<Self>, leased: &mut LeasedJobs) {
+        let tick = self.shared.tick;
+        let expire = Job::new("expire-files", (Arc::clone(self), None), |(leader, epoch)| {
+            *epoch = leader.shared.committees.confirmed_epoch();
+            leader.expire(*epoch).boxed()
+        });
+        leased.add(expire.every(EXPIRY_CHECK_INTERVAL).due_when(tick, |(leader, epoch)| {
+            leader.shared.committees.confirmed_epoch() != *epoch
+        }));
+        let warn = Job::new("warn-of-expiry", (Arc::clone(self), None), |(leader, epoch)| {
+            *epoch = leader.shared.committees.epoch();
+            leader.check_expiry(*epoch).boxed()
+        });
+        leased.add(
+            warn.every(EXPIRY_CHECK_INTERVAL)
+                .due_when(tick, |(leader, epoch)| leader.shared.committees.epoch() != *epoch),
+        );
     }
 
-    pub(super) async fn mark_expired_blobs(&self, current_epoch: u32) {
+    /// Expires blobs, and empties the trash even if that fails.
+    async fn expire(&self, confirmed_epoch: Option<u32>) -> Result<(), JobError> {
+        let marked = match confirmed_epoch {
+            Some(epoch) => self.mark_expired_blobs(epoch).await,
+            None => Ok(()),
+        };
+        self.empty_trash().await?;
+        Ok(marked?)
+    }
+
+    pub(super) async fn mark_expired_blobs(&self, current_epoch: u32) -> Result<(), StoreError> {
         // This may take many transactions, each of them short.
-        match self.store().expire_blobs(self.fence, current_epoch).await {
-            Ok(0) => {}
-            Ok(blobs) => {
-                self.expiries.fetch_add(1, Relaxed);
-                tracing::info!(blobs, epoch = current_epoch, "uploaded blobs expired on Walrus");
-            }
-            Err(error) => {
-                tracing::warn!(
-                    error = &error as &dyn std::error::Error,
-                    "cannot mark blobs as expired; will retry"
-                );
-            }
+        let blobs = self.store().expire_blobs(self.fence, current_epoch).await?;
+        if blobs > 0 {
+            self.expiries.fetch_add(1, Relaxed);
+            tracing::info!(blobs, epoch = current_epoch, "uploaded blobs expired on Walrus");
         }
+        Ok(())
     }
 
-    /// Counts the files that expire soon, and warns their vaults, while this control plane is the leader.
-    pub(super) async fn check_expiry(&self) {
-        let committees = &self.shared.committees;
-        loop {
-            let started = Instant::now();
-            let current_epoch = committees.epoch();
-            if let Some(current_epoch) = current_epoch {
-                let files = self.warn_of_expiry(current_epoch).await;
-                let save = || self.store().set_files_expiring(self.fence, files);
-                self.store().retry_forever("count expiring files", save).await;
-                self.shared.metrics.files_expiring.set(i64::try_from(files).unwrap_or(i64::MAX));
-            }
-            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO);
-            self.wait_for(pause, || committees.epoch() != current_epoch).await;
-        }
+    /// Counts the files that expire soon, and warns their vaults.
+    async fn check_expiry(&self, current_epoch: Option<u32>) -> Next {
+        let Some(current_epoch) = current_epoch else { return Next::Idle };
+        let started = Instant::now();
+        let files = self.warn_of_expiry(current_epoch).await;
+        let save = || self.store().set_files_expiring(self.fence, files);
+        self.store().retry_forever("count expiring files", save).await;
+        self.shared.metrics.files_expiring.set(i64::try_from(files).unwrap_or(i64::MAX));
+        Next::After(EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO))
     }
 
     /// Warns the vaults whose files expire soon. Returns the number of those files that do not renew.
@@ -131,31 +140,21 @@ impl PublishingLeader {
         }
     }
 
-    async fn empty_trash(&self) {
+    async fn empty_trash(&self) -> Result<(), JobError> {
+        let store = self.store();
         let before = now_ms().saturating_sub(TRASH_RETENTION_MS);
-        self.store()
-            .retry_forever("check publishing lease", || self.store().must_have(self.fence))
-            .await;
-        let files = self
-            .store()
-            .retry_forever("count trashed before", || self.store().count_trashed_before(before))
-            .await;
+        store.in_time(store.must_have(self.fence)).await?;
+        let files = store.in_time(store.count_trashed_before(before)).await?;
         if files == 0 {
-            return;
+            return Ok(());
         }
         let job = BulkJob::for_deletion(
             Author::internal(AUDIT_AUTHOR),
             FileDeletion::LongTrashed(before),
             now_ms(),
         );
-        match self.shared.records.log.submit_bulk_job(self.store(), job).await {
-            Ok(_) => {
-                tracing::info!(files, "deleting files that have been in the trash for 30 days")
-            }
-            Err(error) => tracing::warn!(
-                error = &error as &dyn std::error::Error,
-                "cannot empty the trash; will retry"
-            ),
-        }
+        self.shared.records.log.submit_bulk_job(store, job).await?;
+        tracing::info!(files, "deleting files that have been in the trash for 30 days");
+        Ok(())
     }
 }

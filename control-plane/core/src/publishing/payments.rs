@@ -17,6 +17,7 @@ use super::{
     classify::{ClassifiedFailure, PaymentState},
     request::{PublishConfirmation, PublishRequest},
 };
+use crate::jobs::RetryForever as _;
 
 /// Number of retries sent to the same publisher before failing over. It may already have paid for the blob; another would pay again.
 pub(super) const STICKY_RETRIES: u32 = 2;

@@ -4,9 +4,9 @@ mod budget;
 mod queue;
 mod stall;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::FutureExt as _;
 use tokio::time::{Instant, sleep, timeout};
 use wcdn_proto::{
     BlobId, Position, Region,
@@ -21,7 +21,10 @@ use self::{
     stall::StallDetector,
 };
 use super::PublishingLeader;
-use crate::fleet::tracker::State;
+use crate::{
+    fleet::tracker::State,
+    jobs::{Job, LeasedJobs, RetryForever as _},
+};
 
 /// Number of blobs per preload. A preload can list the failures of this many blobs in five regions.
 const PRELOAD_BATCH_SIZE: usize = 20;
@@ -58,30 +61,34 @@ const MAX_BACKLOG_PER_OWNER: usize = 1_000;
 const PRELOAD_ADMISSION_BATCH_SIZE: usize = 100;
 
 impl PublishingLeader {
-    /// Preloads certified blobs into the regions, while this control plane is the leader.
-    pub(super) async fn run_preloads(&self) {
-        let since = now_ms().saturating_sub(MAX_RECENT_BLOB_AGE_MS);
-        let recent = self
-            .store()
-            .retry_forever("certified since", || {
-                self.store().blobs_certified_since(since, MAX_RECENT_BLOBS)
-            })
-            .await;
-        tokio::join!(
-            self.resume_preloads(recent),
-            self.admit_uploads_for_preload(),
-            self.run_preload_queue(&self.preloads.skipped, PRELOAD_ADMISSION_BATCH_SIZE),
-            join_all(
-                (0..CONCURRENT_PRELOADS)
-                    .map(|_| self.run_preload_queue(&self.preloads.new, PRELOAD_BATCH_SIZE))
-            ),
-            self.run_preload_queue(&self.preloads.retry, RETRY_BATCH_SIZE),
-            self.requeue_unserved_blobs(),
-        );
+    /// Adds the workers that preload certified blobs into the regions.
+    pub(super) fn add_preload_jobs(self: &Arc<Self>, leased: &mut LeasedJobs) {
+        const NAME: &str = "preload-uploads";
+        leased.add(Job::new(NAME, Arc::clone(self), |leader| leader.resume_preloads().boxed()));
+        let state = (Arc::clone(self), self.preload_budget());
+        let admit = Job::new(NAME, state, |(leader, budget)| leader.admit_uploads(budget).boxed());
+        leased.add(admit.continuous());
+        let requeue = Job::new(NAME, Arc::clone(self), |it| it.requeue_unserved_blobs().boxed());
+        leased.add(requeue.every(RESCAN_INTERVAL).delayed());
+
+        let mut add_worker = |queue: fn(&PreloadQueues) -> &PreloadQueue, batch_size| {
+            let worker = Job::new(NAME, Arc::clone(self), move |leader| {
+                leader.preload_next_batch(queue(&leader.preloads), batch_size).boxed()
+            });
+            leased.add(worker.continuous());
+        };
+        add_worker(|queues| &queues.skipped, PRELOAD_ADMISSION_BATCH_SIZE);
+        add_worker(|queues| &queues.retry, RETRY_BATCH_SIZE);
+        for _ in 0..CONCURRENT_PRELOADS {
+            add_worker(|queues| &queues.new, PRELOAD_BATCH_SIZE);
+        }
     }
 
     /// Repeats the latest preloads of the previous leader, up to one hour's budget.
-    async fn resume_preloads(&self, recent: Vec<BlobId>) {
+    async fn resume_preloads(&self) {
+        let since = now_ms().saturating_sub(MAX_RECENT_BLOB_AGE_MS);
+        let recent = || self.store().blobs_certified_since(since, MAX_RECENT_BLOBS);
+        let recent = self.store().retry_forever("certified since", recent).await;
         let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
         for blob in recent {
             let uploader =
@@ -96,25 +103,21 @@ impl PublishingLeader {
     }
 
     /// Decides for each new upload whether it is preloaded or fetched on demand.
-    async fn admit_uploads_for_preload(&self) {
-        let mut budget = self.preload_budget();
-        loop {
-            for queued in self.preloads.submitted.wait_for_batch(PRELOAD_ADMISSION_BATCH_SIZE).await
+    async fn admit_uploads(&self, budget: &mut PreloadBudget) {
+        for queued in self.preloads.submitted.wait_for_batch(PRELOAD_ADMISSION_BATCH_SIZE).await {
+            let uploader = self
+                .store()
+                .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
+                .await;
+            let Some((owner, bytes)) = uploader else { continue };
+            if self.shared.config.preload
+                && self.preloads.owner_backlog(&owner) < MAX_BACKLOG_PER_OWNER
+                && budget.try_consume(&owner, bytes, Instant::now())
             {
-                let uploader = self
-                    .store()
-                    .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
-                    .await;
-                let Some((owner, bytes)) = uploader else { continue };
-                if self.shared.config.preload
-                    && self.preloads.owner_backlog(&owner) < MAX_BACKLOG_PER_OWNER
-                    && budget.try_consume(&owner, bytes, Instant::now())
-                {
-                    self.preloads.add(queued.blob, &owner);
-                } else {
-                    self.shared.metrics.preloads_skipped.inc();
-                    self.preloads.add_on_demand(queued.blob, &owner);
-                }
+                self.preloads.add(queued.blob, &owner);
+            } else {
+                self.shared.metrics.preloads_skipped.inc();
+                self.preloads.add_on_demand(queued.blob, &owner);
             }
         }
     }
@@ -123,42 +126,36 @@ impl PublishingLeader {
         PreloadBudget::new(self.shared.config.preload_per_hour.bytes())
     }
 
-    /// Periodically queues the blobs that a region still lacks, however long ago they were certified.
+    /// Queues the blobs that a region still lacks, however long ago they were certified.
     async fn requeue_unserved_blobs(&self) {
-        loop {
-            sleep(RESCAN_INTERVAL).await;
-            if self.shared.nodes.preloads.lock().known_regions().is_empty() {
-                continue;
-            }
-            let missing = self
-                .store()
-                .retry_forever("unserved blobs", || self.store().unserved_blobs(MAX_RECENT_BLOBS))
-                .await;
-            self.preloads.requeue_missing_blobs(missing);
+        if self.shared.nodes.preloads.lock().known_regions().is_empty() {
+            return;
         }
+        let missing = self
+            .store()
+            .retry_forever("unserved blobs", || self.store().unserved_blobs(MAX_RECENT_BLOBS))
+            .await;
+        self.preloads.requeue_missing_blobs(missing);
     }
 
-    /// Preloads the blobs of one queue, `batch_size` at a time.
-    async fn run_preload_queue(&self, queue: &PreloadQueue, batch_size: usize) {
-        loop {
-            let queued = queue.wait_for_batch(batch_size).await;
-            let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
-            // Deleted blobs have been purged from the edges, and must not come back.
-            let blobs = self
-                .store()
-                .retry_forever("referenced blobs", || self.store().referenced_blobs(&blobs))
-                .await;
-            if blobs.is_empty() {
-                continue;
-            }
-            let is_skipped =
-                !self.shared.config.preload || std::ptr::eq(queue, &self.preloads.skipped);
-            let missing = match is_skipped {
-                true => self.mark_served_without_preload(&blobs).await,
-                false => self.preload_batch(&blobs, queue).await,
-            };
-            self.preloads.finish_attempt(queue, queued, &missing);
+    /// Waits for up to `batch_size` blobs of one queue, and preloads them.
+    async fn preload_next_batch(&self, queue: &PreloadQueue, batch_size: usize) {
+        let queued = queue.wait_for_batch(batch_size).await;
+        let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
+        // Deleted blobs have been purged from the edges, and must not come back.
+        let blobs = self
+            .store()
+            .retry_forever("referenced blobs", || self.store().referenced_blobs(&blobs))
+            .await;
+        if blobs.is_empty() {
+            return;
         }
+        let is_skipped = !self.shared.config.preload || std::ptr::eq(queue, &self.preloads.skipped);
+        let missing = match is_skipped {
+            true => self.mark_served_without_preload(&blobs).await,
+            false => self.preload_batch(&blobs, queue).await,
+        };
+        self.preloads.finish_attempt(queue, queued, &missing);
     }
 
     /// Preloads blobs into every region, and records which regions have them. Returns those that a region lacks.

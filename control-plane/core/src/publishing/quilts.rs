@@ -23,6 +23,7 @@ use super::{
     publish::{PublishFailure, RetrySchedule},
     request::{PublishContent, PublishRequest},
 };
+use crate::jobs::RetryForever as _;
 
 /// A locally built quilt, with the IDs that it will have on Walrus.
 struct BuiltQuilt {

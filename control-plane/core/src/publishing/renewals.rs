@@ -1,6 +1,6 @@
 //! Renewal: stores blobs again before they expire, or afterwards if an edge still has them.
 //!
-//! One loop takes the census, and another runs a round over the blobs that are due.
+//! One job takes the census, and another runs a round over the blobs that are due.
 
 mod attempt;
 mod order;
@@ -17,8 +17,9 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{Instant, sleep};
-use wcdn_proto::Backoff;
+use futures_util::FutureExt as _;
+use tokio::time::Instant;
+use wcdn_proto::{Backoff, Position};
 use wcdn_store::{StoreError, now_ms};
 
 use self::{
@@ -26,7 +27,11 @@ use self::{
     round::{MAX_ROUND_MS, Round},
 };
 use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
-use crate::{fleet::tracker::State, renewal::Outlook};
+use crate::{
+    fleet::tracker::State,
+    jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _},
+    renewal::Outlook,
+};
 
 /// Interval between rounds, and between censuses.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -59,65 +64,97 @@ impl Conditions {
     }
 }
 
-impl PublishingLeader {
-    /// Runs renewal rounds while the lease is held.
-    pub(super) async fn run_renewal_loop(&self) {
-        let mut improved_at_ms = now_ms();
-        let mut failed_rounds = 0;
-        let mut unfinished_since_ms = None;
-        loop {
-            let started_ms = now_ms();
-            let pass_started_ms = unfinished_since_ms.take().unwrap_or(started_ms);
-            let retries = RetryGate { improved_at_ms, pass_started_ms };
-            let mut conditions = self.conditions();
-            let has_failed = match self.plan_renewals().await {
-                Some(outlook) => Box::pin(Round::new(self, &outlook, retries).run()).await,
-                None => false,
-            };
-            self.shared.metrics.renewal.record_round(started_ms);
-            self.finished_rounds.fetch_add(1, Relaxed);
-            let delay = if now_ms().abs_diff(started_ms) >= MAX_ROUND_MS {
-                unfinished_since_ms = Some(pass_started_ms);
-                Duration::ZERO
-            } else if has_failed {
-                Backoff::new(FIRST_RETRY_DELAY, INTERVAL).delay(failed_rounds)
-            } else {
-                INTERVAL
-            };
-            failed_rounds = if has_failed { failed_rounds.saturating_add(1) } else { 0 };
-            self.wait_for(delay, || {
-                let now = self.conditions();
-                let has_improved = now.has_improved_since(conditions);
-                conditions = now;
-                if has_improved {
-                    improved_at_ms = now_ms();
-                }
-                has_improved
-            })
-            .await;
+/// The state of the renewal job between rounds.
+struct Renewer {
+    leader: Arc<PublishingLeader>,
+    conditions: Conditions,
+    improved_at_ms: u64,
+    /// The start of a pass over all due blobs that the previous round did not finish.
+    unfinished_since_ms: Option<u64>,
+}
+
+/// The state of the census job: what it knew at the start of its last census.
+struct CensusTaker {
+    leader: Arc<PublishingLeader>,
+    head: Position,
+    rounds: u64,
+    /// Whether a census is cheap enough to repeat after every change.
+    is_quick: bool,
+}
+
+impl Renewer {
+    async fn run_round(&mut self) -> Result<Next, JobError> {
+        let leader = &*self.leader;
+        let started_ms = now_ms();
+        let pass_started_ms = self.unfinished_since_ms.take().unwrap_or(started_ms);
+        let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
+        self.conditions = leader.conditions();
+        let has_failed = match leader.plan_renewals().await {
+            Some(outlook) => Box::pin(Round::new(leader, &outlook, retries).run()).await,
+            None => false,
+        };
+        leader.shared.metrics.renewal.record_round(started_ms);
+        leader.finished_rounds.fetch_add(1, Relaxed);
+        if now_ms().abs_diff(started_ms) >= MAX_ROUND_MS {
+            self.unfinished_since_ms = Some(pass_started_ms);
+            return Ok(Next::More);
         }
+        if has_failed {
+            return Err("some files could not be renewed; `wcdn doctor` shows the cause".into());
+        }
+        Ok(Next::Idle)
     }
 
-    /// Takes and saves a census whenever it may have changed, while the lease is held.
-    pub(super) async fn run_census_loop(&self) {
-        loop {
-            let started = Instant::now();
-            let log = &self.shared.records.log;
-            let head = log.head();
-            let rounds = self.finished_rounds.load(Relaxed);
-            let is_quick = match self.update_census().await {
-                Ok(is_quick) => is_quick,
-                Err(error) => {
-                    tracing::warn!(%error, "cannot take the census for renewal planning; retrying");
-                    false
-                }
-            };
-            sleep(self.shared.tick.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO)).await;
-            self.wait_for(INTERVAL, || {
-                self.finished_rounds.load(Relaxed) != rounds || (is_quick && log.head() != head)
-            })
-            .await;
+    fn have_conditions_improved(&mut self) -> bool {
+        let before = std::mem::replace(&mut self.conditions, self.leader.conditions());
+        let has_improved = self.conditions.has_improved_since(before);
+        if has_improved {
+            self.improved_at_ms = now_ms();
         }
+        has_improved
+    }
+}
+
+impl CensusTaker {
+    async fn take(&mut self) -> Result<(), StoreError> {
+        self.head = self.leader.shared.records.log.head();
+        self.rounds = self.leader.finished_rounds.load(Relaxed);
+        let result = self.leader.update_census().await;
+        // After a failure, changes must not shorten the backoff.
+        self.is_quick = matches!(result, Ok(true));
+        result.map(drop)
+    }
+
+    fn may_have_changed(&self) -> bool {
+        self.leader.finished_rounds.load(Relaxed) != self.rounds
+            || (self.is_quick && self.leader.shared.records.log.head() != self.head)
+    }
+}
+
+impl PublishingLeader {
+    pub(super) fn add_renewal_jobs(self: &Arc<Self>, leased: &mut LeasedJobs) {
+        let tick = self.shared.tick;
+        let head = self.shared.records.log.head();
+        let taker = CensusTaker { leader: Arc::clone(self), head, rounds: 0, is_quick: false };
+        let census = Job::new("plan-renewals", taker, |taker| taker.take().boxed())
+            .every(INTERVAL)
+            .due_when(tick, |taker| taker.may_have_changed())
+            .min_pause(tick)
+            .pause_factor(PAUSE_TO_SCAN_TIME_RATIO, Duration::MAX);
+        leased.add(census);
+
+        let renewer = Renewer {
+            leader: Arc::clone(self),
+            conditions: self.conditions(),
+            improved_at_ms: now_ms(),
+            unfinished_since_ms: None,
+        };
+        let renew = Job::new("renew-files", renewer, |renewer| renewer.run_round().boxed())
+            .every(INTERVAL)
+            .due_when(tick, Renewer::have_conditions_improved)
+            .retry(Backoff::new(FIRST_RETRY_DELAY, INTERVAL))
+            .without_time_limit();
+        leased.add(renew);
     }
 
     /// Plans with the current census, and reserves budget accordingly. Returns `None` while the epoch is unknown.

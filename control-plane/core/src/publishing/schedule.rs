@@ -27,6 +27,7 @@ use super::{
     plan::{BatchingLimits, PublishJob},
     worker::BlobClaim,
 };
+use crate::jobs::{RetryForever as _, report_backlog};
 
 /// Interval between rounds without a notification. Other control planes also accept uploads.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -166,6 +167,7 @@ impl PublishingLeader {
     /// Queues a turn for each vault that has due uploads.
     async fn start_round(&self, kind: BackendKind, rounds: &mut Rounds) {
         rounds.started_at = Some(Instant::now());
+        report_backlog(self.shared.metrics.pending_blobs.get().unsigned_abs());
         let due = || self.store().due_vaults(kind, now_ms());
         let due = self.store().retry_forever("due vaults", due).await;
         let mut work = self.queues[kind as usize].work.lock();

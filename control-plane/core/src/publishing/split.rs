@@ -22,6 +22,7 @@ use super::{
     request::{PublishContent, PublishRequest},
     schedule::JobSlot,
 };
+use crate::jobs::RetryForever as _;
 
 /// Delay after a round that could not start any part, in milliseconds.
 const SKIPPED_DELAY_MS: u64 = 1_000;

@@ -38,7 +38,7 @@ use super::{
     request::PublishConfirmation,
     worker::MIN_PUBLISH_ATTEMPTS,
 };
-use crate::uploads::spool::SpoolError;
+use crate::{jobs::RetryForever as _, uploads::spool::SpoolError};
 
 /// Cached state of the Tusky endpoints, kept for one lease term.
 #[derive(Debug, Default)]

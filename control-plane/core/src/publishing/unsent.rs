@@ -6,6 +6,7 @@ use wcdn_store::{now_ms, publishing::pending::PendingBlob};
 
 use super::PublishingLeader;
 use crate::{
+    jobs::RetryForever as _,
     refusal::Refusal,
     uploads::{encrypt_pending_blob, spool::Spool},
 };

@@ -1,8 +1,7 @@
-//! The publishing worker loop: takes uploads from the spool, stores them on Walrus and notifies the edges.
+//! The publishing worker: takes uploads from the spool, stores them on Walrus and notifies the edges.
 
 use std::{future::pending, time::Duration};
 
-use tokio::time::sleep;
 use wcdn_proto::{
     Backoff, BlobId, CertifiedBlob, ContentId, Jitter, chunks::CHUNK_BYTES,
     pb::edge::v1::PendingLease,
@@ -23,18 +22,25 @@ use wcdn_store::{
 };
 
 use super::{
-    AUDIT_AUTHOR, PublishingLeader, RETRY_DELAY,
+    AUDIT_AUTHOR, PublishingLeader,
     plan::{PublishJob, covers_requested_epochs},
     publish::{PublishFailure, RetrySchedule},
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
-use crate::{log::LogError, uploads::spool::RELEASE_GRACE_MS};
+use crate::{
+    jobs::{Retries, RetryForever as _, record_item},
+    log::LogError,
+    uploads::spool::RELEASE_GRACE_MS,
+};
 
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct BlobClaim<'a> {
     leader: &'a PublishingLeader,
     keys: Vec<BlobKey>,
 }
+
+/// The item under which attempts count for the job's status. Any success ends the failure, so one bad file is no outage.
+const LATEST_UPLOAD: &str = "latest upload";
 
 /// Maximum delay between retries.
 const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
@@ -55,21 +61,19 @@ impl Drop for BlobClaim<'_> {
 }
 
 impl PublishingLeader {
-    /// Runs jobs for one kind of backend while the lease is held.
-    pub(super) async fn run_worker(&self, kind: BackendKind) {
-        loop {
-            let (job, slot, _claim) = self.next_job(kind).await;
-            match job {
-                PublishJob::Single(blob) if blob.is_split() => {
-                    Box::pin(self.store_split_file(blob, slot)).await;
-                }
-                PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
-                PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
-                PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
-                PublishJob::Empty(blob) => Box::pin(self.certify_empty_file(blob)).await,
-                PublishJob::Encrypt(blob) => Box::pin(self.encrypt_unsent(blob)).await,
-                PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
+    /// Waits for a job for one kind of backend, and runs it.
+    pub(super) async fn run_next_job(&self, kind: BackendKind) {
+        let (job, slot, _claim) = self.next_job(kind).await;
+        match job {
+            PublishJob::Single(blob) if blob.is_split() => {
+                Box::pin(self.store_split_file(blob, slot)).await;
             }
+            PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
+            PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
+            PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
+            PublishJob::Empty(blob) => Box::pin(self.certify_empty_file(blob)).await,
+            PublishJob::Encrypt(blob) => Box::pin(self.encrypt_unsent(blob)).await,
+            PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
         }
     }
 
@@ -181,6 +185,7 @@ impl PublishingLeader {
     ) {
         let certification = self.certification(announced, blobs, payer, epochs, certificate);
         self.append_certification(certification).await;
+        record_item(LATEST_UPLOAD, Ok::<_, &str>(()));
         self.preloads.submit(announced.id);
     }
 
@@ -220,6 +225,7 @@ impl PublishingLeader {
             by: Author::internal(AUDIT_AUTHOR),
             token: Some(base32::encode(&rand::random::<[u8; 15]>())),
         };
+        let mut retries = Retries::new("record a certified blob");
         loop {
             let error = match self.shared.records.log.append(request.clone()).await {
                 Ok(_) => break,
@@ -229,8 +235,7 @@ impl PublishingLeader {
                 }
                 Err(error) => error,
             };
-            log_append_error(&announced.id, &error);
-            sleep(RETRY_DELAY).await;
+            retries.wait_after(error.into()).await;
         }
         tracing::debug!(blob = %announced.id, %publisher, end_epoch, cost_frost, "blob certified");
     }
@@ -289,6 +294,9 @@ impl PublishingLeader {
         if *retry == RetrySchedule::Never || (is_exhausted && !is_waiting) {
             tracing::warn!(%blob, problem, "upload failed permanently");
             return self.give_up_uploads(blob, blobs, problem).await;
+        }
+        if !is_waiting {
+            record_item(LATEST_UPLOAD, Err::<(), _>(problem.as_str()));
         }
         let pause = match retry {
             RetrySchedule::Replan => Duration::ZERO,
@@ -385,11 +393,6 @@ fn min_attempts(window: Duration) -> u32 {
 /// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
 fn backoff_delay(initial: Duration, rounds: u32) -> Duration {
     Backoff::new(initial, MAX_BACKOFF).with_jitter(Jitter::Tenth).delay(rounds)
-}
-
-fn log_append_error(blob: &BlobId, error: &LogError) {
-    let error = error as &dyn std::error::Error;
-    tracing::warn!(%blob, error, "cannot record a certified blob; retrying");
 }
 
 #[cfg(test)]

@@ -3,16 +3,14 @@
 //! Such uploads have a CID but no blob ID, which is slow to compute. This job therefore reads each small blocked blob
 //! once, into memory only, and records its CID. Names, S3 reads and certification check uploads against these CIDs.
 
-use std::{error::Error, time::Duration};
+use std::time::Duration;
 
-use futures_util::future::join_all;
-use tokio::{
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use futures_util::{FutureExt as _, future::join_all};
+use tokio::{task::spawn_blocking, time::timeout};
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 use wcdn_store::{
+    StoreError,
     audit::author::Author,
     jobs::FencingToken,
     log::model::{Action, Request},
@@ -22,7 +20,7 @@ use wcdn_store::{
 use wcdn_walrus::{Aggregator, Encoding};
 
 use crate::{
-    jobs::Jobs,
+    jobs::{Job, Jobs, RetryForever as _, record_item},
     log::LogError,
     origins::Monitor,
     publishing::sources::pick_aggregators,
@@ -60,21 +58,24 @@ enum BlobBytes {
 }
 
 impl BlockMatcher {
-    /// Starts the job, which runs on one control plane at a time.
-    pub fn start(
-        jobs: &Jobs,
-        records: &Records,
-        health: &Monitor,
-        encoding: Encoding,
-        is_enabled: bool,
-    ) -> Self {
-        let matcher =
-            Self { records: records.clone(), health: health.clone(), encoding, is_enabled };
-        if is_enabled {
-            let matcher = matcher.clone();
-            jobs.run_as_singleton("block_matching", move |fence| matcher.clone().run(fence));
+    pub fn new(records: &Records, health: &Monitor, encoding: Encoding, is_enabled: bool) -> Self {
+        Self { records: records.clone(), health: health.clone(), encoding, is_enabled }
+    }
+
+    /// Adds the job, which runs on one control plane at a time.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        const NAME: &str = "match-blocks";
+        if !self.is_enabled {
+            return;
         }
-        matcher
+        let matcher = self.clone();
+        jobs.add_singleton("block_matching", move |fence, leased| {
+            leased.add_prerequisite(Job::new(NAME, matcher.records.store.clone(), move |store| {
+                store.in_time(store.requeue_skipped_blocks(fence))
+            }));
+            let job = Job::new(NAME, matcher.clone(), move |it| it.match_due(fence).boxed());
+            leased.add(job.every(POLL_INTERVAL).delayed());
+        });
     }
 
     /// Matches new blocks before their request returns. The job takes over after a failure or a timeout.
@@ -89,26 +90,19 @@ impl BlockMatcher {
         }
     }
 
-    async fn run(self, fence: FencingToken) {
+    async fn match_due(&self, fence: FencingToken) -> Result<(), StoreError> {
         let Records { store, log, .. } = &self.records;
-        store.retry_forever("requeue blocks", || store.requeue_skipped_blocks(fence)).await;
-        loop {
-            sleep(POLL_INTERVAL).await;
-            if log.state().read().blocks().is_empty() {
-                continue;
-            }
-            let due = || store.unmatched_blocks(now_ms(), BLOBS_PER_PASS);
-            let due = store.retry_forever("unmatched blocks", due).await;
-            join_all(due.iter().map(|block| self.process(block, fence))).await;
+        if log.state().read().blocks().is_empty() {
+            return Ok(());
         }
+        let due = store.in_time(store.unmatched_blocks(now_ms(), BLOBS_PER_PASS)).await?;
+        join_all(due.iter().map(|block| self.process(block, fence))).await;
+        Ok(())
     }
 
     async fn process(&self, block: &UnmatchedBlock, fence: FencingToken) {
-        let is_done = self.extend(block.blob, &block.reason).await.unwrap_or_else(|error| {
-            let error = &error as &dyn Error;
-            tracing::warn!(blob = %block.blob, error, "cannot extend a block; will retry");
-            false
-        });
+        let extended = self.extend(block.blob, &block.reason).await;
+        let is_done = record_item(block.blob, extended).unwrap_or(false);
         let delay_ms =
             now_ms().saturating_sub(block.blocked_at_ms).clamp(MIN_RETRY_MS, MAX_RETRY_MS);
         let (store, retry_at_ms) = (&self.records.store, (!is_done).then(|| now_ms() + delay_ms));

@@ -2,19 +2,22 @@
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::future::{join, join_all};
+use futures_util::{
+    FutureExt as _,
+    future::{join, join_all},
+};
 use parking_lot::Mutex;
 use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{family::Family, gauge::Gauge},
     registry::Registry,
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use wcdn_config::Config;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::{Balance, FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
 
-use crate::jobs::Jobs;
+use crate::jobs::{Job, Jobs};
 
 /// A handle to the latest balances. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -56,8 +59,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(300);
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Wallets {
-    /// Starts reading the balances of `storing.wallets`, if it lists any.
-    pub fn start(config: &Config, headers: Headers, registry: &mut Registry, jobs: &Jobs) -> Self {
+    pub fn new(config: &Config, headers: Headers, registry: &mut Registry) -> Self {
         let walrus = &config.walrus;
         let full_node = walrus
             .chain()
@@ -72,21 +74,24 @@ impl Wallets {
                 wallets.push(Wallet { address: *address, funds });
             }
         }
-        let has_wallets = !wallets.is_empty();
         let balances = Family::<BalanceLabels, Gauge>::default();
         let help =
             "Total balance of storing.wallets, in FROST and MIST; absent while it is unknown";
         registry.register("wallet_balance", help, balances.clone());
-        let this = Self(Arc::new(WalletsInner {
+        Self(Arc::new(WalletsInner {
             chain: full_node.zip(wal_type),
             wallets: Mutex::new(wallets),
             last_known: Mutex::default(),
             balances,
-        }));
-        if has_wallets {
-            jobs.spawn(this.clone().poll(READ_INTERVAL.min(walrus.refresh_interval.duration())));
+        }))
+    }
+
+    /// Adds the job that reads the balances of `storing.wallets`, if it lists any.
+    pub fn add_jobs(&self, config: &Config, jobs: &Jobs) {
+        if !self.list().is_empty() {
+            let job = Job::new("read-wallets", self.clone(), |wallets| wallets.poll().boxed());
+            jobs.add(job.every(READ_INTERVAL.min(config.walrus.refresh_interval.duration())));
         }
-        this
     }
 
     /// Returns the configured wallets.
@@ -118,11 +123,12 @@ impl Wallets {
         }
     }
 
-    async fn poll(self, interval: Duration) {
-        loop {
-            self.refresh().await;
-            sleep(interval).await;
+    async fn poll(&self) -> Result<(), String> {
+        self.refresh().await;
+        for Wallet { address, funds } in self.list() {
+            funds.map_err(|problem| format!("wallet {address}: {problem}"))?;
         }
+        Ok(())
     }
 
     async fn read(&self, address: &ObjectId) -> Result<Funds, String> {

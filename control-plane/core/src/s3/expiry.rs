@@ -1,8 +1,8 @@
 //! Lifecycle rules, and the job that deletes the objects that they expire.
 
-use std::{error::Error, time::Duration};
+use std::time::Duration;
 
-use tokio::time::sleep;
+use futures_util::FutureExt as _;
 use wcdn_store::{
     StoreError,
     jobs::FencingToken,
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     auth::{Caller, Operation},
-    jobs::Jobs,
+    jobs::{Job, Jobs, Next, record_item, report_backlog},
 };
 
 /// Interval between checks for due scans.
@@ -57,39 +57,31 @@ pub async fn set_rules(
     if exists { Ok(()) } else { Err(buckets::not_found(&vault.name)) }
 }
 
-/// Starts the singleton job.
-pub fn start(s3: S3Api, jobs: &Jobs) {
-    jobs.run_as_singleton("s3_lifecycle", move |fence| run(s3.clone(), fence));
+/// Adds the job, which runs on one control plane at a time.
+pub fn add_jobs(s3: &S3Api, jobs: &Jobs) {
+    let s3 = s3.clone();
+    jobs.add_singleton("s3_lifecycle", move |fence, leased| {
+        let job = Job::new("expire-s3-objects", s3.clone(), move |s3| scan(s3, fence).boxed());
+        leased.add(job.every(POLL_INTERVAL));
+    });
 }
 
-/// Scans one page for each owner in turn.
-async fn run(s3: S3Api, fence: FencingToken) {
+/// Scans one page for each owner.
+async fn scan(s3: &S3Api, fence: FencingToken) -> Result<Next, StoreError> {
     let store = &s3.records.store;
-    loop {
-        let due = store
-            .retry_forever("list buckets to expire", || store.buckets_to_expire(now_ms()))
-            .await;
-        let mut has_advanced = false;
-        for vault in due {
-            match expire_page(&s3, &vault, fence).await {
-                Ok(()) => has_advanced = true,
-                Err(StoreError::Superseded { .. }) => return,
-                Err(error) => {
-                    tracing::warn!(
-                        %vault,
-                        error = &error as &dyn Error,
-                        "cannot delete expired objects; will retry"
-                    );
-                    // If this fails too, the scan stays due and is retried in the next pass.
-                    let due_ms = now_ms() + RETRY_DELAY_MS;
-                    has_advanced |= store.postpone_expiry_scan(&vault, due_ms, fence).await.is_ok();
-                }
-            }
-        }
-        if !has_advanced {
-            sleep(POLL_INTERVAL).await;
+    let due = store.in_time(store.buckets_to_expire(now_ms())).await?;
+    report_backlog(due.len() as u64);
+    let mut has_advanced = false;
+    for vault in due {
+        if record_item(&vault, expire_page(s3, &vault, fence).await).is_some() {
+            has_advanced = true;
+        } else {
+            // If this fails too, the scan stays due and is retried in the next pass.
+            let due_ms = now_ms() + RETRY_DELAY_MS;
+            has_advanced |= store.postpone_expiry_scan(&vault, due_ms, fence).await.is_ok();
         }
     }
+    Ok(Next::more_if(has_advanced))
 }
 
 async fn expire_page(s3: &S3Api, vault: &VaultId, fence: FencingToken) -> Result<(), StoreError> {

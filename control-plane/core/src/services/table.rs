@@ -49,7 +49,7 @@ handlers! {
     TailEvents              => log::ops::tail(records, streams).await as stream;
     Explain                 => fleet::ops::explain(records, nodes, urls).await;
     ExplainUrl              => explain::ops::url(urls, committees, health).await;
-    GetStatus               => fleet::ops::status(records, nodes, committees, doctor).await;
+    GetStatus               => fleet::ops::status(records, nodes, committees, doctor, jobs).await;
 
     // AlertService
     ListAlerts              => alerts::ops::list(records).await;
@@ -76,7 +76,7 @@ handlers! {
     ExportAudit             => audit::ops::export(records, streams).await as stream;
 
     // DoctorService
-    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees, planner).await;
+    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees, planner, jobs).await;
 
     // DomainService
     AddDomain               => domains::ops::add(records, domains, walrus_sites, limits).await;

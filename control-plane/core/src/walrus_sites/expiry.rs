@@ -10,11 +10,11 @@ use std::{
     time::Duration,
 };
 
-use futures_util::{StreamExt as _, future::join_all, stream};
+use futures_util::{FutureExt as _, StreamExt as _, future::join_all, stream};
 use rand::seq::SliceRandom as _;
 use tokio::{
     sync::OnceCell,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 use wcdn_proto::{Backoff, BlobId, ContentId, ObjectId};
 use wcdn_store::{
@@ -27,9 +27,14 @@ use wcdn_walrus::sites::SuiClient;
 use self::estimate::BlobFacts;
 pub(crate) use self::estimate::EXPIRY_WARNING_MS;
 use super::full_nodes::{FullNodePool, PoolError, Priority};
-use crate::{committee::CommitteeTracker, origins::Monitor};
+use crate::{
+    committee::CommitteeTracker,
+    jobs::{Job, LeasedJobs, Next, record_item},
+    origins::Monitor,
+};
 
-struct ExpiryJob {
+#[derive(Clone)]
+pub(super) struct ExpiryJob {
     store: Store,
     pool: FullNodePool,
     committees: CommitteeTracker,
@@ -69,33 +74,28 @@ const MAX_LENGTH_LOOKUPS: usize = 16;
 
 const LENGTH_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Checks new versions and sites that are due, forever. `staking` is the ID of the Walrus staking object.
-pub(super) async fn run(
-    store: Store,
-    pool: FullNodePool,
-    committees: CommitteeTracker,
-    health: Monitor,
-    staking: Option<ObjectId>,
-) {
-    let job =
-        ExpiryJob { store, pool, committees, health, staking, walrus_package: OnceCell::new() };
-    let mut retries = Retries::default();
-    loop {
-        match job.check_due_sites(&mut retries).await {
-            Ok(CONCURRENT_SITES) => continue,
-            Ok(_) => {}
-            Err(error) => {
-                let error = &error as &dyn std::error::Error;
-                tracing::warn!(error, "cannot list the Walrus Sites to check for expiry; retrying");
-            }
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
 impl ExpiryJob {
-    /// Checks one batch of sites, and returns its size.
-    async fn check_due_sites(&self, retries: &mut Retries) -> Result<usize, StoreError> {
+    /// Creates the job. `staking` is the ID of the Walrus staking object.
+    pub(super) fn new(
+        store: Store,
+        pool: FullNodePool,
+        committees: CommitteeTracker,
+        health: Monitor,
+        staking: Option<ObjectId>,
+    ) -> Self {
+        Self { store, pool, committees, health, staking, walrus_package: OnceCell::new() }
+    }
+
+    pub(super) fn add_to(&self, leased: &mut LeasedJobs) {
+        let state = (self.clone(), Retries::default());
+        let job = Job::new("check-walrus-site-expiry", state, |(job, retries)| {
+            job.check_due_sites(retries).boxed()
+        });
+        leased.add(job.every(POLL_INTERVAL));
+    }
+
+    /// Checks one batch of new versions and sites that are due.
+    async fn check_due_sites(&self, retries: &mut Retries) -> Result<Next, StoreError> {
         let before_ms = now_ms().saturating_sub(CHECK_INTERVAL.as_secs() * 1_000);
         let limit = u32::try_from(retries.0.len() + CONCURRENT_SITES).unwrap_or(u32::MAX);
         let due = self.store.walrus_sites_due_for_expiry_check(before_ms, limit);
@@ -103,14 +103,10 @@ impl ExpiryJob {
         let batch = retries.next_batch(&due, Instant::now());
         let results = join_all(batch.iter().map(|site| self.check_site(site))).await;
         for (site, result) in batch.iter().zip(results) {
-            let is_complete = result.unwrap_or_else(|error| {
-                let error = &error as &dyn std::error::Error;
-                tracing::warn!(site = %site.id, error, "cannot update the expiry of a Walrus Site");
-                false
-            });
+            let is_complete = record_item(site.id, result).unwrap_or(false);
             retries.record(site, is_complete, Instant::now());
         }
-        Ok(batch.len())
+        Ok(Next::more_if(batch.len() == CONCURRENT_SITES))
     }
 
     /// Computes and stores a site's size and expiry. Returns false if a source failed and the check must be repeated.

@@ -8,10 +8,11 @@
 
 use std::{collections::BTreeSet, mem, sync::Arc, time::Duration};
 
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, watch},
-    time::{sleep, timeout},
+    time::timeout,
 };
 use wcdn_proto::{
     ObjectId,
@@ -21,7 +22,10 @@ use wcdn_proto::{
 };
 
 use super::{WalrusSites, error::SiteError, full_nodes::Priority, plan::Snapshot, poller};
-use crate::refusal::Refusal;
+use crate::{
+    jobs::{Job, Jobs},
+    refusal::Refusal,
+};
 
 /// How long a request waits for its batch. It is shorter than the edges' timeout.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
@@ -70,21 +74,22 @@ impl WalrusSites {
     }
 }
 
-/// Runs the requested checks in batches, forever.
-pub(super) async fn run(sites: WalrusSites) {
-    loop {
-        sites.checks.requested.notified().await;
-        let batch = mem::take(&mut *sites.checks.next.lock());
-        if batch.sites.is_empty() {
-            continue;
-        }
-        match check(&sites, batch.sites).await {
-            Ok(snapshot) => drop(batch.result.send_replace(Some(Arc::new(snapshot)))),
-            Err(error) => tracing::debug!(%error, "cannot check the versions of Walrus Sites"),
-        }
-        drop(batch.result);
-        sleep(BATCH_INTERVAL).await;
+/// Adds the job that runs the requested checks in batches.
+pub(super) fn add_job(sites: &WalrusSites, jobs: &Jobs) {
+    let job = Job::new("check-walrus-site-versions", sites.clone(), |it| run_batch(it).boxed())
+        .delayed()
+        .woken_by(|sites| sites.checks.requested.notified().boxed())
+        .min_pause(BATCH_INTERVAL);
+    jobs.add(job);
+}
+
+async fn run_batch(sites: &WalrusSites) -> Result<(), SiteError> {
+    let batch = mem::take(&mut *sites.checks.next.lock());
+    if !batch.sites.is_empty() {
+        let snapshot = check(sites, batch.sites).await?;
+        batch.result.send_replace(Some(Arc::new(snapshot)));
     }
+    Ok(())
 }
 
 async fn check(sites: &WalrusSites, ids: BTreeSet<ObjectId>) -> Result<Snapshot, SiteError> {

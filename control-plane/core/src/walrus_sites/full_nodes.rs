@@ -13,7 +13,6 @@ mod tests;
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::time::{Instant, sleep, timeout};
@@ -28,7 +27,10 @@ use wcdn_walrus::{
 pub(crate) use self::inspect::FullNodeReport;
 use self::{budget::Budget, health::NodeState, metrics::PoolMetrics};
 pub use self::{budget::Priority, health::Health};
-use crate::secrets::read_full_node_headers;
+use crate::{
+    jobs::{Job, Jobs},
+    secrets::read_full_node_headers,
+};
 
 /// Handle to the full nodes. Clones share connections, health and rate limits.
 #[derive(Debug, Clone)]
@@ -81,7 +83,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl FullNodePool {
-    /// Creates the pool without connecting. On a public network, it needs [`Self::run_health_checks`] to make calls.
+    /// Creates the pool without connecting. On a public network, it needs [`Self::add_jobs`] to make calls.
     ///
     /// # Errors
     /// [`Problems`] names each headers file that cannot be used.
@@ -105,9 +107,21 @@ impl FullNodePool {
         self.0.metrics.register(registry);
     }
 
-    /// Checks the health of every node, forever.
-    pub async fn run_health_checks(&self) {
-        join_all((0..self.0.nodes.len()).map(|index| self.watch_node(index))).await;
+    /// Adds a worker that checks the health of each node.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        for index in 0..self.0.nodes.len() {
+            let state = (self.clone(), Instant::now());
+            let job = Job::new("check-full-nodes", state, move |(pool, checked_at)| {
+                Box::pin(async move {
+                    pool.check_health(index).await;
+                    *checked_at = Instant::now();
+                })
+            });
+            // A failed call shortens the interval, so it is computed again at each tick.
+            jobs.add(job.due_when(RECHECK_INTERVAL, move |(pool, checked_at)| {
+                pool.is_check_due(index, *checked_at)
+            }));
+        }
     }
 
     /// Makes one call, trying each node at most once. Before each attempt, it waits a bounded time for the rate limit
@@ -246,17 +260,6 @@ impl FullNodePool {
         };
         timeout(CHECK_TIMEOUT, take_token).await.ok()?;
         Some(self.send(CHECK_TIMEOUT, call).await.map(|response| response.value))
-    }
-
-    async fn watch_node(&self, index: usize) {
-        loop {
-            self.check_health(index).await;
-            let checked_at = Instant::now();
-            // A failed call shortens the interval, so it is computed again after each sleep.
-            while !self.is_check_due(index, checked_at) {
-                sleep(RECHECK_INTERVAL).await;
-            }
-        }
     }
 
     /// Checks one node. One replica that lags neither makes the node unhealthy nor lowers its known height.

@@ -172,7 +172,7 @@ impl WalrusSites {
         let (sender, progress) = watch::channel(None);
         loads.insert(key.clone(), progress.clone());
         let (sites, key) = (self.clone(), key.clone());
-        self.jobs.spawn(async move {
+        self.jobs.spawn_for_request(async move {
             let result = sites.discover(&key).await;
             if let Err(problem) = result {
                 let expires_at = Instant::now() + problem_ttl(problem);
@@ -199,7 +199,7 @@ impl WalrusSites {
     /// Records a lookup in the background.
     fn touch(&self, site: ObjectId) {
         let store = self.store.clone();
-        self.jobs.spawn(async move {
+        self.jobs.spawn_for_request(async move {
             if let Err(error) = store.touch_walrus_site(&site, now_ms()).await {
                 let error = &error as &dyn Error;
                 tracing::warn!(%site, error, "cannot record the lookup of a Walrus Site");

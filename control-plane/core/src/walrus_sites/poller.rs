@@ -7,10 +7,11 @@ use std::{
     time::Duration,
 };
 
+use futures_util::FutureExt as _;
 use tokio::{
-    sync::Semaphore,
+    sync::{Semaphore, watch},
     task::{self, JoinSet},
-    time::{Instant, sleep, sleep_until},
+    time::Instant,
 };
 use wcdn_proto::{Backoff, ObjectId, pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
 use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms, walrus_sites::model::Saved};
@@ -23,6 +24,7 @@ use super::{
     load::Load,
     plan::{Planner, Reason, Snapshot},
 };
+use crate::jobs::{Job, LeasedJobs, Next, on_change, record_item};
 
 /// Maximum number of concurrent loads for each reason.
 const CONCURRENCY: [(Reason, usize); 5] = [
@@ -38,9 +40,6 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 /// Minimum interval between invalidations of the sites that seem idle.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// The wait after a failed database operation.
-const STORE_BACKOFF: Duration = Duration::from_secs(5);
-
 type Key = (Reason, WalrusSiteName);
 
 /// The running loads, and the backoff of those that failed. Dropping it aborts them.
@@ -54,55 +53,63 @@ struct Loads {
     failures: HashMap<Key, (u32, Instant)>,
 }
 
-/// Applies the configuration to the stored sites, and then keeps them current until the future is dropped.
-pub(super) async fn run(sites: WalrusSites, fence: FencingToken) {
-    let store = &sites.store;
-    retry(|| apply_configuration(&sites, fence)).await;
-    let prune = async {
-        loop {
-            sleep(PRUNE_INTERVAL).await;
-            retry(|| store.prune_walrus_sites(Some(fence), now_ms())).await;
-        }
+/// The state of the polling job.
+struct Poller {
+    sites: WalrusSites,
+    planner: Planner,
+    loads: Loads,
+    next_full_poll: Instant,
+    /// The sites that an edge's check found changed.
+    changed: watch::Receiver<Vec<ObjectId>>,
+}
+
+/// Adds the jobs that apply the configuration to the stored sites, and then keep them current.
+pub(super) fn add_jobs(sites: &WalrusSites, fence: FencingToken, leased: &mut LeasedJobs) {
+    leased.add_prerequisite(Job::new("poll-walrus-sites", sites.clone(), move |sites| {
+        apply_configuration(sites, fence).boxed()
+    }));
+    let interval = sites.config.poll_interval.duration();
+    let poller = Poller {
+        sites: sites.clone(),
+        planner: Planner::new(sites.config.settle_time.duration()),
+        loads: Loads::new(sites.clone(), fence),
+        next_full_poll: Instant::now(),
+        changed: sites.checks.changed.subscribe(),
     };
-    tokio::join!(Box::pin(poll_forever(&sites, fence)), prune, check_idle_sites(&sites, fence));
+    let poll = Job::new("poll-walrus-sites", poller, |poller| poller.poll().boxed())
+        .woken_by(|poller| on_change(&mut poller.changed))
+        .retry(Backoff::new(interval, interval));
+    leased.add(poll);
+
+    let prune = Job::new("prune-walrus-sites", sites.clone(), move |sites| {
+        sites.store.prune_walrus_sites(Some(fence), now_ms()).boxed()
+    });
+    leased.add(prune.every(PRUNE_INTERVAL).delayed());
+    let check_idle = Job::new("prune-walrus-sites", sites.clone(), move |sites| {
+        check_idle_sites(sites, fence).boxed()
+    });
+    leased.add(check_idle.every(PRUNE_INTERVAL).delayed());
 }
 
 /// Gives sites a second chance before eviction. Edges cache routes, so a popular site causes no lookups until its
 /// route is invalidated.
-async fn check_idle_sites(sites: &WalrusSites, fence: FencingToken) {
+async fn check_idle_sites(sites: &WalrusSites, fence: FencingToken) -> Result<Next, StoreError> {
     let store = &sites.store;
-    loop {
-        sleep(PRUNE_INTERVAL).await;
-        match store.invalidate_idle_walrus_sites(sites.capacity(), Some(fence), now_ms()).await {
-            Ok(0) => {}
-            Ok(_) => sleep(IDLE_CHECK_INTERVAL).await,
-            Err(error) => {
-                tracing::warn!(error = &error as &dyn Error, "cannot check for idle Walrus Sites");
-            }
-        }
-    }
-}
-
-/// Makes edges repeat their lookups. In a rolling restart, the previous process may have answered with an old
-/// configuration after the job last started.
-pub(super) async fn invalidate_all(store: Store) {
-    retry(|| store.invalidate_walrus_sites(None)).await;
+    let count = store.invalidate_idle_walrus_sites(sites.capacity(), Some(fence), now_ms()).await?;
+    Ok(if count == 0 { Next::Idle } else { Next::After(IDLE_CHECK_INTERVAL) })
 }
 
 /// Removes all sites from the database and the edges, because the feature is disabled.
-pub(super) async fn remove_all(store: Store) {
-    retry(|| async {
-        let (sites, _) = store.in_time(store.watched_walrus_sites()).await?;
-        for site in &sites {
-            store.remove_walrus_site(&site.id, None, None, now_ms()).await?;
-        }
-        if !sites.is_empty() {
-            // No job will prune later, so everything expires now.
-            store.prune_walrus_sites(None, u64::MAX).await?;
-        }
-        Ok(())
-    })
-    .await;
+pub(super) async fn remove_all(store: &Store) -> Result<(), StoreError> {
+    let (sites, _) = store.in_time(store.watched_walrus_sites()).await?;
+    for site in &sites {
+        store.remove_walrus_site(&site.id, None, None, now_ms()).await?;
+    }
+    if !sites.is_empty() {
+        // No job will prune later, so everything expires now.
+        store.prune_walrus_sites(None, u64::MAX).await?;
+    }
+    Ok(())
 }
 
 /// Reads the stored state, and the current version of every object that it depends on.
@@ -150,47 +157,31 @@ async fn apply_configuration(sites: &WalrusSites, fence: FencingToken) -> Result
     Ok(())
 }
 
-async fn poll_forever(sites: &WalrusSites, fence: FencingToken) {
-    let config = sites.config();
-    let mut planner = Planner::new(config.settle_time.duration());
-    let (mut loads, mut is_failing) = (Loads::new(sites.clone(), fence), false);
-    let mut next_poll = Instant::now();
-    let mut changed = sites.checks.changed.subscribe();
-    loop {
-        // Between full polls, the loop wakes up only for pending updates, and for changes that an edge's check found.
-        let is_full_poll = Instant::now() >= next_poll;
+impl Poller {
+    /// Polls Sui, and starts the loads that are due. After a failure, edges serve the stored versions.
+    async fn poll(&mut self) -> Result<Next, SiteError> {
+        let sites = &self.sites;
+        // Between full polls, the job runs only for pending updates, and for changes that an edge's check found.
+        let is_full_poll = Instant::now() >= self.next_full_poll;
         if is_full_poll {
-            next_poll = Instant::now() + config.poll_interval.duration();
+            self.next_full_poll = Instant::now() + sites.config.poll_interval.duration();
         }
         // This precedes the poll, so that a load that finishes during the poll is not started again.
-        loads.collect_finished();
-        let mut pending = planner.pending_sites();
-        pending.extend(changed.borrow_and_update().iter());
+        self.loads.collect_finished();
+        let mut pending = self.planner.pending_sites();
+        pending.extend(self.changed.borrow_and_update().iter());
         pending.sort_unstable();
         pending.dedup();
-        let polled = poll(sites, Priority::Sync, (!is_full_poll).then_some(pending)).await;
+        let snapshot = poll(sites, Priority::Sync, (!is_full_poll).then_some(pending)).await?;
         let now = Instant::now();
-        match &polled {
-            Ok(snapshot) => {
-                let mut due = planner.plan(snapshot, now, now_ms());
-                if is_full_poll {
-                    due.extend(snapshot.preloads(&config.allow, &sites.policy));
-                    loads.forget_failures_except(&due);
-                }
-                loads.start(due, now);
-            }
-            Err(error) if !is_failing => {
-                let error = error as &dyn Error;
-                tracing::warn!(error, "cannot poll Walrus Sites; serving the stored versions");
-            }
-            Err(_) => {}
+        let mut due = self.planner.plan(&snapshot, now, now_ms());
+        if is_full_poll {
+            due.extend(snapshot.preloads(&sites.config.allow, &sites.policy));
+            self.loads.forget_failures_except(&due);
         }
-        is_failing = polled.is_err();
-        drop(polled);
-        tokio::select! {
-            () = sleep_until(planner.next_due(now).map_or(next_poll, |due| due.min(next_poll))) => {}
-            Ok(()) = changed.changed() => {}
-        }
+        self.loads.start(due, now);
+        let next_update = self.planner.next_due(now).unwrap_or(self.next_full_poll);
+        Ok(Next::After(next_update.min(self.next_full_poll).saturating_duration_since(now)))
     }
 }
 
@@ -234,6 +225,12 @@ impl Loads {
             let Some(key) = self.running.remove(&task) else { continue };
             let previous_failures = self.failures.remove(&key).map_or(0, |(count, _)| count);
             let (reason, name) = &key;
+            // Anyone can create a site that fails to load, so only a database error counts for the job.
+            let stored = match &result {
+                Err(SiteError::Store(error)) => Err(wcdn_daemon::with_causes(error)),
+                _ => Ok(()),
+            };
+            record_item(name, stored);
             let error = match result {
                 Ok(Saved::Changed) => {
                     tracing::info!(%name, "updated a Walrus Site");
@@ -272,17 +269,6 @@ fn backoff(
     // Subtracting one interval makes the first delay zero.
     let max = Duration::from_secs(max_seconds).saturating_add(poll_interval);
     Backoff::new(poll_interval, max).delay(previous_failures) - poll_interval
-}
-
-/// Repeats a database operation until it succeeds.
-async fn retry<F: Future<Output = Result<(), StoreError>>>(operation: impl Fn() -> F) {
-    while let Err(error) = operation().await {
-        tracing::warn!(
-            error = &error as &dyn Error,
-            "database operation for Walrus Sites failed; retrying"
-        );
-        sleep(STORE_BACKOFF).await;
-    }
 }
 
 #[cfg(test)]

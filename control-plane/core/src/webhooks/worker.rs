@@ -4,12 +4,12 @@
 //! after a second, so an unresponsive receiver delays only its own deliveries. Such a receiver gets one request at a
 //! time until it recovers.
 
-use std::{collections::BTreeSet, pin::pin, time::Duration};
+use std::time::Duration;
 
-use futures_util::stream::{self, FuturesUnordered, StreamExt as _};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use futures_util::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
+use tokio::time::Instant;
 use wcdn_store::{
-    Store,
+    Store, StoreError,
     jobs::FencingToken,
     now_ms,
     webhooks::{
@@ -19,13 +19,14 @@ use wcdn_store::{
 };
 
 use super::{WebhookSender, retry};
+use crate::jobs::{ItemTasks, Job, Jobs, Next, RetryForever as _, report_backlog};
 
-/// The delivery worker, which runs while this control plane holds the job.
-#[derive(Debug)]
-pub(super) struct DeliveryWorker {
-    pub(super) sender: WebhookSender,
-    pub(super) store: Store,
-    pub(super) fence: FencingToken,
+/// The state that the delivery jobs share while this control plane holds their lease.
+#[derive(Debug, Clone)]
+struct DeliveryWorker {
+    sender: WebhookSender,
+    store: Store,
+    fence: FencingToken,
 }
 
 /// Polling interval for new events and due deliveries.
@@ -52,66 +53,51 @@ const DELIVERY_RETENTION_MS: u64 = 30 * 86_400 * 1_000;
 /// Maximum number of pending deliveries per webhook.
 const MAX_PENDING_DELIVERIES: u64 = 1_000_000;
 
+pub(super) fn add_jobs(sender: WebhookSender, store: Store, jobs: &Jobs) {
+    jobs.add_singleton("webhooks", move |fence, leased| {
+        let worker = DeliveryWorker { sender: sender.clone(), store: store.clone(), fence };
+        let fan_out = Job::new("fan-out-events", worker.clone(), |it| it.fan_out().boxed());
+        leased.add(fan_out.every(POLL_INTERVAL));
+        let state = (worker.clone(), ItemTasks::default());
+        let send = Job::new("send-webhooks", state, |(worker, sending)| {
+            worker.start_due_webhooks(sending).boxed()
+        });
+        leased.add(send.every(POLL_INTERVAL));
+        let prune = Job::new("prune-webhook-deliveries", worker, |it| it.clean_up().boxed());
+        leased.add(prune.every(CLEANUP_INTERVAL));
+    });
+}
+
 impl DeliveryWorker {
-    pub(super) async fn run(self) {
-        tokio::join!(
-            Box::pin(self.run_fan_out()),
-            Box::pin(self.send_due_deliveries()),
-            Box::pin(self.clean_up_deliveries())
-        );
+    /// Fans a batch of events out to the subscribed webhooks, in order.
+    async fn fan_out(&self) -> Result<Next, StoreError> {
+        Ok(Next::more_if(self.store.in_time(self.store.fan_out_events(self.fence)).await?))
     }
 
-    /// Fans events out to the subscribed webhooks, in order.
-    async fn run_fan_out(&self) {
-        loop {
-            if !self
-                .store
-                .retry_forever("fan out events", || self.store.fan_out_events(self.fence))
-                .await
-            {
-                sleep(POLL_INTERVAL).await;
+    /// Starts a task for each webhook that has due deliveries.
+    async fn start_due_webhooks(
+        &self,
+        sending: &mut ItemTasks<WebhookId>,
+    ) -> Result<(), StoreError> {
+        sending.collect_finished();
+        let due = self.store.in_time(self.store.webhooks_due(now_ms())).await?;
+        report_backlog(due.len() as u64);
+        for id in due {
+            if !sending.is_running(&id) {
+                sending.start(id.clone(), self.clone().drain_webhook_deliveries(id));
             }
         }
-    }
-
-    /// Sends due deliveries to all webhooks concurrently.
-    async fn send_due_deliveries(&self) {
-        let (mut in_flight, mut active) = (FuturesUnordered::new(), BTreeSet::new());
-        let mut poll = interval(POLL_INTERVAL);
-        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        // Deliveries must be polled during this query: they may hold the database connections that it waits for.
-        let mut due_webhooks = pin!(stream::unfold(poll, |mut poll| async move {
-            poll.tick().await;
-            let due = self
-                .store
-                .retry_forever("webhooks due", || self.store.webhooks_due(now_ms()))
-                .await;
-            Some((due, poll))
-        }));
-        loop {
-            tokio::select! {
-                Some(finished) = in_flight.next() => {
-                    active.remove(&finished);
-                }
-                Some(due) = due_webhooks.next() => {
-                    for webhook in due {
-                        if active.insert(webhook.clone()) {
-                            in_flight.push(self.drain_webhook_deliveries(webhook));
-                        }
-                    }
-                }
-            }
-        }
+        Ok(())
     }
 
     /// Sends one webhook's due deliveries until none are left.
-    async fn drain_webhook_deliveries(&self, id: WebhookId) -> WebhookId {
+    async fn drain_webhook_deliveries(self, id: WebhookId) {
         loop {
             let webhook = self
                 .store
                 .retry_forever("live webhook", || self.store.active_webhook(&id, now_ms()))
                 .await;
-            let Some(webhook) = webhook else { return id };
+            let Some(webhook) = webhook else { return };
             let limit =
                 if webhook.failures < UNHEALTHY_AFTER_FAILURES { MAX_BATCH_DELIVERIES } else { 1 };
             let due = self
@@ -119,7 +105,7 @@ impl DeliveryWorker {
                 .retry_forever("due deliveries", || self.store.due_deliveries(&id, now_ms(), limit))
                 .await;
             if due.is_empty() {
-                return id;
+                return;
             }
             let results = self.attempt_batch(&webhook, due).await;
             let batch = build_delivery_batch(webhook, results);
@@ -171,21 +157,20 @@ impl DeliveryWorker {
     }
 
     /// Deletes old deliveries, and disables webhooks whose backlog is too large.
-    async fn clean_up_deliveries(&self) {
-        loop {
-            let before_ms = now_ms().saturating_sub(DELIVERY_RETENTION_MS);
-            let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
-            while self.store.retry_forever("prune deliveries", prune).await {}
-            let disable_full =
-                || self.store.disable_backlogged_webhooks(self.fence, MAX_PENDING_DELIVERIES);
-            for name in self.store.retry_forever("disable webhooks", disable_full).await {
-                tracing::warn!(
-                    webhook = name,
-                    "webhook disabled because too many deliveries are pending"
-                );
-            }
-            sleep(CLEANUP_INTERVAL).await;
+    async fn clean_up(&self) -> Result<Next, StoreError> {
+        let store = &self.store;
+        let before_ms = now_ms().saturating_sub(DELIVERY_RETENTION_MS);
+        if store.in_time(store.prune_webhook_deliveries(self.fence, before_ms)).await? {
+            return Ok(Next::More);
         }
+        let disable = store.disable_backlogged_webhooks(self.fence, MAX_PENDING_DELIVERIES);
+        for name in store.in_time(disable).await? {
+            tracing::warn!(
+                webhook = name,
+                "webhook disabled because too many deliveries are pending"
+            );
+        }
+        Ok(Next::Idle)
     }
 }
 

@@ -74,6 +74,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0058_split_files"
     "0059_delivery_settings"
     "0060_upload_urls"
+    "0061_job_reports"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

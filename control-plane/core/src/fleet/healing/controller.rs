@@ -2,13 +2,13 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    future::pending,
     sync::Arc,
     time::Duration,
 };
 
+use futures_util::FutureExt as _;
 use serde_json::{Value, json};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::Instant;
 use wcdn_proto::{
     BlobId, ContentId, NodeId, Region,
     pb::admin::v1::{LiveNode, NodeLoad},
@@ -31,16 +31,19 @@ use super::{
     scaling::ScalingRecommender,
     warming::{self, WarmupObservation, WarmupTracker},
 };
-use crate::fleet::tracker::{NodeStatus, State};
+use crate::{
+    fleet::tracker::{NodeStatus, State},
+    jobs::{Job, LeasedJobs, record_item},
+};
 
 /// One run of the controller, for as long as this control plane holds the job.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct HealingController {
     shared: Arc<HealingContext>,
     fence: FencingToken,
 }
 
-/// Intervals of the outlier, warm-up and scaling loops.
+/// Intervals of the outlier, warm-up and scaling jobs.
 const OUTLIER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const WARMUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const SCALING_CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -63,12 +66,27 @@ impl HealingController {
         Self { shared, fence }
     }
 
-    pub(super) async fn run(self) {
-        tokio::join!(
-            self.cordon_outliers(),
-            self.warm_new_nodes(),
-            self.update_scaling_recommendations()
-        );
+    pub(super) fn add_jobs(&self, leased: &mut LeasedJobs) {
+        let state = (self.clone(), OutlierDetector::default());
+        let cordon = Job::new("cordon-edges", state, |(controller, outliers)| {
+            controller.cordon_outliers(outliers).boxed()
+        });
+        leased.add(cordon.every(OUTLIER_CHECK_INTERVAL));
+        if self.shared.config.warm {
+            let state = (self.clone(), WarmupTracker::default(), HashMap::new());
+            let warm = Job::new("warm-new-edges", state, |(controller, warming, preloads)| {
+                controller.warm_new_nodes(warming, preloads).boxed()
+            });
+            leased.add(warm.every(WARMUP_CHECK_INTERVAL));
+        }
+        if self.shared.config.scale {
+            let metrics_guard = self.shared.metrics.clear_on_drop();
+            let state = (self.clone(), ScalingRecommender::default(), metrics_guard);
+            let scale = Job::new("recommend-scaling", state, |(controller, scaling, _)| {
+                async { controller.update_scaling_recommendations(scaling) }.boxed()
+            });
+            leased.add(scale.every(SCALING_CHECK_INTERVAL));
+        }
     }
 
     /// Returns the cluster's nodes, except those lost long ago.
@@ -78,26 +96,20 @@ impl HealingController {
         nodes
     }
 
-    async fn cordon_outliers(&self) {
-        let (mut ticks, mut outliers) =
-            (ticker(OUTLIER_CHECK_INTERVAL), OutlierDetector::default());
-        loop {
-            ticks.tick().await;
-            self.lift_orphaned_cordons().await;
-            if !self.shared.config.cordon {
-                continue;
-            }
-            for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
-                let result = match &action {
-                    outliers::OutlierAction::Cordon { node, reason } => {
-                        self.cordon(node, CordonCause::Errors, reason).await
-                    }
-                    outliers::OutlierAction::Uncordon { node, reason } => {
-                        self.uncordon(node, reason).await
-                    }
-                };
-                log_failure("cordon", result);
-            }
+    async fn cordon_outliers(&self, outliers: &mut OutlierDetector) {
+        self.lift_orphaned_cordons().await;
+        if !self.shared.config.cordon {
+            return;
+        }
+        for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
+            match &action {
+                outliers::OutlierAction::Cordon { node, reason } => {
+                    record_item(node, self.cordon(node, CordonCause::Errors, reason).await)
+                }
+                outliers::OutlierAction::Uncordon { node, reason } => {
+                    record_item(node, self.uncordon(node, reason).await)
+                }
+            };
         }
     }
 
@@ -107,14 +119,9 @@ impl HealingController {
             let is_stale = cordon.cause != CordonCause::Manual
                 && now_ms().saturating_sub(cordon.since_ms) >= STALE_CORDON_MS;
             if is_stale || !is_cordon_cause_managed(&self.shared.config, cordon.cause) {
-                log_failure(
-                    "cordon",
-                    self.uncordon(
-                        &cordon.node,
-                        "the automatic cordon expired, or its self-healing feature was disabled",
-                    )
-                    .await,
-                );
+                let reason =
+                    "the automatic cordon expired, or its self-healing feature was disabled";
+                record_item(&cordon.node, self.uncordon(&cordon.node, reason).await);
             }
         }
     }
@@ -143,44 +150,35 @@ impl HealingController {
         self.live_or_recently_lost_nodes().into_iter().map(observe).collect()
     }
 
-    async fn warm_new_nodes(&self) {
-        if !self.shared.config.warm {
-            return pending().await;
-        }
-        let (mut ticks, mut warming) = (ticker(WARMUP_CHECK_INTERVAL), WarmupTracker::default());
-        // Name of each warming node's preload job.
-        let mut preload_jobs: HashMap<NodeId, String> = HashMap::new();
-        loop {
-            ticks.tick().await;
-            for action in warming.evaluate(&self.observe_warmup(&preload_jobs), now_ms()) {
-                match action {
-                    warming::WarmupAction::Warm { node, region, cordon } => {
-                        match self.start_preload(&node, &region).await {
-                            Ok(Some(job)) => {
-                                if cordon {
-                                    let reason =
-                                        "the edge just started and its cache is still empty";
-                                    log_failure(
-                                        "warm",
-                                        self.cordon(&node, CordonCause::ColdCache, reason).await,
-                                    );
-                                }
-                                // Cancel the unfinished preload from the node's previous start.
-                                if let Some(previous) = preload_jobs.insert(node, job) {
-                                    self.shared.nodes.preloads.lock().forget(&previous);
-                                }
-                            }
-                            // There is no traffic history yet, or too many preloads are running.
-                            Ok(None) => {}
-                            Err(error) => log_failure("warm", Err(error)),
-                        }
+    /// Starts and ends warm-ups. `preload_jobs` has the name of each warming node's preload job.
+    async fn warm_new_nodes(
+        &self,
+        warming: &mut WarmupTracker,
+        preload_jobs: &mut HashMap<NodeId, String>,
+    ) {
+        for action in warming.evaluate(&self.observe_warmup(preload_jobs), now_ms()) {
+            match action {
+                warming::WarmupAction::Warm { node, region, cordon } => {
+                    let started = record_item(&node, self.start_preload(&node, &region).await);
+                    // Without a job, there is no traffic history yet, or too many preloads are running.
+                    let Some(job) = started.flatten() else { continue };
+                    if cordon {
+                        let reason = "the edge just started and its cache is still empty";
+                        record_item(
+                            &node,
+                            self.cordon(&node, CordonCause::ColdCache, reason).await,
+                        );
                     }
-                    warming::WarmupAction::Uncordon(node) => {
-                        if let Some(job) = preload_jobs.remove(&node) {
-                            self.shared.nodes.preloads.lock().forget(&job);
-                        }
-                        log_failure("warm", self.uncordon(&node, "cache warm-up finished").await);
+                    // Cancel the unfinished preload from the node's previous start.
+                    if let Some(previous) = preload_jobs.insert(node, job) {
+                        self.shared.nodes.preloads.lock().forget(&previous);
                     }
+                }
+                warming::WarmupAction::Uncordon(node) => {
+                    if let Some(job) = preload_jobs.remove(&node) {
+                        self.shared.nodes.preloads.lock().forget(&job);
+                    }
+                    record_item(&node, self.uncordon(&node, "cache warm-up finished").await);
                 }
             }
         }
@@ -262,39 +260,30 @@ impl HealingController {
         Ok(ids)
     }
 
-    async fn update_scaling_recommendations(&self) {
-        if !self.shared.config.scale {
-            return pending().await;
-        }
-        let (mut ticks, mut scaling) =
-            (ticker(SCALING_CHECK_INTERVAL), ScalingRecommender::default());
-        let _metrics_guard = self.shared.metrics.clear_on_drop();
+    fn update_scaling_recommendations(&self, scaling: &mut ScalingRecommender) {
         let target = f64::from(self.shared.config.target_cpu) / 100.0;
-        loop {
-            ticks.tick().await;
-            let mut regions: BTreeMap<String, (u32, f64)> = BTreeMap::new();
-            for node in self.shared.live.snapshot().nodes {
-                let (nodes, sum) = regions.entry(node.region).or_default();
-                (*nodes, *sum) =
-                    (*nodes + 1, *sum + node.load.map_or(0.0, |load| cpu_utilization(&load)));
-            }
-            for (name, (nodes, sum)) in &regions {
-                let Ok(region) = name.parse::<Region>() else { continue };
-                let Some(wanted) = scaling.record_load(&region, *sum, target, now_ms()) else {
-                    continue;
-                };
-                tracing::info!(
-                    region = name,
-                    nodes,
-                    wanted,
-                    "recommended number of edges for the region changed"
-                );
-                let detail = json!({"nodes": nodes, "wanted": wanted});
-                self.record_audit(AuditAction::REGION_SCALE, name.clone(), detail);
-            }
-            let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
-            self.shared.metrics.set_desired_nodes(&wanted);
+        let mut regions: BTreeMap<String, (u32, f64)> = BTreeMap::new();
+        for node in self.shared.live.snapshot().nodes {
+            let (nodes, sum) = regions.entry(node.region).or_default();
+            (*nodes, *sum) =
+                (*nodes + 1, *sum + node.load.map_or(0.0, |load| cpu_utilization(&load)));
         }
+        for (name, (nodes, sum)) in &regions {
+            let Ok(region) = name.parse::<Region>() else { continue };
+            let Some(wanted) = scaling.record_load(&region, *sum, target, now_ms()) else {
+                continue;
+            };
+            tracing::info!(
+                region = name,
+                nodes,
+                wanted,
+                "recommended number of edges for the region changed"
+            );
+            let detail = json!({"nodes": nodes, "wanted": wanted});
+            self.record_audit(AuditAction::REGION_SCALE, name.clone(), detail);
+        }
+        let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
+        self.shared.metrics.set_desired_nodes(&wanted);
     }
 
     /// Records an action in the audit log.
@@ -338,17 +327,4 @@ fn index_by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
 /// Returns CPU utilization; 1 means all cores are busy.
 fn cpu_utilization(load: &NodeLoad) -> f64 {
     f64::from(load.cpu.min(1_000)) / 1_000.0
-}
-
-fn ticker(period: Duration) -> Interval {
-    let mut ticks = interval(period);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks
-}
-
-fn log_failure(what: &'static str, result: Result<(), StoreError>) {
-    if let Err(error) = result {
-        let error = &error as &dyn std::error::Error;
-        tracing::warn!(what, error, "database operation for self-healing failed; retrying");
-    }
 }

@@ -7,12 +7,12 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::{sync::watch, time::sleep};
+use tokio::sync::watch;
 use wcdn_config as config;
 use wcdn_proto::{NodeId, pb::edge::v1 as edge};
 use wcdn_store::{Store, StoreError, fleet::cordons::model::Cordon};
 
-use crate::jobs::Jobs;
+use crate::jobs::{Job, Jobs};
 
 type CordonMap = Arc<BTreeMap<NodeId, Cordon>>;
 
@@ -43,23 +43,15 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[wcdn_boxed::boxed]
 impl Cordons {
-    /// Loads the cordons, and keeps polling them if the database is shared.
+    /// Loads the cordons.
     ///
     /// # Errors
     /// Database errors.
-    pub async fn start(
-        config: &config::Healing,
-        store: Store,
-        jobs: &Jobs,
-    ) -> Result<Self, StoreError> {
+    pub async fn load(config: &config::Healing, store: Store) -> Result<Self, StoreError> {
         let (by_node, supporting_sessions) = (Arc::new(watch::Sender::default()), Arc::default());
         let warmup_enabled = config.enabled && config.warm;
         let cordons = Self { store, by_node, supporting_sessions, warmup_enabled };
         cordons.refresh().await?;
-        if cordons.store.is_shared() {
-            let poller = cordons.clone();
-            jobs.spawn(async move { poller.poll().await });
-        }
         Ok(cordons)
     }
 
@@ -78,16 +70,11 @@ impl Cordons {
         Ok(())
     }
 
-    async fn poll(&self) {
-        loop {
-            sleep(POLL_INTERVAL).await;
-            // While the database is unavailable, nodes keep their current state.
-            if let Err(error) = self.refresh().await {
-                tracing::debug!(
-                    error = &error as &dyn std::error::Error,
-                    "cannot read the list of cordoned edges"
-                );
-            }
+    /// Adds the job that polls for the cordons of other control planes. While it fails, nodes keep their state.
+    pub fn add_jobs(&self, jobs: &Jobs) {
+        if self.store.is_shared() {
+            let job = Job::new("load-cordons", self.clone(), |cordons| cordons.refresh());
+            jobs.add(job.every(POLL_INTERVAL).delayed());
         }
     }
 

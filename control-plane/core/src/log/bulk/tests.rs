@@ -68,10 +68,14 @@ async fn start(store: &Store) -> (Log, Arc<Mutex<Published>>) {
 /// Runs the worker until a job has finished, and returns the change of job `id`.
 async fn finish(log: &Log, store: &Store, id: &str) -> CommittedChange {
     let mut finished = log.subscribe_finished_jobs();
-    tokio::select! {
-        () = log.run_jobs(store) => {}
-        done = finished.changed() => done.unwrap(),
-    }
+    let tasks = TaskTracker::new();
+    let stop = CancellationToken::new();
+    let jobs = Jobs::new(store.clone(), &"test".parse().unwrap(), tasks.clone(), stop.clone());
+    log.add_bulk_worker(store, &jobs);
+    finished.changed().await.unwrap();
+    stop.cancel();
+    tasks.close();
+    tasks.wait().await;
     assert!(store.running_job(id).await.unwrap().is_none());
     store.change(id).await.unwrap().unwrap().0
 }

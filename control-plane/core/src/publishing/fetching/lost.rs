@@ -10,7 +10,7 @@ use wcdn_store::{now_ms, publishing::pending::PendingBlob};
 use wcdn_walrus::{Aggregator, AggregatorError};
 
 use super::{DOWNLOAD_IDLE_TIMEOUT, FetchError, copy_to_spool, request_blob};
-use crate::{publishing::PublishingLeader, uploads::spool::Spool};
+use crate::{jobs::RetryForever as _, publishing::PublishingLeader, uploads::spool::Spool};
 
 /// Number of a batch's files that are searched at once.
 const CONCURRENT_SEARCHES: usize = 8;

@@ -12,7 +12,7 @@ use wcdn_store::publishing::repack::QuiltFile;
 use wcdn_walrus::{Aggregator, AggregatorError};
 
 use super::{FetchError, FetchedBlob};
-use crate::publishing::PublishingLeader;
+use crate::{jobs::RetryForever as _, publishing::PublishingLeader};
 
 /// Time after which a search queries no further edge. The order is random, so the next search starts with others.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(300);

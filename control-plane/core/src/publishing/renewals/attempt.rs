@@ -8,6 +8,7 @@ use wcdn_store::{
 use wcdn_walrus::BlobStatus;
 
 use crate::{
+    jobs::{RetryForever as _, record_item},
     publishing::{
         PublishingLeader,
         fetching::{FetchedBlob, search::NotRecovered},
@@ -164,7 +165,8 @@ impl PublishingLeader {
         if let Some(confirmed) = committees.confirmed_epoch().filter(|confirmed| end <= *confirmed)
         {
             // This starts another round, which searches the edges.
-            self.mark_expired_blobs(confirmed).await;
+            // The expiry job repeats this.
+            record_item("marking blobs as expired", self.mark_expired_blobs(confirmed).await);
             return false;
         }
         end <= next_epoch

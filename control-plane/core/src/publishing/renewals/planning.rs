@@ -5,6 +5,7 @@ use wcdn_store::publishing::expiry::{Audience, Holder};
 
 use super::task::{DueBlob, DueQuilt, Task};
 use crate::{
+    jobs::RetryForever as _,
     price::storage_units,
     publishing::PublishingLeader,
     quilt_limits::QuiltLimits,

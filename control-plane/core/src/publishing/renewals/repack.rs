@@ -23,6 +23,7 @@ use super::{
     task::Task,
 };
 use crate::{
+    jobs::RetryForever as _,
     publishing::{
         PublishingLeader,
         columns::SpooledQuilt,

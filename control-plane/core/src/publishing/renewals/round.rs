@@ -25,6 +25,7 @@ use super::{
     task::{DueBlob, Task},
 };
 use crate::{
+    jobs::RetryForever as _,
     publishing::PublishingLeader,
     renewal::{Outlook, Urgency, renewal_epochs},
 };

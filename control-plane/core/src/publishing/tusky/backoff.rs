@@ -13,12 +13,15 @@ use wcdn_store::{
     publishing::{blob_key::BlobKey, pending::PendingBlob},
 };
 
-use crate::publishing::{
-    PublishingLeader,
-    classify::ClassifiedFailure,
-    plan::PublishJob,
-    publish::{PublishFailure, RetrySchedule},
-    worker::MIN_PUBLISH_ATTEMPTS,
+use crate::{
+    jobs::RetryForever as _,
+    publishing::{
+        PublishingLeader,
+        classify::ClassifiedFailure,
+        plan::PublishJob,
+        publish::{PublishFailure, RetrySchedule},
+        worker::MIN_PUBLISH_ATTEMPTS,
+    },
 };
 
 /// The breaker and the failure cause, by name, of the endpoints that have failed since their last success.

@@ -15,7 +15,10 @@ use super::{
     NOT_STORED_MESSAGE, REQUEST_TIMEOUT, TuskyAccount, TuskyUploadError, TuskyUploadStage,
     lookup_cache::CacheEntryState,
 };
-use crate::publishing::{PublishingLeader, publish::stream_from_spool};
+use crate::{
+    jobs::RetryForever as _,
+    publishing::{PublishingLeader, publish::stream_from_spool},
+};
 
 /// Maximum number of pages to scan when looking for a vault.
 const MAX_VAULT_LOOKUP_PAGES: usize = 100;

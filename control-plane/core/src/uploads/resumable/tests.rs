@@ -31,8 +31,6 @@ async fn intake(on: Backend) -> (TestStore, UploadPipeline) {
 fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
     let config = Uploads::default();
     let lifecycle = Lifecycle::new(CancellationToken::new());
-    let (node, tasks) = ("test".parse().unwrap(), lifecycle.tasks.clone());
-    let jobs = Jobs::new(store.clone(), &node, tasks, CancellationToken::new());
     let parts = UploadPipelineDeps {
         store,
         spool,
@@ -44,7 +42,7 @@ fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
         names: Default::default(),
         master_key: MasterKey::new(&Default::default(), Vec::new(), KeyTransport::new([&[0; 32]])),
     };
-    UploadPipeline::start(&config, parts, &jobs)
+    UploadPipeline::new(&config, parts)
 }
 
 async fn begin(intake: &UploadPipeline, length: u64) -> UploadWriter {

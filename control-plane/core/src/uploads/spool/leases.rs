@@ -4,6 +4,7 @@
 
 use std::{error::Error, slice, time::Duration};
 
+use futures_util::FutureExt as _;
 use tokio::time::sleep;
 use wcdn_proto::{
     chunks::{LEASE_DELAY, LEASE_RENEWAL_INTERVAL},
@@ -12,6 +13,7 @@ use wcdn_proto::{
 use wcdn_store::{StoreError, now_ms};
 
 use super::{Spool, SpoolBackend, SpoolError};
+use crate::jobs::{Job, Jobs};
 
 /// How long an entry outlives its version without a lease, so that a download that has just begun can take one.
 pub(crate) const RELEASE_GRACE_MS: u64 = 3_000;
@@ -67,18 +69,13 @@ impl Spool {
         Ok(self.free_bytes().await?.saturating_add(released))
     }
 
-    /// Deletes released entries as their leases expire. It makes no queries while there are none.
-    pub(crate) async fn run_lease_expiry(self) {
-        loop {
-            self.released.notified().await;
-            sleep(EXPIRY_INTERVAL).await;
-            if let Err(error) = self.remove_expired(now_ms()).await {
-                tracing::warn!(
-                    error = &error as &dyn Error,
-                    "cannot delete released uploads from the spool; will retry"
-                );
-            }
-        }
+    /// Adds the job that deletes released entries as their leases expire. It makes no queries while there are none.
+    pub(crate) fn add_lease_expiry(&self, jobs: &Jobs) {
+        let job = Job::new("free-spool", self.clone(), |it| it.remove_expired(now_ms()).boxed())
+            .delayed()
+            .woken_by(|spool| spool.released.notified().boxed())
+            .min_pause(EXPIRY_INTERVAL);
+        jobs.add(job);
     }
 
     /// Deletes the released entries whose retention has ended, and schedules another check if any remain.

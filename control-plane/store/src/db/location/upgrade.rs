@@ -12,16 +12,13 @@ use sqlx::{
 use tokio::time::sleep;
 
 use super::{Location, Server};
-use crate::{Store, db::migrations};
+use crate::{Store, StoreError, db::migrations};
 
 /// Attempts to take the table locks of the pending migrations: about two minutes.
 const LOCK_ATTEMPTS: u32 = 100;
 
 /// Delay between two attempts to take a lock.
 const LOCK_BACKOFF: Duration = Duration::from_secs(1);
-
-/// Delay after a failed index build.
-const INDEX_BUILD_BACKOFF: Duration = Duration::from_secs(60);
 
 /// Advisory lock that lets one session build indexes ("wcdnindx"). It is polled: a concurrent build waits for every running
 /// statement, so it would deadlock with a statement that waits for this lock.
@@ -136,19 +133,13 @@ fn skip_validation(statement: &str) -> String {
 }
 
 impl Store {
-    /// Builds the indexes that a PostgreSQL database lacks, and retries until it has them all. Reads and writes continue meanwhile.
+    /// Builds the indexes that a PostgreSQL database lacks. Reads and writes continue meanwhile.
     ///
     /// # Cancel safety
     /// The server may finish the current build. If it does not, the next call replaces the invalid index.
-    pub async fn build_indexes(self) {
-        let Location::Server(server) = &self.location else { return };
-        while let Err(error) = build_missing_indexes(server).await {
-            tracing::warn!(
-                error = &error as &dyn Error,
-                "cannot build a database index; retrying in one minute"
-            );
-            sleep(INDEX_BUILD_BACKOFF).await;
-        }
+    pub async fn build_indexes(&self) -> Result<(), StoreError> {
+        let Location::Server(server) = &self.location else { return Ok(()) };
+        Ok(build_missing_indexes(server).await?)
     }
 }
 

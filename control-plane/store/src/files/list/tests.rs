@@ -95,7 +95,7 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
         [(false, tiny), (true, tiny), (false, RowBudget { lookup: 99, ..tiny })]
     {
         if budget.lookup > 1 {
-            store.clone().build_indexes().await;
+            store.build_indexes().await.unwrap();
         }
         let (everything, _) =
             read(&store, &FileQuery { trashed, ..all() }, 99, DEFAULT_ROW_BUDGET).await;
@@ -184,7 +184,7 @@ async fn expiry_and_site_filters_combine_with_scope_and_paging(on: Backend) {
 
 async fn no_list_reads_the_whole_store(on: Backend) {
     let (_fresh, store) = query_plan::seeded(on).await;
-    store.clone().build_indexes().await;
+    store.build_indexes().await.unwrap();
     let large = store.vault("large").await.unwrap().unwrap().id;
     let middle = ListPosition { vault: large.to_string(), name: b"0008/".to_vec(), id: "x".into() };
     let past_folder =

@@ -6,7 +6,10 @@ use wcdn_proto::BlobId;
 use wcdn_store::publishing::{blob_key::BlobKey, expiry::Cohort};
 
 use super::Round;
-use crate::publishing::renewals::{order::Tier, task::Task};
+use crate::{
+    jobs::RetryForever as _,
+    publishing::renewals::{order::Tier, task::Task},
+};
 
 impl Round<'_> {
     /// Plans all due parts of a split file at once. In ID order, a short budget would leave every file incomplete.

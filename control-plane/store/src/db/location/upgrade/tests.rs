@@ -56,11 +56,7 @@ async fn two_control_planes_upgrade_an_old_database_to_the_schema_of_a_new_one()
     let (first, second) = tokio::join!(fresh.open(), fresh.open());
     assert!(!has(&valid_indexes(&first).await, "blobs_cid"), "startup does not wait for an index");
     let (_other, new) = Backend::Postgres.store().await;
-    tokio::join!(
-        first.clone().build_indexes(),
-        second.build_indexes(),
-        new.clone().build_indexes()
-    );
+    tokio::try_join!(first.build_indexes(), second.build_indexes(), new.build_indexes()).unwrap();
     let indexes = valid_indexes(&first).await;
     assert!(has(&indexes, "blobs_cid") && has(&indexes, "files_search"), "{indexes:#?}");
     assert_eq!(indexes, valid_indexes(&new).await);
@@ -108,7 +104,7 @@ async fn an_index_build_blocks_no_upload_and_is_repeated_after_an_interruption()
     let invalid =
         "SELECT CAST(CAST(indexrelid AS regclass) AS TEXT) FROM pg_index WHERE NOT indisvalid";
     assert_eq!(texts(&store, invalid).await, ["blobs_cid"]);
-    store.clone().build_indexes().await;
+    store.build_indexes().await.unwrap();
     assert!(texts(&store, invalid).await.is_empty());
     assert!(has(&valid_indexes(&store).await, "blobs_cid"));
 }
@@ -120,7 +116,7 @@ async fn a_database_that_refuses_the_extension_gets_the_other_indexes() {
     store.run("DROP INDEX blobs_cid").await;
     store.run("CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'").await;
     store.run("CREATE EVENT TRIGGER refuse ON ddl_command_start WHEN TAG IN ('CREATE EXTENSION') EXECUTE FUNCTION refuse()").await;
-    store.clone().build_indexes().await;
+    store.build_indexes().await.unwrap();
     let indexes = valid_indexes(&store).await;
     assert!(has(&indexes, "blobs_cid") && !has(&indexes, "files_search"), "{indexes:#?}");
 }

@@ -1,0 +1,308 @@
+//! The status of this control plane's jobs.
+
+use std::{
+    collections::BTreeMap,
+    fmt::Display,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use wcdn_daemon::with_causes;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{Clock, Next, clock::millis, job::PassResult, metrics::FailureCounters};
+
+/// Time without a new failure after which an item no longer counts as failing. It may have been deleted.
+const ITEM_PROBLEM_TTL_MS: u64 = 15 * 60_000;
+
+/// Maximum number of problems that are tracked for one job. Further ones are only counted and logged.
+const MAX_PROBLEMS: usize = 1_000;
+
+/// Maximum length of an error. A response from another server can be part of it.
+const MAX_ERROR_CHARS: usize = 600;
+
+/// Minimum interval between log lines about one failing job.
+const LOG_INTERVAL_MS: u64 = 60_000;
+
+/// The status of one job on one control plane. Control planes of different versions exchange it as JSON.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct JobStatus {
+    pub name: String,
+    pub control_plane: String,
+    pub last_success_at_ms: Option<u64>,
+    /// The most recent error and its time, even if the job has recovered.
+    pub last_error: Option<(String, u64)>,
+    pub failure: Option<JobFailure>,
+    /// How long the job has been working without catching up.
+    pub backlog_ms: u64,
+    pub backlog_items: Option<u64>,
+}
+
+/// The reason why a job is failing now.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct JobFailure {
+    pub error: String,
+    pub duration_ms: u64,
+    /// Whether a retry has failed too, or the job is stuck. A single failure needs no operator.
+    pub is_persistent: bool,
+}
+
+/// The records of all jobs that this control plane runs.
+#[derive(Debug)]
+pub(super) struct StatusBoard {
+    pub(super) clock: Clock,
+    pub(super) counters: FailureCounters,
+    control_plane: String,
+    records: Mutex<BTreeMap<&'static str, Arc<Mutex<Record>>>>,
+}
+
+/// The access of one worker to its job's record.
+#[derive(Debug, Clone)]
+pub(super) struct StatusHandle {
+    board: Arc<StatusBoard>,
+    name: &'static str,
+    worker: u64,
+    record: Arc<Mutex<Record>>,
+}
+
+/// A guard that removes a job from the board.
+pub(super) struct RemoveOnDrop(StatusHandle);
+
+/// The part of a job that failed. Each part recovers by itself, so that a success cannot hide another part's failure.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    /// The passes of one worker.
+    Pass(u64),
+    /// An operation that is retried inside a pass.
+    Operation(u64),
+    Item(String),
+}
+
+#[derive(Debug, Default)]
+struct Record {
+    last_success_at_ms: Option<u64>,
+    last_error: Option<(String, u64)>,
+    problems: BTreeMap<Cause, Problem>,
+    /// The start and the time limit of each worker's running pass.
+    passes: BTreeMap<u64, (u64, Duration)>,
+    behind_since_ms: Option<u64>,
+    backlog_items: Option<u64>,
+    logged_at_ms: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Problem {
+    error: String,
+    first_at_ms: u64,
+    last_at_ms: u64,
+    is_repeated: bool,
+}
+
+impl JobStatus {
+    pub fn is_failing_persistently(&self) -> bool {
+        self.failure.as_ref().is_some_and(|failure| failure.is_persistent)
+    }
+
+    /// Describes a failing job in one sentence.
+    pub fn describe_failure(&self) -> Option<String> {
+        let error = &self.failure.as_ref()?.error;
+        Some(format!("job {} is failing on {}: {error}", self.name, self.control_plane))
+    }
+
+    pub fn to_wire(&self) -> admin::JobStatus {
+        let (last_error, last_error_at_ms) = self.last_error.clone().unwrap_or_default();
+        let failure = self.failure.clone().unwrap_or_default();
+        admin::JobStatus {
+            name: self.name.clone(),
+            control_plane: self.control_plane.clone(),
+            problem: failure.error,
+            failing_for_ms: failure.duration_ms,
+            last_success_at_ms: self.last_success_at_ms.unwrap_or_default(),
+            last_error,
+            last_error_at_ms,
+            backlog_ms: self.backlog_ms,
+            backlog_items: self.backlog_items,
+        }
+    }
+}
+
+impl StatusBoard {
+    pub(super) fn new(control_plane: String) -> Self {
+        Self {
+            clock: Clock::default(),
+            counters: FailureCounters::default(),
+            control_plane,
+            records: Mutex::default(),
+        }
+    }
+
+    /// Adds a worker to the job `name`.
+    pub(super) fn register(self: &Arc<Self>, name: &'static str) -> StatusHandle {
+        let record = Arc::clone(self.records.lock().entry(name).or_default());
+        self.counters.declare(name);
+        StatusHandle { board: Arc::clone(self), name, worker: unique_id(), record }
+    }
+
+    /// Returns the status of every job, sorted by name.
+    pub(super) fn list(&self) -> Vec<JobStatus> {
+        let now_ms = self.clock.now_ms();
+        let status = |(name, record): (&&str, &Arc<Mutex<Record>>)| {
+            let mut record = record.lock();
+            record.forget_old_items(now_ms);
+            JobStatus {
+                name: (*name).to_owned(),
+                control_plane: self.control_plane.clone(),
+                last_success_at_ms: record.last_success_at_ms,
+                last_error: record.last_error.clone(),
+                failure: record.failure(now_ms),
+                backlog_ms: record.behind_since_ms.map_or(0, |since| now_ms.saturating_sub(since)),
+                backlog_items: record.backlog_items,
+            }
+        };
+        self.records.lock().iter().map(status).collect()
+    }
+}
+
+impl StatusHandle {
+    pub(super) fn clock(&self) -> &Clock {
+        &self.board.clock
+    }
+
+    pub(super) fn remove_on_drop(&self) -> RemoveOnDrop {
+        RemoveOnDrop(self.clone())
+    }
+
+    pub(super) fn start_pass(&self, time_limit: Option<Duration>) {
+        if let Some(limit) = time_limit {
+            self.record.lock().passes.insert(self.worker, (self.clock().now_ms(), limit));
+        }
+    }
+
+    pub(super) fn finish_pass(&self, result: &PassResult) {
+        self.record.lock().passes.remove(&self.worker);
+        let cause = Cause::Pass(self.worker);
+        let next = match result {
+            Ok(next) => next,
+            Err(error) => return self.fail(cause, &with_causes(&**error)),
+        };
+        self.clear(&cause);
+        let now_ms = self.clock().now_ms();
+        let mut record = self.record.lock();
+        record.forget_old_items(now_ms);
+        if record.problems.is_empty() {
+            record.last_success_at_ms = Some(now_ms);
+        }
+        record.behind_since_ms = match next {
+            Next::More => record.behind_since_ms.or(Some(now_ms)),
+            Next::Idle | Next::After(_) | Next::Done => None,
+        };
+    }
+
+    pub(super) fn fail(&self, cause: Cause, error: &str) {
+        let error: String =
+            error.replace(char::is_control, " ").chars().take(MAX_ERROR_CHARS).collect();
+        let now_ms = self.clock().now_ms();
+        self.board.counters.count(self.name);
+        let mut record = self.record.lock();
+        record.add_problem(cause, &error, now_ms);
+        let is_log_due =
+            record.logged_at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) >= LOG_INTERVAL_MS);
+        if is_log_due {
+            record.logged_at_ms = Some(now_ms);
+            drop(record);
+            tracing::warn!(job = self.name, error, "a background job failed; retrying");
+        }
+    }
+
+    pub(super) fn clear(&self, cause: &Cause) {
+        let mut record = self.record.lock();
+        let has_recovered = record.problems.remove(cause).is_some() && record.problems.is_empty();
+        drop(record);
+        if has_recovered {
+            tracing::info!(job = self.name, "a background job has recovered");
+        }
+    }
+
+    pub(super) fn clear_item(&self, item: &dyn Display) {
+        // A healthy job need not format its items.
+        let has_problems = !self.record.lock().problems.is_empty();
+        if has_problems {
+            self.clear(&Cause::Item(item.to_string()));
+        }
+    }
+
+    pub(super) fn set_backlog(&self, items: u64) {
+        self.record.lock().backlog_items = Some(items);
+    }
+}
+
+impl Drop for RemoveOnDrop {
+    fn drop(&mut self) {
+        self.0.board.records.lock().remove(self.0.name);
+    }
+}
+
+impl Cause {
+    pub(super) fn unique_operation() -> Self {
+        Self::Operation(unique_id())
+    }
+}
+
+impl Record {
+    fn add_problem(&mut self, cause: Cause, error: &str, now_ms: u64) {
+        self.last_error = Some((error.to_owned(), now_ms));
+        self.forget_old_items(now_ms);
+        let earlier = self.problems.remove(&cause);
+        let problem = Problem {
+            error: error.to_owned(),
+            first_at_ms: earlier.as_ref().map_or(now_ms, |earlier| earlier.first_at_ms),
+            last_at_ms: now_ms,
+            is_repeated: earlier.is_some(),
+        };
+        if self.problems.len() < MAX_PROBLEMS {
+            self.problems.insert(cause, problem);
+        }
+    }
+
+    fn forget_old_items(&mut self, now_ms: u64) {
+        self.problems.retain(|cause, problem| {
+            !matches!(cause, Cause::Item(_))
+                || now_ms.abs_diff(problem.last_at_ms) < ITEM_PROBLEM_TTL_MS
+        });
+    }
+
+    /// Returns the most serious current failure. An error says more than the stuck pass that it may have caused.
+    fn failure(&self, now_ms: u64) -> Option<JobFailure> {
+        let errors = self.problems.values().map(|problem| JobFailure {
+            error: problem.error.clone(),
+            duration_ms: now_ms.saturating_sub(problem.first_at_ms),
+            is_persistent: problem.is_repeated,
+        });
+        let worst = errors.max_by_key(|failure| (failure.is_persistent, failure.duration_ms));
+        match worst {
+            Some(failure) if failure.is_persistent => Some(failure),
+            single_failure => self.stuck_pass(now_ms).or(single_failure),
+        }
+    }
+
+    fn stuck_pass(&self, now_ms: u64) -> Option<JobFailure> {
+        self.passes.values().find_map(|(started_ms, limit)| {
+            let running_ms = now_ms.saturating_sub(*started_ms);
+            let overdue_ms = running_ms.checked_sub(millis(*limit))?;
+            let error = format!("a pass has not finished after {} minutes", running_ms / 60_000);
+            Some(JobFailure { error, duration_ms: overdue_ms, is_persistent: true })
+        })
+    }
+}
+
+fn unique_id() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    NEXT.fetch_add(1, Relaxed)
+}
