@@ -254,8 +254,8 @@ controlPlane:
   # the chart. With PostgreSQL, no volume is used.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
   # -- Name of a ReadWriteMany PersistentVolumeClaim in which the control planes keep uploads until they are on Walrus. Without
-  # one, control planes that use PostgreSQL keep them in the database. Size it for `config.uploads.max_spool` (10 GiB) plus three
-  # times the largest file.
+  # one, control planes that use PostgreSQL keep them in the database. Size it for `config.uploads.max_spool` (10 GiB), plus a tenth
+  # of that for renewals, plus three times the largest file.
   spool: {existingClaim: ""}
   s3:
     # -- Serve the S3-compatible API on port 4550 of the control plane's Service. Objects can be as large as

@@ -8,3 +8,5 @@ mod recovery;
 mod repack;
 #[path = "renewal/reports.rs"]
 mod reports;
+#[path = "renewal/spool.rs"]
+mod spool;

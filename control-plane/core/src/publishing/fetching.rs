@@ -1,6 +1,7 @@
 //! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
 mod lost;
+pub(super) mod reserved;
 pub(super) mod search;
 
 use std::time::Duration;
@@ -55,7 +56,7 @@ const MAX_BYTES_WITHOUT_DIGEST: u64 = 6 << 30;
 pub(super) const MAX_QUILT_PADDING: u64 = 32 << 20;
 
 impl PublishingLeader {
-    /// Downloads a blob so that a publisher can renew it.
+    /// Downloads a blob so that a publisher can extend it for an upload.
     pub(super) async fn fetch_for_renewal(
         &self,
         blob: &BlobId,
@@ -100,21 +101,27 @@ impl PublishingLeader {
         task.await.ok()?.ok()?
     }
 
-    /// Downloads a blob, and verifies it against its BLAKE3 digest if that is known, or else against its ID.
+    /// Downloads a blob into the space for uploads, and verifies it against its BLAKE3 digest if that is known, or else against
+    /// its ID. Renewals use [`Self::fetch_reserved`].
     pub(super) async fn fetch_blob(
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Option<FetchedBlob> {
-        let store = self.store();
-        // The settings only order the sources, so a database error does not stop the download.
-        let warm = store.in_time(store.warm_settings_of_blob(blob)).await.unwrap_or_default();
-        for source in self.shared.publishers.download_sources(&self.shared.nodes, &warm) {
+        for source in self.sources_of(blob).await {
             if let Ok(fetched) = self.fetch_from(&source, blob, digest).await {
                 return Some(fetched);
             }
         }
         None
+    }
+
+    /// Returns the edges and aggregators to download a blob from, in order.
+    async fn sources_of(&self, blob: &BlobId) -> Vec<Aggregator> {
+        let store = self.store();
+        // The settings only order the sources, so a database error does not stop the download.
+        let warm = store.in_time(store.warm_settings_of_blob(blob)).await.unwrap_or_default();
+        self.shared.publishers.download_sources(&self.shared.nodes, &warm)
     }
 
     /// Downloads a blob from one source. A failure leaves nothing in the spool.
@@ -125,7 +132,11 @@ impl PublishingLeader {
         digest: Option<[u8; 32]>,
     ) -> Result<FetchedBlob, FetchError> {
         let spool_name = Spool::new_entry_name();
-        match Box::pin(self.fetch_into_spool(&spool_name, source, blob, digest)).await {
+        let fetch = async {
+            let response = request_verifiable(source, blob, digest).await?;
+            self.save_verified(response, &spool_name, blob, digest).await
+        };
+        match Box::pin(fetch).await {
             Ok(info) => Ok(FetchedBlob { spool_name, info }),
             Err(error) => {
                 tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
@@ -135,18 +146,15 @@ impl PublishingLeader {
         }
     }
 
-    async fn fetch_into_spool(
+    /// Writes a response to a spool entry, and verifies it.
+    async fn save_verified(
         &self,
+        response: BlobResponse,
         spool_name: &str,
-        source: &Aggregator,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Result<CertifiedBlob, FetchError> {
-        let response = request_blob(source, blob).await?;
         let spool = &self.shared.spool;
-        if digest.is_none() && response.total() > MAX_BYTES_WITHOUT_DIGEST {
-            return Err(FetchError::TooLarge { length: response.total() });
-        }
         let (length, actual) = copy_to_spool(response, spool, spool_name).await?;
         let is_valid = match digest {
             Some(digest) => actual == digest,
@@ -196,6 +204,19 @@ async fn copy_to_spool(
         }
     }
     Ok((offset, *hasher.finalize().as_bytes()))
+}
+
+/// Requests a blob, and rejects it if it is too large to verify.
+async fn request_verifiable(
+    source: &Aggregator,
+    blob: &BlobId,
+    digest: Option<[u8; 32]>,
+) -> Result<BlobResponse, FetchError> {
+    let response = request_blob(source, blob).await?;
+    if digest.is_none() && response.total() > MAX_BYTES_WITHOUT_DIGEST {
+        return Err(FetchError::TooLarge { length: response.total() });
+    }
+    Ok(response)
 }
 
 async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {

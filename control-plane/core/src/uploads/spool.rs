@@ -10,6 +10,7 @@ mod leases;
 mod lost;
 mod open;
 mod range;
+mod reserve;
 mod restored;
 mod rows;
 pub(super) mod sealed;
@@ -23,9 +24,9 @@ use tokio::{sync::Notify, task::spawn_blocking};
 pub use wcdn_store::db::spool_files::spool_directory;
 use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 
-pub(crate) use self::leases::RELEASE_GRACE_MS;
 pub use self::restored::reject_new_database;
-use self::{folder::DirectorySpool, rows::TableSpool, shared::SharedDirectory};
+use self::{folder::DirectorySpool, reserve::Reserve, rows::TableSpool, shared::SharedDirectory};
+pub(crate) use self::{leases::RELEASE_GRACE_MS, reserve::ReservedEntry};
 
 /// Largest read whose buffer is allocated before the length of the entry is known.
 const MAX_CHUNK_BYTES: usize = 1 << 20;
@@ -38,6 +39,8 @@ pub struct Spool {
     /// Set if control planes share a directory. The table then still has the entries from before the directory was used.
     shared: Option<(Arc<SharedDirectory>, SpoolBackend)>,
     store: Store,
+    /// The entries of renewals, which are in neither backend.
+    reserve: Arc<Reserve>,
     /// Whether appends may exceed `uploads.max_spool`.
     ignores_limit: bool,
     /// Signals that leases are keeping released entries.
@@ -148,6 +151,9 @@ impl Spool {
 
     /// Appends bytes to an entry whose current length is `offset`.
     pub async fn append(&self, name: &str, offset: u64, bytes: Bytes) -> Result<(), SpoolError> {
+        if let Some(reserved) = self.reserve.get(name) {
+            return reserved.append(offset, bytes).await;
+        }
         self.write_evicting(|| self.append_to_backend(name, offset, bytes.clone(), None)).await
     }
 
@@ -274,12 +280,16 @@ impl Spool {
 
     /// Reads up to `max_len` bytes at `offset`. The result is empty at the end.
     pub async fn read(&self, name: &str, offset: u64, max_len: usize) -> Result<Bytes, SpoolError> {
+        // The allocator keeps freed memory per thread, so buffers from the many blocking threads would add up.
+        let new_buffer =
+            move || Vec::with_capacity(if max_len <= MAX_CHUNK_BYTES { max_len } else { 0 });
+        if let Some(reserved) = self.reserve.get(name) {
+            return reserved.read(offset, max_len, new_buffer()).await;
+        }
         match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                // The allocator keeps freed memory per thread, so buffers from the many blocking threads would add up.
-                let buffer =
-                    Vec::with_capacity(if max_len <= MAX_CHUNK_BYTES { max_len } else { 0 });
+                let buffer = new_buffer();
                 run_blocking(move || folder.read(&name, offset, max_len, buffer)).await
             }
             SpoolBackend::Table(rows) => rows.read(name, offset, max_len).await,
@@ -319,6 +329,14 @@ impl Spool {
 
     /// Deletes an entry, if it exists.
     pub async fn remove(&self, name: &str) -> Result<(), SpoolError> {
+        if let Some(reserved) = self.reserve.take(name) {
+            // Closing a large file is slow.
+            return run_blocking(move || {
+                drop(reserved);
+                Ok(())
+            })
+            .await;
+        }
         match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
@@ -355,6 +373,9 @@ impl Spool {
     /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
     /// present.
     pub(crate) async fn open_incomplete_entry(&self, name: &str) -> Result<File, SpoolError> {
+        if let Some(reserved) = self.reserve.get(name) {
+            return reserved.open();
+        }
         match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
@@ -371,6 +392,9 @@ impl Spool {
         file: &File,
         bytes: Range<u64>,
     ) -> Result<(), SpoolError> {
+        if self.reserve.get(name).is_some() {
+            return Ok(());
+        }
         match self.locate(name).await? {
             SpoolBackend::Folder(_) => Ok(()),
             SpoolBackend::Table(rows) => rows.copy_range_to_file(name, bytes, file).await,

@@ -117,8 +117,15 @@ spec:
         # Uploads lie there while their ids are computed, with half as much again: four that are whole, four that arrive.
         {{- /* With PostgreSQL, catalog segments pass through it too. A pod that exceeds the limit is evicted. */}}
         {{- $catalog := and $backup $values.postgres.url | empty | ternary 0 4096 }}
+        {{- $largestBlob := include "wcdn.controlPlane.largestBlob" . | int64 }}
+        {{- /* If the spool is a table, the renewal reserve is here: a tenth of the spool, or one larger blob. */}}
+        {{- $reserve := 0 }}
+        {{- if and $values.postgres.url (not $spoolClaim) }}
+        {{- $maxSpool := include "wcdn.mebibytes" (dig "uploads" "max_spool" "10 GiB" $values.config) | int64 }}
+        {{- $reserve = max $largestBlob (div $maxSpool 10) }}
+        {{- end }}
         - name: tmp
-          emptyDir: {sizeLimit: {{ add 256 $catalog (mul 12 (include "wcdn.controlPlane.largestBlob" . | int64)) }}Mi}
+          emptyDir: {sizeLimit: {{ add 256 $catalog $reserve (mul 12 $largestBlob) }}Mi}
         {{- end }}
         - name: state
           {{- if $values.postgres.url }}

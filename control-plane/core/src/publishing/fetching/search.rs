@@ -11,7 +11,7 @@ use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
 use wcdn_store::publishing::repack::QuiltFile;
 use wcdn_walrus::{Aggregator, AggregatorError};
 
-use super::{FetchError, FetchedBlob};
+use super::{FetchError, reserved::ReservedBlob};
 use crate::{jobs::RetryForever as _, publishing::PublishingLeader};
 
 /// Time after which a search queries no further edge. The order is random, so the next search starts with others.
@@ -30,12 +30,12 @@ pub(in crate::publishing) enum NotRecovered {
 }
 
 impl PublishingLeader {
-    /// Like [`Self::fetch_blob`], but tries every live edge, one after the other.
+    /// Like [`Self::fetch_reserved`], but tries every live edge, one after the other.
     pub(in crate::publishing) async fn fetch_for_recovery(
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
-    ) -> Result<FetchedBlob, NotRecovered> {
+    ) -> Result<ReservedBlob, NotRecovered> {
         let (edges, aggregators) = self.shared.publishers.recovery_sources(&self.shared.nodes);
         let deadline = Instant::now() + SEARCH_TIMEOUT;
         let mut is_conclusive = !edges.has_unreachable;
@@ -44,14 +44,14 @@ impl PublishingLeader {
                 is_conclusive = false;
                 break;
             }
-            match self.fetch_from(edge, blob, digest).await {
+            match self.fetch_reserved_from(edge, blob, digest).await {
                 Ok(fetched) => return Ok(fetched),
                 Err(FetchError::Request(error)) if is_absent(&error) => {}
                 Err(_) => is_conclusive = false,
             }
         }
         for aggregator in &aggregators {
-            if let Ok(fetched) = self.fetch_from(aggregator, blob, digest).await {
+            if let Ok(fetched) = self.fetch_reserved_from(aggregator, blob, digest).await {
                 return Ok(fetched);
             }
         }

@@ -11,7 +11,7 @@ use crate::{
     jobs::{RetryForever as _, record_item},
     publishing::{
         PublishingLeader,
-        fetching::{FetchedBlob, search::NotRecovered},
+        fetching::{reserved::ReservedBlob, search::NotRecovered},
         publish::{PublishFailure, RetrySchedule},
         request::PublishRequest,
     },
@@ -77,7 +77,7 @@ impl PublishingLeader {
         let store = self.store();
         let id = &blob.id;
         let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
-        let fetched = Box::pin(self.download(id, digest, cohort)).await?;
+        let ReservedBlob { fetched, entry } = Box::pin(self.download(id, digest, cohort)).await?;
         let (info, content) = self.prepare_for_publisher(fetched, digest).await;
         if blob.length != StoredLength::Exact(info.length) {
             // If this attempt fails, the next one claims the right amount before it downloads.
@@ -98,6 +98,7 @@ impl PublishingLeader {
         if let Some(spool_name) = upload.content.spool_name() {
             self.remove_from_spool(&spool_name).await;
         }
+        drop(entry);
         let certificate = published?;
         let files = store.retry_forever("certified in", || store.uploads_in_blob(id)).await;
         // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
@@ -113,7 +114,7 @@ impl PublishingLeader {
         id: &BlobId,
         digest: Option<[u8; 32]>,
         cohort: Cohort,
-    ) -> Result<FetchedBlob, RenewalError> {
+    ) -> Result<ReservedBlob, RenewalError> {
         if cohort.is_expired() {
             let store = self.store();
             let result = self.fetch_for_recovery(id, digest).await;
@@ -131,7 +132,7 @@ impl PublishingLeader {
         let fetched = if (1..=epoch).contains(&cohort.end_epoch()) {
             self.fetch_for_recovery(id, digest).await.ok()
         } else {
-            self.fetch_blob(id, digest).await
+            self.fetch_reserved(id, digest).await
         };
         fetched.ok_or(RenewalError::NoSource(*id))
     }

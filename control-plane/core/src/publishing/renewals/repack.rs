@@ -27,7 +27,7 @@ use crate::{
     publishing::{
         PublishingLeader,
         columns::SpooledQuilt,
-        fetching::{FetchedBlob, MAX_QUILT_PADDING},
+        fetching::{FetchedBlob, MAX_QUILT_PADDING, reserved::ReservedBlob},
         quilts::to_quilt_part,
         request::{PublishConfirmation, PublishContent, PublishRequest},
     },
@@ -192,13 +192,13 @@ impl PublishingLeader {
         let mut is_obsolete = true;
         let mut bytes = 0_u64;
         for (quilt, cohort) in quilts {
-            let fetched = Box::pin(self.download(quilt, None, *cohort)).await?;
+            let ReservedBlob { fetched, entry } =
+                Box::pin(self.download(quilt, None, *cohort)).await?;
             // Read after the download, to omit the files that were deleted meanwhile.
             let contents = self.read_contents(quilt, *cohort).await;
             let has_changed_vault =
                 quilts.len() > 1 && contents.vaults.iter().any(|it| it != payer);
             if contents.files.is_empty() || has_changed_vault {
-                self.remove_from_spool(&fetched.spool_name).await;
                 continue;
             }
             is_obsolete = false;
@@ -207,7 +207,7 @@ impl PublishingLeader {
                 Ok(()) => self.extract_kept(&fetched, contents.files, extract_files).await,
                 Err(problem) => Err(problem),
             };
-            self.remove_from_spool(&fetched.spool_name).await;
+            drop(entry);
             kept.files.extend(files.map_err(RenewalError::Unrepackable)?);
             kept.ordered.extend(contents.planned_quilt);
         }
@@ -218,9 +218,7 @@ impl PublishingLeader {
     pub(super) async fn has_repacked_copy(&self, quilt: &BlobId, cohort: Cohort) -> bool {
         let planned = self.read_contents(quilt, cohort).await.planned_quilt;
         let Some(planned) = planned else { return false };
-        let Some(fetched) = self.fetch_blob(&planned, None).await else { return false };
-        self.remove_from_spool(&fetched.spool_name).await;
-        true
+        self.fetch_reserved(&planned, None).await.is_some()
     }
 
     /// Downloads the files of an expired quilt from the quilt that was ordered in its place, or else from edges. The others stay
@@ -237,10 +235,11 @@ impl PublishingLeader {
         kept.ordered.extend(contents.planned_quilt);
         let mut missing = contents.files;
         if let Some(planned) = contents.planned_quilt
-            && let Some(fetched) = Box::pin(self.fetch_blob(&planned, None)).await
+            && let Some(ReservedBlob { fetched, entry }) =
+                Box::pin(self.fetch_reserved(&planned, None)).await
         {
             let files = self.extract_kept(&fetched, missing.clone(), extract_repacked_files).await;
-            self.remove_from_spool(&fetched.spool_name).await;
+            drop(entry);
             kept.files = files.map_err(RenewalError::Unrepackable)?;
             kept.is_from_ordered = !kept.files.is_empty();
             missing.retain(|file| kept.files.iter().all(|(found, _)| found.key != file.key));

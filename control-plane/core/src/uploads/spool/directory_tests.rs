@@ -35,7 +35,7 @@ async fn open(fresh: &TestStore, store: &Store, directory: Option<&Path>) -> io:
 }
 
 /// Opens two control planes' spools on one directory.
-async fn two_spools() -> (TestStore, Spool, Spool) {
+pub(super) async fn two_spools() -> (TestStore, Spool, Spool) {
     let (fresh, store) = Backend::Postgres.store().await;
     let directory = fresh.folder.path().join("shared");
     let start = || open(&fresh, &store, Some(&directory));

@@ -37,6 +37,19 @@ pub(super) fn temp_file(folder: &Path) -> io::Result<File> {
     Ok(file)
 }
 
+/// Reads up to `max_len` bytes at `offset` into `buffer`.
+pub(super) fn read_at(
+    file: &File,
+    offset: u64,
+    max_len: usize,
+    mut buffer: Vec<u8>,
+) -> Result<Bytes, SpoolError> {
+    let remaining = file.metadata()?.len().saturating_sub(offset);
+    buffer.resize(usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len), 0);
+    file.read_exact_at(&mut buffer, offset)?;
+    Ok(buffer.into())
+}
+
 /// Creates a directory that only its owner can access, unless it exists.
 pub(super) fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
@@ -164,13 +177,9 @@ impl DirectorySpool {
         name: &str,
         offset: u64,
         max_len: usize,
-        mut bytes: Vec<u8>,
+        buffer: Vec<u8>,
     ) -> Result<Bytes, SpoolError> {
-        let file = self.open_entry(name)?;
-        let remaining = file.metadata()?.len().saturating_sub(offset);
-        bytes.resize(usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len), 0);
-        file.read_exact_at(&mut bytes, offset)?;
-        Ok(bytes.into())
+        read_at(&self.open_entry(name)?, offset, max_len, buffer)
     }
 
     pub(super) fn truncate(&self, file: &File, offset: u64) -> Result<u64, SpoolError> {

@@ -12,6 +12,7 @@ use super::{
     Spool, SpoolBackend, SpoolError,
     folder::{DirectorySpool, create_directory, spool_error},
     identity,
+    reserve::Reserve,
     restored::marker_path,
     rows::TableSpool,
     shared::SharedDirectory,
@@ -37,12 +38,14 @@ impl Spool {
     fn new(
         backend: SpoolBackend,
         shared: Option<(Arc<SharedDirectory>, SpoolBackend)>,
+        max_bytes: u64,
         store: &Store,
     ) -> Self {
         Self {
             backend,
             shared,
             store: store.clone(),
+            reserve: Arc::new(Reserve::new(max_bytes)),
             ignores_limit: false,
             released: Arc::default(),
         }
@@ -76,7 +79,7 @@ impl Spool {
         }
         let folder = Arc::new(folder);
         let backend = SpoolBackend::Folder(Arc::clone(&folder));
-        let spool = Self::new(backend, None, store);
+        let spool = Self::new(backend, None, max_bytes, store);
         spool.reconcile(&folder).await.map_err(io::Error::other)?;
         Ok(spool)
     }
@@ -92,7 +95,7 @@ impl Spool {
         let Some(path) = directory else {
             return match identity::recorded(store).await? {
                 Some(recorded) => Err(identity::not_configured(&recorded)),
-                None => Ok(Self::new(table, None, store)),
+                None => Ok(Self::new(table, None, max_bytes, store)),
             };
         };
         let identity = identity::claim(store, path, false).await?;
@@ -101,7 +104,7 @@ impl Spool {
         let shared = SharedDirectory::new(store.clone(), Arc::clone(&folder), identity);
         shared.recount_usage(&files).await.map_err(io::Error::other)?;
         let (backend, shared) = (SpoolBackend::Folder(folder), Some((Arc::new(shared), table)));
-        let spool = Self::new(backend, shared, store);
+        let spool = Self::new(backend, shared, max_bytes, store);
         spool.bring_back_needed_entries().await.map_err(io::Error::other)?;
         Box::pin(spool.check_for_restore()).await.map_err(io::Error::other)?;
         Ok(spool)

@@ -1,0 +1,65 @@
+//! Downloads into the spool's renewal reserve, which pending uploads cannot fill.
+
+use wcdn_proto::BlobId;
+use wcdn_walrus::Aggregator;
+
+use super::{FetchError, FetchedBlob, request_verifiable};
+use crate::{publishing::PublishingLeader, uploads::spool::ReservedEntry};
+
+/// A blob in the renewal reserve. Drop it before the next download, which may wait for its space.
+#[derive(Debug)]
+pub(in crate::publishing) struct ReservedBlob {
+    pub(in crate::publishing) fetched: FetchedBlob,
+    pub(in crate::publishing) entry: ReservedEntry,
+}
+
+impl PublishingLeader {
+    /// Like [`Self::fetch_blob`], but writes to the renewal reserve.
+    pub(in crate::publishing) async fn fetch_reserved(
+        &self,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Option<ReservedBlob> {
+        for source in self.sources_of(blob).await {
+            if let Ok(reserved) = self.fetch_reserved_from(&source, blob, digest).await {
+                return Some(reserved);
+            }
+        }
+        None
+    }
+
+    /// Downloads a blob from one source. A failure leaves nothing in the reserve.
+    pub(super) async fn fetch_reserved_from(
+        &self,
+        source: &Aggregator,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Result<ReservedBlob, FetchError> {
+        let result = Box::pin(self.reserve_and_fetch(source, blob, digest)).await;
+        if let Err(error) = &result {
+            tracing::debug!(%blob, error = error as &dyn std::error::Error, "cannot fetch a blob from this source");
+        }
+        result
+    }
+
+    async fn reserve_and_fetch(
+        &self,
+        source: &Aggregator,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Result<ReservedBlob, FetchError> {
+        let spool = &self.shared.spool;
+        let response = request_verifiable(source, blob, digest).await?;
+        let length = response.total();
+        // The source would time out a response that is not read during the wait for space.
+        let response = spool.can_reserve_now(length).then_some(response);
+        let entry = spool.reserve_entry(length).await?;
+        let response = match response {
+            Some(response) => response,
+            None => request_verifiable(source, blob, digest).await?,
+        };
+        let info = self.save_verified(response, entry.name(), blob, digest).await?;
+        let fetched = FetchedBlob { spool_name: entry.name().to_owned(), info };
+        Ok(ReservedBlob { fetched, entry })
+    }
+}

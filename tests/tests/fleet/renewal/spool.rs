@@ -1,0 +1,97 @@
+//! Renewal and the control plane's spool.
+
+use http::StatusCode;
+use serde_json::json;
+use wcdn_config::Uploads;
+use wcdn_proto::{ByteSize, Span};
+use wcdn_tests::{Fleet, bytes, eventually, uploader};
+
+use crate::support::account::{Account, text};
+
+/// The term of every vault, in epochs. A renewal starts in the last one.
+const TERM: u32 = 4;
+
+async fn start(change: impl FnOnce(&mut Uploads)) -> (Fleet, Account) {
+    let fleet = Box::pin(Fleet::single(|topology| {
+        uploader::quick_retries(topology);
+        topology.control.walrus.refresh_interval = Span::millis(200);
+        change(&mut topology.control.uploads);
+    }))
+    .await;
+    let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
+    for (name, batch, repack) in
+        [("plain", false, false), ("quilts", true, false), ("repacked", true, true)]
+    {
+        let vault =
+            json!({"name": name, "epochs": TERM, "renew": true, "batch": batch, "repack": repack});
+        operator.post("/vaults", vault).await;
+    }
+    (fleet, operator)
+}
+
+fn skip_epochs(fleet: &Fleet, count: u32) {
+    fleet.cluster.standin().unwrap().chain.change(|state| state.epoch += count);
+}
+
+fn set_wallet(fleet: &Fleet, frost: Option<u64>) {
+    fleet.cluster.standin().unwrap().change_publisher_faults(|faults| faults.wallet_frost = frost);
+}
+
+/// Stores a file that the edge has cached, and returns its ID.
+async fn store_cached(fleet: &Fleet, operator: &Account) -> String {
+    let file = operator.store("plain", "cached.txt", "cached").await;
+    let path = format!("/cdn/{}", text(&file["blobId"]));
+    fleet.client.get_into_memory(&fleet.edge(0, &path)).await;
+    text(&file["id"])
+}
+
+async fn end_epoch(operator: &Account, id: &str) -> u64 {
+    operator.rest.sees(id, "certified", 0).await["endEpoch"].as_u64().unwrap()
+}
+
+#[tokio::test]
+async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
+    const SPOOL_BYTES: usize = 2 << 20;
+    let (fleet, operator) = start(|uploads| {
+        uploads.max_spool = ByteSize::new(SPOOL_BYTES as u64);
+        uploads.max_file = uploads.max_spool;
+        uploads.part_size = ByteSize::mib(1);
+    })
+    .await;
+    let cached = store_cached(&fleet, &operator).await;
+    let mut files = vec![(cached.clone(), end_epoch(&operator, &cached).await)];
+    for (seed, vault, size) in [
+        (1, "plain", (1 << 20) + 100),
+        (2, "quilts", 100),
+        (3, "repacked", 100),
+        (4, "repacked", 100),
+    ] {
+        let id = operator.rest.upload_to(vault, &format!("{seed}.bin"), &bytes(seed, size)).await;
+        let end = end_epoch(&operator, &id).await;
+        files.push((id, end));
+    }
+
+    // A file that is trashed before it is stored stays in the spool.
+    operator.post("/vaults", json!({"name": "filler", "batch": false})).await;
+    set_wallet(&fleet, Some(0));
+    let filler = bytes(5, SPOOL_BYTES);
+    eventually("the spool has space for the filler", async || {
+        operator.rest.send_file("filler", "a", &filler).await.status == StatusCode::CREATED
+    })
+    .await;
+    operator.run("files trash filler/a").await;
+    set_wallet(&fleet, None);
+
+    skip_epochs(&fleet, TERM - 1);
+    for (id, end) in &files {
+        eventually("the file is renewed", async || end_epoch(&operator, id).await > *end).await;
+    }
+    skip_epochs(&fleet, 60);
+    let expired_before = u64::from(TERM) * 2 + files[0].1;
+    eventually("the file is recovered from the edge", async || {
+        end_epoch(&operator, &cached).await > expired_before
+    })
+    .await;
+    let rejected = operator.rest.send_file("filler", "b", b"b").await;
+    assert_eq!(rejected.status, StatusCode::INSUFFICIENT_STORAGE);
+}
