@@ -13,6 +13,7 @@ use super::{
 use crate::{
     origins::Monitor,
     renewal::{BudgetShortfall, Census, EpochStatus, Group, Outlook, RenewalPlanner, text},
+    uploads::spool::ReserveFailure,
 };
 
 /// Time allowed for these checks, within the deadline of the whole request.
@@ -71,37 +72,74 @@ fn check_epoch(epoch: EpochStatus, census: &Census) -> Option<Check> {
 fn check_renewals(outlook: &Outlook) -> Vec<Check> {
     let subject = || CheckBuilder::new("renewals", "");
     let mut checks = Vec::new();
+    let local_failure = find_local_failure(&outlook.census, Group::is_failing);
     let at_risk = outlook.files_at_risk();
     if at_risk > 0 {
-        checks.push(subject().fail(
+        let (message, next_step) = with_cause(
             text::at_risk(at_risk),
+            local_failure,
             "Fix the other wallet, budget and publisher problems. \
              If there are none, raise storing.at_once.",
-        ));
+        );
+        checks.push(subject().fail(message, next_step));
     }
     let failing = outlook.files_failing();
     if failing > 0 {
-        checks.push(subject().warn(
+        let (message, next_step) = with_cause(
             text::failing(failing, &outlook.census),
+            local_failure,
             "Fix the cause; WCDN retries automatically. `wcdn files list` shows each file's error.",
-        ));
+        );
+        checks.push(subject().warn(message, next_step));
     }
     let expired = outlook.census.files_expired();
     if expired > 0 {
-        checks.push(subject().warn(
+        let (message, next_step) = with_cause(
             format!(
                 "{} expired and could not be stored again so far",
                 text::count(expired, "file")
             ),
+            find_local_failure(&outlook.census, Group::is_recovering),
             "`wcdn files list` shows each file's error. \
              Upload again or delete the files that no edge has.",
-        ));
+        );
+        checks.push(subject().warn(message, next_step));
     }
     checks.extend(outlook.plan.budget_shortfalls().iter().map(budget_warning));
     if checks.is_empty() {
         checks.push(subject().pass("no renewal is failing or at risk"));
     }
     checks
+}
+
+/// A renewal problem whose cause is on the control plane.
+#[derive(Clone, Copy)]
+struct LocalFailure<'a> {
+    problem: &'a str,
+    next_step: &'static str,
+}
+
+fn find_local_failure(
+    census: &Census,
+    is_affected: fn(&Group) -> bool,
+) -> Option<LocalFailure<'_>> {
+    census.groups.iter().filter(|group| is_affected(group)).find_map(|group| {
+        let next_step = ReserveFailure::next_step(&group.problem)?;
+        Some(LocalFailure { problem: &group.problem, next_step })
+    })
+}
+
+/// Returns a check's message and next step. A local failure is named, and its next step replaces the general one.
+fn with_cause(
+    message: String,
+    failure: Option<LocalFailure<'_>>,
+    general_step: &'static str,
+) -> (String, &'static str) {
+    match failure {
+        None => (message, general_step),
+        Some(failure) if message.contains(failure.problem) => (message, failure.next_step),
+        Some(failure) => (format!("{message}; {}", failure.problem), failure.next_step),
+    }
 }
 
 fn budget_warning(shortfall: &BudgetShortfall) -> Check {

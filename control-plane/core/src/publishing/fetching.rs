@@ -37,6 +37,8 @@ enum FetchError {
     Mismatch,
     #[error("the blob is too large to verify in memory ({length} bytes)")]
     TooLarge { length: u64 },
+    #[error("the blob is larger than uploads.max_spool")]
+    ExceedsSpool,
     #[error("cannot write the downloaded blob to the upload spool")]
     Spool(#[from] SpoolError),
     #[error("cannot verify the blob: {}", .0.message())]

@@ -4,6 +4,7 @@
 //! in the `spool` table, so that any control plane can resume and publish an upload that another one received.
 //! `uploads.spool_dir` replaces both with a directory, which all control planes of a database share.
 
+mod failure;
 mod folder;
 mod identity;
 mod leases;
@@ -25,8 +26,8 @@ pub use wcdn_store::db::spool_files::spool_directory;
 use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 
 pub use self::restored::reject_new_database;
+pub(crate) use self::{failure::ReserveFailure, leases::RELEASE_GRACE_MS, reserve::ReservedEntry};
 use self::{folder::DirectorySpool, reserve::Reserve, rows::TableSpool, shared::SharedDirectory};
-pub(crate) use self::{leases::RELEASE_GRACE_MS, reserve::ReservedEntry};
 
 /// Largest read whose buffer is allocated before the length of the entry is known.
 const MAX_CHUNK_BYTES: usize = 1 << 20;

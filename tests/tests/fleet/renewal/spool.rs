@@ -1,5 +1,7 @@
 //! Renewal and the control plane's spool.
 
+use std::fs;
+
 use http::StatusCode;
 use serde_json::json;
 use wcdn_config::Uploads;
@@ -94,4 +96,41 @@ async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
     .await;
     let rejected = operator.rest.send_file("filler", "b", b"b").await;
     assert_eq!(rejected.status, StatusCode::INSUFFICIENT_STORAGE);
+}
+
+/// Waits until the doctor's check with `symptom` and the file both name the failed write.
+async fn wait_for_write_failure(operator: &Account, id: &str, symptom: &str) {
+    const CAUSE: &str = "cannot write the data to its disk";
+    eventually(&format!("the doctor explains {symptom:?}"), async || {
+        let report = operator.post("/doctor", json!({})).await;
+        report["checks"].as_array().unwrap().iter().any(|check| {
+            let message = text(&check["message"]);
+            message.contains(symptom)
+                && message.contains(CAUSE)
+                && text(&check["nextStep"]).contains("writable")
+        })
+    })
+    .await;
+    let file = operator.rest.file(id).await.to_string();
+    assert!(file.contains(CAUSE), "{file}");
+}
+
+#[tokio::test]
+async fn a_failed_write_is_named_on_the_file_and_by_the_doctor() {
+    let volume = tempfile::tempdir().unwrap();
+    let spool = volume.path().join("spool");
+    let unmounted = volume.path().join("unmounted");
+    let (fleet, operator) = start(|uploads| uploads.spool_dir = Some(spool.clone())).await;
+    let id = store_cached(&fleet, &operator).await;
+
+    fs::rename(&spool, &unmounted).unwrap();
+    skip_epochs(&fleet, TERM - 1);
+    wait_for_write_failure(&operator, &id, "may expire before renewal").await;
+    skip_epochs(&fleet, 1);
+    wait_for_write_failure(&operator, &id, "could not be stored again").await;
+
+    fs::rename(&unmounted, &spool).unwrap();
+    // A new epoch starts the next round at once.
+    skip_epochs(&fleet, 1);
+    operator.rest.sees(&id, "certified", 0).await;
 }

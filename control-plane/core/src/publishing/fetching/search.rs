@@ -12,7 +12,9 @@ use wcdn_store::publishing::repack::QuiltFile;
 use wcdn_walrus::{Aggregator, AggregatorError};
 
 use super::{FetchError, reserved::ReservedBlob};
-use crate::{jobs::RetryForever as _, publishing::PublishingLeader};
+use crate::{
+    jobs::RetryForever as _, publishing::PublishingLeader, uploads::spool::ReserveFailure,
+};
 
 /// Time after which a search queries no further edge. The order is random, so the next search starts with others.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(300);
@@ -21,12 +23,14 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(300);
 const FILE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of a search that did not return the blob.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::publishing) enum NotRecovered {
     /// Every edge has reported that it has neither the blob nor any file in it.
     Missing,
     /// An edge has only a part of the blob, or did not respond.
     Inconclusive,
+    /// A source has the blob, but the control plane could not hold it.
+    Local(ReserveFailure),
 }
 
 impl PublishingLeader {
@@ -39,6 +43,7 @@ impl PublishingLeader {
         let (edges, aggregators) = self.shared.publishers.recovery_sources(&self.shared.nodes);
         let deadline = Instant::now() + SEARCH_TIMEOUT;
         let mut is_conclusive = !edges.has_unreachable;
+        let mut local = None;
         for edge in &edges.live {
             if Instant::now() >= deadline {
                 is_conclusive = false;
@@ -47,13 +52,20 @@ impl PublishingLeader {
             match self.fetch_reserved_from(edge, blob, digest).await {
                 Ok(fetched) => return Ok(fetched),
                 Err(FetchError::Request(error)) if is_absent(&error) => {}
-                Err(_) => is_conclusive = false,
+                Err(error) => {
+                    is_conclusive = false;
+                    local = local.or(error.local_cause());
+                }
             }
         }
         for aggregator in &aggregators {
-            if let Ok(fetched) = self.fetch_reserved_from(aggregator, blob, digest).await {
-                return Ok(fetched);
+            match self.fetch_reserved_from(aggregator, blob, digest).await {
+                Ok(fetched) => return Ok(fetched),
+                Err(error) => local = local.or(error.local_cause()),
             }
+        }
+        if let Some(failure) = local {
+            return Err(NotRecovered::Local(failure));
         }
         if !is_conclusive {
             return Err(NotRecovered::Inconclusive);

@@ -16,6 +16,7 @@ use crate::{
         request::PublishRequest,
     },
     renewal::{NO_SOURCE_PROBLEM, renewal_epochs},
+    uploads::spool::ReserveFailure,
 };
 
 /// The reason why a renewal failed. Users see the message on the file.
@@ -23,6 +24,9 @@ use crate::{
 pub(super) enum RenewalError {
     #[error("{NO_SOURCE_PROBLEM}")]
     NoSource(BlobId),
+    /// A source has the blob, but the control plane could not hold it.
+    #[error("{1}")]
+    Local(BlobId, ReserveFailure),
     #[error("the data has expired, and no edge has a copy; upload the file again")]
     NotCached,
     /// No edge returned the whole blob, but one may have a part of it.
@@ -117,24 +121,46 @@ impl PublishingLeader {
     ) -> Result<ReservedBlob, RenewalError> {
         if cohort.is_expired() {
             let store = self.store();
-            let result = self.fetch_for_recovery(id, digest).await;
-            let is_repacked = result.is_err() && Box::pin(self.has_repacked_copy(id, cohort)).await;
-            let is_missing = !is_repacked && matches!(result, Err(NotRecovered::Missing));
+            let result = match self.fetch_for_recovery(id, digest).await {
+                Ok(reserved) => Ok(reserved),
+                Err(reason) => {
+                    Err(Box::pin(self.explain_failed_recovery(id, cohort, reason)).await)
+                }
+            };
+            let is_missing = matches!(result, Err(RenewalError::NotCached));
             let record = || store.set_blob_missing(self.fence, id, is_missing);
             store.retry_forever("record search result", record).await;
-            return result.map_err(|reason| match reason {
-                _ if is_repacked => RenewalError::AlreadyRepacked,
-                NotRecovered::Missing => RenewalError::NotCached,
-                NotRecovered::Inconclusive => RenewalError::PartlyCached,
-            });
+            return result;
         }
         let epoch = self.shared.committees.epoch().unwrap_or(0);
         let fetched = if (1..=epoch).contains(&cohort.end_epoch()) {
-            self.fetch_for_recovery(id, digest).await.ok()
+            match self.fetch_for_recovery(id, digest).await {
+                Err(NotRecovered::Local(failure)) => Err(failure),
+                result => Ok(result.ok()),
+            }
         } else {
             self.fetch_reserved(id, digest).await
         };
-        fetched.ok_or(RenewalError::NoSource(*id))
+        fetched
+            .map_err(|failure| RenewalError::Local(*id, failure))?
+            .ok_or(RenewalError::NoSource(*id))
+    }
+
+    /// Returns the error for an expired blob that the search did not return.
+    async fn explain_failed_recovery(
+        &self,
+        id: &BlobId,
+        cohort: Cohort,
+        reason: NotRecovered,
+    ) -> RenewalError {
+        match (self.has_repacked_copy(id, cohort).await, reason) {
+            (Ok(true), _) => RenewalError::AlreadyRepacked,
+            (Err(failure), _) | (_, NotRecovered::Local(failure)) => {
+                RenewalError::Local(*id, failure)
+            }
+            (Ok(false), NotRecovered::Missing) => RenewalError::NotCached,
+            (Ok(false), NotRecovered::Inconclusive) => RenewalError::PartlyCached,
+        }
     }
 
     /// Returns the budget that was claimed for a blob, unless a request to a publisher has taken it over.

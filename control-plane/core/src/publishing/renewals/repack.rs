@@ -28,6 +28,7 @@ use crate::{
         PublishingLeader,
         columns::SpooledQuilt,
         fetching::{FetchedBlob, MAX_QUILT_PADDING, reserved::ReservedBlob},
+        publish::{PublishFailure, RetrySchedule},
         quilts::to_quilt_part,
         request::{PublishConfirmation, PublishContent, PublishRequest},
     },
@@ -35,6 +36,7 @@ use crate::{
         packer::{Candidate, saved_units},
         renewal_epochs,
     },
+    uploads::spool::ReserveFailure,
 };
 
 /// A function that reads files from a downloaded quilt.
@@ -110,6 +112,17 @@ impl PublishingLeader {
             Ok(kept) => kept,
             Err(RenewalError::NoSource(_)) => {
                 self.postpone_without_quilt(&quilt, upload).await;
+                return true;
+            }
+            Err(RenewalError::Local(_, cause)) => {
+                let failure = PublishFailure {
+                    problem: cause.to_string(),
+                    retry: RetrySchedule::LongBackoff,
+                    needs_operator: true,
+                    // As in `postpone_without_quilt`, so that the upload is eventually given up.
+                    attempts_made: u32::MAX,
+                };
+                self.retry_or_give_up(&quilt, &[upload], &failure).await;
                 return true;
             }
             Err(_) => return false,
@@ -215,10 +228,14 @@ impl PublishingLeader {
     }
 
     /// Checks whether the quilt that a repack ordered in place of `quilt` is on Walrus.
-    pub(super) async fn has_repacked_copy(&self, quilt: &BlobId, cohort: Cohort) -> bool {
+    pub(super) async fn has_repacked_copy(
+        &self,
+        quilt: &BlobId,
+        cohort: Cohort,
+    ) -> Result<bool, ReserveFailure> {
         let planned = self.read_contents(quilt, cohort).await.planned_quilt;
-        let Some(planned) = planned else { return false };
-        self.fetch_reserved(&planned, None).await.is_some()
+        let Some(planned) = planned else { return Ok(false) };
+        Ok(self.fetch_reserved(&planned, None).await?.is_some())
     }
 
     /// Downloads the files of an expired quilt from the quilt that was ordered in its place, or else from edges. The others stay
@@ -236,7 +253,9 @@ impl PublishingLeader {
         let mut missing = contents.files;
         if let Some(planned) = contents.planned_quilt
             && let Some(ReservedBlob { fetched, entry }) =
-                Box::pin(self.fetch_reserved(&planned, None)).await
+                Box::pin(self.fetch_reserved(&planned, None))
+                    .await
+                    .map_err(|failure| RenewalError::Local(*quilt, failure))?
         {
             let files = self.extract_kept(&fetched, missing.clone(), extract_repacked_files).await;
             drop(entry);

@@ -59,6 +59,8 @@ pub(super) fn retry_at_ms(
             let max_ms = if awaits_salvage { HOUR_MS } else { MAX_EXPIRED_DELAY_MS };
             (now_ms.saturating_sub(expiry_ms) / 4).min(max_ms)
         }
+        // The next round retries. Unlike 0, a time marks the blob as stuck, which limits the budget that it holds back.
+        RenewalError::Local(..) => return 1,
         RenewalError::Obsolete
         | RenewalError::Budget
         | RenewalError::NoSource(_)

@@ -154,7 +154,9 @@ impl Task {
             (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
                 self.fallback(encoding)
             }
-            (RenewalError::NoSource(id), Self::Repack(quilts)) if !was_ordered || is_late => {
+            (RenewalError::NoSource(id) | RenewalError::Local(id, _), Self::Repack(quilts))
+                if !was_ordered || is_late =>
+            {
                 let others = quilts.iter().filter(|it| it.quilt.due.blob.id != *id);
                 Self::for_quilts(encoding, others.cloned().collect())
             }
