@@ -124,6 +124,12 @@ impl fmt::Display for Report {
             self.catalog.pending.iter().map(|version| format!("{:?}", version.path)),
         );
         let mut advice = self.advice.clone();
+        advice.extend(self.catalog.recreated_sites.iter().map(|name| {
+            format!(
+                "Site {name:?} was recreated with its vault and any password. \
+                 Check its other settings, and deploy it again."
+            )
+        }));
         advice.extend(self.other_history_ms.map(|at_ms| {
             format!(
                 "Another copy of this database wrote backups until {}. They were not used; \

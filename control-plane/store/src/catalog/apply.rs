@@ -39,6 +39,8 @@ pub struct AppliedCatalog {
     pub restricted_vaults: Vec<String>,
     /// The names of the sites that keep a password which was removed or narrowed later.
     pub restricted_sites: Vec<String>,
+    /// The names of the sites that were created after the database was copied. They have no deploys.
+    pub recreated_sites: Vec<String>,
     /// Changes that the catalog names, but cannot restore.
     pub unrestored: BTreeSet<(NoticeKind, String)>,
     /// Versions that were not on Walrus yet.
@@ -134,6 +136,7 @@ impl CatalogApplier {
         for vault in self.vaults.values() {
             applied.restricted_vaults.extend(vault.name_if_restricted());
             applied.restricted_sites.extend(vault.restricted_site.clone());
+            applied.recreated_sites.extend(vault.recreated_site.clone());
         }
         Ok(applied)
     }

@@ -1,5 +1,7 @@
 //! A database that applies another's segments ends up with the same files.
 
+mod sites;
+
 use std::time::Duration;
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};

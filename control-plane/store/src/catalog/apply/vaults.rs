@@ -14,6 +14,7 @@ use crate::{
     now_ms,
     sites::{self, protection},
     sql,
+    tenants::inherit,
     vaults::{self, model::VaultAccessPolicy},
 };
 
@@ -27,6 +28,8 @@ pub(super) struct RestoredVault {
     keeps_rules: bool,
     /// The name of its site, if that is better protected than recorded.
     pub(super) restricted_site: Option<String>,
+    /// The name of its site, if the restored database did not have it.
+    pub(super) recreated_site: Option<String>,
 }
 
 impl RestoredVault {
@@ -50,22 +53,35 @@ pub(super) async fn save(
     });
     let name = settings.name.clone();
     let recorded_access = settings.access;
-    let min_access = earlier.map_or(existing.access, |it| it.min_access);
+    let min_access = earlier.as_ref().map_or(existing.access, |it| it.min_access);
     settings.access = recorded_access.max(min_access);
     let keeps_rules = keep_delivery_rules(&mut settings, &existing);
     // File records adjust the counters.
     settings.files = existing.files;
     settings.bytes = existing.bytes;
 
-    claim_names(tx, &settings, site.as_ref()).await?;
+    claim_name(tx, &settings).await?;
     tags::replace_tags(tx, &settings.id, &tags::decode(&settings.tags)).await?;
     replace(tx, "id", &ids, &[settings]).await?;
     replace(tx, "vault", &ids, &members).await?;
     replace(tx, "vault", &ids, &invitations).await?;
     replace(tx, "vault", &ids, &secrets).await?;
     replace(tx, "vault", &ids, &sealed_copies).await?;
+    let mut recreated_site = None;
+    if let Some(site) = &site {
+        let is_new = Box::pin(recreate_site(tx, &ids[0], &site.name)).await?;
+        let was_new = earlier.is_some_and(|it| it.recreated_site.is_some());
+        recreated_site = (is_new || was_new).then(|| site.name.clone());
+    }
     let restricted_site = Box::pin(restrict_site(tx, &ids[0], site)).await?;
-    Ok(RestoredVault { name, min_access, recorded_access, keeps_rules, restricted_site })
+    Ok(RestoredVault {
+        name,
+        min_access,
+        recorded_access,
+        keeps_rules,
+        restricted_site,
+        recreated_site,
+    })
 }
 
 /// Keeps the rules that a record would relax, and returns whether there were any. Older control planes record none.
@@ -96,12 +112,8 @@ fn restrict_referrers(recorded: &str, existing: &str) -> String {
     if kept.is_empty() { existing.to_owned() } else { kept.join("\n") }
 }
 
-/// Frees the vault's name, and keeps other tenants from taking its former name, or the name of a site that is not restored.
-async fn claim_names(
-    tx: &mut Tx,
-    vault: &VaultRow,
-    site: Option<&SiteAccess>,
-) -> Result<(), StoreError> {
+/// Frees the vault's name, and keeps other tenants from taking its former name.
+async fn claim_name(tx: &mut Tx, vault: &VaultRow) -> Result<(), StoreError> {
     let now = sql(now_ms());
     // The record of the vault that had this name follows in the same segment.
     let free = sqlx::query(
@@ -118,20 +130,41 @@ async fn claim_names(
          SELECT name, owner, id, operator_max_bytes, $3 FROM vaults WHERE name <> $1 AND id = $2 ON CONFLICT DO NOTHING",
     );
     reserve.bind(&vault.name).bind(&vault.id).bind(now).execute(&mut **tx).await?;
-    if let Some(site) = site {
-        let reserve = sqlx::query(
-            "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms, \
-             reserved_at_ms) VALUES ($1, '', $2, '', $4, $4, 0, 0, 0, $3) ON CONFLICT DO NOTHING",
-        );
-        reserve
-            .bind(&site.name)
-            .bind(&vault.owner)
-            .bind(now)
-            .bind(sites::invalidate::new_tag())
-            .execute(&mut **tx)
-            .await?;
-    }
     Ok(())
+}
+
+/// Creates the vault's site without deploys, unless it exists. Returns whether it was created.
+///
+/// Without the site, the next deploy would create one that has no password and no encryption.
+async fn recreate_site(tx: &mut Tx, vault: &str, name: &str) -> Result<bool, StoreError> {
+    let select = sqlx::query_as("SELECT vault, owner FROM sites WHERE name = $1").bind(name);
+    let holder: Option<(String, String)> = select.fetch_optional(&mut **tx).await?;
+    let (former_vault, mut former_owner) = holder.unwrap_or_default();
+    if former_vault == vault {
+        return Ok(false);
+    }
+    let Some(vault) = vaults::load(tx, vault).await? else { return Ok(false) };
+    // The site that had this name was deleted. Its record follows later, or is in a missing segment.
+    if let Some(former) = vaults::load(tx, &former_vault).await? {
+        sites::delete_for_vault(tx, &former, &author()).await?;
+        former_owner = former.settings.owner;
+    }
+    sqlx::query(
+        "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
+         created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
+         ON CONFLICT (name) DO UPDATE SET vault = $2, owner = $3, live = '', created_at_ms = $5, \
+         deployed_at_ms = 0, primary_domain = '', force_https = 0, password_hash = ''",
+    )
+    .bind(name)
+    .bind(vault.id.as_str())
+    .bind(&vault.settings.owner)
+    .bind(sites::invalidate::new_tag())
+    .bind(sql(vault.created_at_ms))
+    .execute(&mut **tx)
+    .await?;
+    let heir = (former_owner == vault.settings.owner).then_some(&vault.id);
+    inherit::from_site(tx, name, heir).await?;
+    Ok(true)
 }
 
 /// Applies a password or a deletion to the vault's site. Returns the site's name if it stays better protected than recorded.
