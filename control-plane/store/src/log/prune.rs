@@ -9,7 +9,7 @@ use crate::{
     Commit, End, ROWS, Store, StoreError, Tx,
     db::{listen, statement::Statement},
     jobs::FencingToken,
-    number, sql,
+    number, sites, sql,
 };
 
 /// Frames of one transaction, so that changes need not wait long for it.
@@ -179,6 +179,7 @@ impl Store {
         sqlx::query("UPDATE checkpoint SET seq = 0, floor_seq = 0").execute(&mut *tx).await?;
         sqlx::query("DELETE FROM removed").execute(&mut *tx).await?;
         sqlx::query("DELETE FROM frames").execute(&mut *tx).await?;
+        sites::invalidate::for_new_epoch(&mut tx).await?;
         // A lost transaction may have used any of these URLs.
         sqlx::query("UPDATE upload_urls SET expires_at_ms = 0 WHERE file = ''")
             .execute(&mut *tx)

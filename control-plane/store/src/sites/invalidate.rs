@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use wcdn_proto::Name;
 
 use super::{last_modified, routes};
-use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement};
+use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement, now_ms, sql};
 
 pub(crate) fn new_tag() -> String {
     base32::encode(&rand::random::<[u8; 10]>())
@@ -18,6 +18,21 @@ pub(crate) fn new_tag() -> String {
 pub(super) async fn replace_fallback_tag(tx: &mut Tx, vault: &str) -> Result<(), StoreError> {
     let update = sqlx::query("UPDATE sites SET fallback_tag = $1 WHERE vault = $2");
     update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Invalidates the manifests of all sites, and gives the sites later dates. Edges reload their routes in a new log epoch.
+///
+/// After a restore, edges and browsers may have content from the lost database under the restored tags and dates.
+pub(crate) async fn for_new_epoch(tx: &mut Tx) -> Result<(), StoreError> {
+    let update = sqlx::query(concat!(
+        "UPDATE sites SET content_tag = $1, fallback_tag = $1, min_modified_s = CASE WHEN ",
+        last_modified::site_date!(),
+        " < $2 THEN $2 ELSE ",
+        last_modified::site_date!(),
+        " + 1 END"
+    ));
+    update.bind(new_tag()).bind(sql(now_ms() / 1000)).execute(&mut **tx).await?;
     Ok(())
 }
 

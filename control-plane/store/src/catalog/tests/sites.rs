@@ -4,7 +4,7 @@ use wcdn_proto::pb::admin::v1::SiteProtection;
 
 use super::{apply, capture, segment, texts};
 use crate::{
-    Store,
+    Store, now_ms,
     sites::model::{Deploy, NewDeploy, Site, SiteChange},
     testing::{Backend, StoreExt as _, author, on_both},
     vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
@@ -13,6 +13,7 @@ use crate::{
 on_both!(
     a_new_site_is_recreated_with_its_password_and_encryption,
     a_recreated_site_replaces_the_deleted_one_and_inherits_its_suspension,
+    a_restore_gives_sites_new_manifests_and_later_dates,
 );
 
 /// Creates the site "www". Vault records are applied in the order of `id_time`.
@@ -113,5 +114,22 @@ async fn a_recreated_site_replaces_the_deleted_one_and_inherits_its_suspension(o
         let suspended =
             "SELECT vault FROM tenant_limits WHERE site = 'www' AND suspended_at_ms > 0";
         assert_eq!(texts(&copy, suspended).await, [successor.as_str()]);
+    }
+}
+
+async fn a_restore_gives_sites_new_manifests_and_later_dates(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let mut before = add_site(&store, 1).await;
+    let started_s = now_ms() / 1000;
+    for is_rollback in [false, true] {
+        match is_rollback {
+            false => store.raise_epoch(0).await.unwrap(),
+            true => store.raise_epoch_after_rollback(0).await.unwrap(),
+        };
+        let after = site(&store).await;
+        assert_ne!(after.content_tag, before.content_tag);
+        assert_ne!(after.fallback_tag, before.fallback_tag);
+        assert!(after.last_modified_s >= started_s.max(before.last_modified_s + 1));
+        before = after;
     }
 }
