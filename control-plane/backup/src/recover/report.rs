@@ -118,6 +118,27 @@ impl fmt::Display for Report {
                     dropped.push(format!("Purge hook {name:?} was deleted, and may work again."))
                 }
                 NoticeKind::Suspended => dropped.push(format!("The suspension of {name:?}.")),
+                NoticeKind::DeployDeleted => dropped.push(format!(
+                    "Site {name:?} serves a deploy that was deleted later. \
+                     Deploy the site again, and then delete that deploy."
+                )),
+                NoticeKind::HookChanged => dropped
+                    .push(format!("Purge hook {name:?} has its earlier owner and permissions.")),
+                NoticeKind::LimitsChanged => dropped.push(format!(
+                    "The last change to the budget, traffic caps or keep-warm allowance \
+                     of {name:?}."
+                )),
+                NoticeKind::WebhookChanged => dropped.push(format!(
+                    "Webhook {name:?} was deleted, disabled or changed, \
+                     and may receive events as before."
+                )),
+                NoticeKind::ChannelChanged => dropped.push(format!(
+                    "Alert channel {name:?} was deleted or changed, \
+                     and may receive alerts as before."
+                )),
+                NoticeKind::ImportStopped => {
+                    dropped.push(format!("The import from {name:?} was stopped, and may resume."))
+                }
             }
         }
         let pending = Vec::from_iter(

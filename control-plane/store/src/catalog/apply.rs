@@ -27,6 +27,7 @@ pub struct CatalogApplier {
     /// The spool entries that the database named before the first record.
     earlier_entries: ciphertext::Entries,
     vaults: BTreeMap<String, RestoredVault>,
+    deleted_deploys: BTreeSet<String>,
     unrestored: BTreeSet<(NoticeKind, String)>,
 }
 
@@ -73,6 +74,7 @@ impl Store {
             earlier_entries,
             files: FileBatch::default(),
             vaults: BTreeMap::new(),
+            deleted_deploys: BTreeSet::new(),
             unrestored: BTreeSet::new(),
         })
     }
@@ -108,6 +110,9 @@ impl CatalogApplier {
                     .execute(&mut **tx)
                     .await?;
             }
+            Record::Notice(Notice { kind: NoticeKind::DeployDeleted, subject, .. }) => {
+                self.deleted_deploys.insert(subject);
+            }
             Record::Notice(notice) => {
                 if !has_change(tx, &notice).await? {
                     self.unrestored.insert((notice.kind, notice.subject));
@@ -121,6 +126,10 @@ impl CatalogApplier {
     pub async fn finish(&mut self) -> Result<AppliedCatalog, StoreError> {
         let tx = &mut self.tx;
         Box::pin(self.files.flush(tx)).await?;
+        for id in &self.deleted_deploys {
+            let live_on = delete_deploy(tx, id).await?;
+            self.unrestored.extend(live_on.map(|site| (NoticeKind::DeployDeleted, site)));
+        }
         let count =
             sqlx::query_as("SELECT COUNT(*), CAST(COALESCE(SUM(files), 0) AS BIGINT) FROM vaults");
         let (vaults, files): (i64, i64) = count.fetch_one(&mut **tx).await?;
@@ -176,6 +185,23 @@ async fn has_change(tx: &mut Tx, notice: &Notice) -> Result<bool, StoreError> {
     .bind(&notice.subject)
     .bind(sql(notice.at_ms));
     Ok(select.fetch_optional(&mut **tx).await?.is_some())
+}
+
+/// Deletes a deploy, unless it is live. In that case, returns the name of its site.
+///
+/// The catalog lacks the deploy that replaced a live one. Retention also deletes deploys, so stopping the site is left to the operator.
+async fn delete_deploy(tx: &mut Tx, id: &str) -> Result<Option<String>, StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT s.name FROM deploys p CROSS JOIN sites s \
+         WHERE p.id = $1 AND s.vault = p.vault AND s.live = p.id",
+    );
+    let live_on: Option<String> = select.bind(id).fetch_optional(&mut **tx).await?;
+    if live_on.is_none() {
+        let delete =
+            sqlx::query("UPDATE deploys SET remove_at_ms = 1, fallback_until_ms = 0 WHERE id = $1");
+        delete.bind(id).execute(&mut **tx).await?;
+    }
+    Ok(live_on)
 }
 
 async fn pending_versions(tx: &mut Tx) -> Result<Vec<PendingVersion>, StoreError> {

@@ -7,15 +7,17 @@ use std::collections::BTreeMap;
 
 use sqlx::{AssertSqlSafe, Executor as _};
 
-use crate::{StoreError, Tx, base32, files::selected::sharing::is_postgres};
+use crate::{
+    StoreError, Tx, base32, db::states::with_states, files::selected::sharing::is_postgres,
+};
 
 /// One trigger.
-struct Rule {
+pub(super) struct Rule {
     /// The text after `AFTER`.
-    event: &'static str,
-    condition: &'static str,
+    pub(super) event: &'static str,
+    pub(super) condition: &'static str,
     /// The kind of record or notice, or "snapshot" for a change that only brings the next snapshot forward.
-    kind: &'static str,
+    pub(super) kind: &'static str,
     /// The SQL for the subject, optionally with a `FROM` clause.
     subject: &'static str,
 }
@@ -24,7 +26,11 @@ const fn rule(event: &'static str, kind: &'static str, subject: &'static str) ->
     Rule { event, condition: "1 = 1", kind, subject }
 }
 
-const RULES: &[Rule] = &[
+/// The subject of a change to `tenant_limits`: the name of the vault or of the owner.
+const TENANT: &str = "COALESCE((SELECT name FROM vaults WHERE id = NEW.vault), NEW.owner)";
+
+/// The triggers. `tests/schema.rs` checks them against every column of the schema.
+pub(super) const RULES: &[Rule] = &[
     rule("INSERT ON files", "file", "NEW.id"),
     rule("UPDATE ON files", "file", "NEW.id"),
     rule("DELETE ON files", "file", "OLD.id"),
@@ -71,7 +77,12 @@ const RULES: &[Rule] = &[
     rule("UPDATE ON sealed_copies", "vault", "NEW.vault"),
     rule("UPDATE OF password_hash, previews_only, vault ON sites", "vault", "OLD.vault"),
     rule("UPDATE OF password_hash, previews_only, vault ON sites", "snapshot", "''"),
+    rule("INSERT ON sites", "snapshot", "''"),
+    rule("UPDATE OF owner, force_https ON sites", "snapshot", "''")
+        .when("NEW.owner <> OLD.owner OR NEW.force_https > OLD.force_https"),
     rule("UPDATE OF published_at_ms ON deploys", "snapshot", "''"),
+    rule("UPDATE OF remove_at_ms ON deploys", "deploy_deleted", "NEW.id")
+        .when("NEW.remove_at_ms = 1 AND OLD.remove_at_ms <> 1"),
     rule("DELETE ON bulk_jobs", "finished_job", "OLD.id"),
     rule("INSERT ON blocks", "block", "hex(NEW.content)"),
     rule("DELETE ON blocks", "block", "hex(OLD.content)"),
@@ -85,17 +96,63 @@ const RULES: &[Rule] = &[
     ),
     rule("INSERT ON domains", "domain_added", "NEW.host"),
     rule("DELETE ON domains", "domain_removed", "OLD.host"),
+    rule("UPDATE OF vault ON verified_hosts", "domain_removed", "OLD.host")
+        .when("NEW.vault <> OLD.vault"),
     rule("INSERT ON api_keys", "key_created", "NEW.name"),
-    rule("UPDATE OF hash, scopes ON api_keys", "key_changed", "NEW.name")
-        .when("NEW.revoked_at_ms = 0"),
-    rule("UPDATE OF revoked_at_ms ON api_keys", "key_revoked", "OLD.name"),
-    rule("DELETE ON hooks", "hook_deleted", "OLD.name"),
     rule(
-        "UPDATE OF suspended_at_ms ON tenant_limits",
-        "suspended",
-        "COALESCE((SELECT name FROM vaults WHERE id = NEW.vault), NEW.owner)",
+        "UPDATE OF hash, scopes, vaults, owners, networks, per_minute, expires_at_ms, max_file, \
+         max_bytes, rotate_days, ends_unrotated ON api_keys",
+        "key_changed",
+        "NEW.name",
     )
-    .when("NEW.suspended_at_ms > OLD.suspended_at_ms"),
+    .when("NEW.revoked_at_ms = 0"),
+    rule("UPDATE OF revoked_at_ms ON api_keys", "key_revoked", "OLD.name"),
+    rule("UPDATE OF until_ms ON api_key_texts", "snapshot", "''"),
+    rule(
+        "UPDATE OF created_by, expires_at_ms, everything, networks, per_minute ON hooks",
+        "hook_changed",
+        "OLD.name",
+    ),
+    rule("DELETE ON hooks", "hook_deleted", "OLD.name"),
+    rule("UPDATE OF suspended_at_ms ON tenant_limits", "suspended", TENANT)
+        .when("NEW.suspended_at_ms > OLD.suspended_at_ms"),
+    rule(
+        "UPDATE OF operator_cap, tenant_cap, max_frost_per_day, warm_allowance ON tenant_limits",
+        "limits_changed",
+        TENANT,
+    )
+    .when(
+        "NEW.operator_cap <> OLD.operator_cap OR NEW.tenant_cap <> OLD.tenant_cap \
+         OR NEW.max_frost_per_day <> OLD.max_frost_per_day \
+         OR NEW.warm_allowance <> OLD.warm_allowance",
+    ),
+    rule("DELETE ON webhooks", "webhook_changed", "OLD.name"),
+    rule(
+        "UPDATE OF url, events, vaults, enabled, secret, created_by ON webhooks",
+        "webhook_changed",
+        "OLD.name",
+    )
+    .when(
+        "NEW.url <> OLD.url OR NEW.events <> OLD.events OR NEW.vaults <> OLD.vaults \
+         OR NEW.enabled < OLD.enabled OR NEW.secret <> OLD.secret \
+         OR NEW.created_by <> OLD.created_by",
+    ),
+    rule("DELETE ON alert_channels", "channel_changed", "OLD.name"),
+    // An edit sets all of these. Sealing the settings with a new key sets only `settings`.
+    rule(
+        "UPDATE OF kind, least, enabled, created_by ON alert_channels",
+        "channel_changed",
+        "OLD.name",
+    ),
+    rule("UPDATE OF settings ON alert_channels", "snapshot", "''"),
+    rule("UPDATE OF state ON imports", "import_stopped", "NEW.publisher").when(with_states!(
+        "NEW.state = {import.stopped} AND OLD.state <> NEW.state AND NEW.is_dry = 0"
+    )),
+    rule("INSERT ON cordons", "snapshot", "''").when(with_states!("NEW.cause = {cordon.manual}")),
+    rule("UPDATE OF cause ON cordons", "snapshot", "''")
+        .when(with_states!("NEW.cause = {cordon.manual}")),
+    rule("INSERT ON region_drains", "snapshot", "''"),
+    rule("UPDATE ON region_drains", "snapshot", "''"),
 ];
 
 /// Creates the triggers that are missing, and drops those of other versions. Returns whether changes were being captured before.

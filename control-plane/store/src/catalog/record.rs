@@ -90,7 +90,7 @@ pub struct VersionRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub kind: NoticeKind,
-    /// The name of the site, domain, API key, hook, vault or tenant.
+    /// The name of the site, domain, API key, hook, webhook, alert channel, publisher, vault or tenant.
     pub subject: String,
     pub at_ms: u64,
 }
@@ -101,6 +101,8 @@ pub enum NoticeKind {
     Deployed,
     /// A deploy with `Basic-Auth` rules went live.
     DeployedPasswords,
+    /// The subject is the deploy's ID. Recovery repeats the deletion, or reports the site's name if the deploy is live there.
+    DeployDeleted,
     DomainAdded,
     DomainRemoved,
     KeyCreated,
@@ -108,7 +110,15 @@ pub enum NoticeKind {
     KeyChanged,
     KeyRevoked,
     HookDeleted,
+    HookChanged,
     Suspended,
+    /// A traffic cap, a budget or a keep-warm allowance was changed.
+    LimitsChanged,
+    /// A webhook was deleted, disabled or edited, or its secret was rotated.
+    WebhookChanged,
+    /// An alert channel was deleted or edited.
+    ChannelChanged,
+    ImportStopped,
 }
 
 impl Record {

@@ -34,9 +34,9 @@ macro_rules! table_rows {
             }
         )*
 
-        /// Each table and its number of columns.
+        /// Each table and the columns of its row.
         #[cfg(test)]
-        pub(super) const TABLES: &[(&str, usize)] = &[$(($table, [$(stringify!($column)),*].len())),*];
+        pub(super) const TABLES: &[(&str, &[&str])] = &[$(($table, &[$(stringify!($column)),*])),*];
     };
 }
 

@@ -16,6 +16,15 @@ use crate::{Commit, Store, StoreError, Tx, jobs::FencingToken, now_ms, number, s
 
 const CORRUPT_CHANGE: StoreError = StoreError::Damaged { what: "catalog change" };
 
+/// SQL for the kinds of changes that do not bring the next snapshot forward.
+macro_rules! routine_kinds {
+    () => {
+        "('file', 'vault', 'deleted_vault', 'pin', 'finished_job')"
+    };
+}
+#[cfg(test)]
+pub(super) use routine_kinds;
+
 /// The place of a segment in the chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SegmentId {
@@ -48,14 +57,15 @@ impl Store {
     /// Claims the recorded changes for a new segment, and requests a snapshot if one of them needs it.
     pub async fn start_segment(&self, fence: FencingToken) -> Result<SegmentId, StoreError> {
         self.transaction(fence, |mut tx| async {
-            let (started, saved, epoch): (i64, i64, i64) = sqlx::query_as(
+            let (started, saved, epoch): (i64, i64, i64) = sqlx::query_as(concat!(
                 "UPDATE backup_state SET started_segment = CASE WHEN started_segment < $1 THEN \
                  $1 ELSE started_segment + 1 END, \
                  snapshot_requested_ms = CASE WHEN EXISTS (SELECT 1 FROM catalog_changes \
-                 WHERE claimed = 0 AND kind NOT IN ('file', 'vault', 'deleted_vault', 'pin', \
-                 'finished_job')) THEN $1 ELSE snapshot_requested_ms END \
+                 WHERE claimed = 0 AND kind NOT IN ",
+                routine_kinds!(),
+                ") THEN $1 ELSE snapshot_requested_ms END \
                  RETURNING started_segment, saved_segment, (SELECT epoch FROM head)",
-            )
+            ))
             .bind(sql(now_ms()))
             .fetch_one(&mut *tx)
             .await?;

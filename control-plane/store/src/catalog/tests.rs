@@ -1,5 +1,7 @@
 //! A database that applies another's segments ends up with the same files.
 
+mod marks;
+mod schema;
 mod sites;
 
 use std::time::Duration;
@@ -30,6 +32,7 @@ on_both!(
     a_change_during_a_segment_is_also_in_the_next_one,
     blocks_are_restored_and_revocations_are_reported,
     a_vault_comes_with_its_files_and_follows_later_changes,
+    restrictions_request_a_snapshot_and_are_reported,
 );
 
 async fn capture(store: &Store) -> FencingToken {
@@ -83,7 +86,7 @@ async fn rows_have_every_column_of_their_table() {
     let (_fresh, store) = Backend::Sqlite.store().await;
     for (table, fields) in TABLES {
         let list = sqlx::query("SELECT name FROM pragma_table_info($1)").bind(*table);
-        assert_eq!(list.fetch_all(&store.readers).await.unwrap().len(), *fields, "{table}");
+        assert_eq!(list.fetch_all(&store.readers).await.unwrap().len(), fields.len(), "{table}");
     }
 }
 
@@ -259,4 +262,60 @@ async fn a_vault_comes_with_its_files_and_follows_later_changes(on: Backend) {
         texts(&copy, "SELECT id FROM bulk_jobs UNION SELECT id FROM invitations").await.is_empty()
     );
     assert_eq!(texts(&copy, "SELECT name FROM reserved_names").await, ["photos"]);
+}
+
+async fn restrictions_request_a_snapshot_and_are_reported(on: Backend) {
+    use NoticeKind::{
+        ChannelChanged, DomainRemoved, HookChanged, ImportStopped, KeyChanged, LimitsChanged,
+        WebhookChanged,
+    };
+
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let scopes = wcdn_proto::Scopes::ALL;
+    source.add_key("x", &ApiKey::generate(), scopes, &author("test")).await.unwrap();
+    for insert in [
+        "INSERT INTO tenant_limits (vault, owner) VALUES ('', 'x')",
+        "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, \
+         created_at_ms, created_by) VALUES ('id', 'x', '', '', '', 1, 1, 1, '')",
+        "INSERT INTO alert_channels (name, kind, settings, least, enabled, failing_since_ms, \
+         problem) VALUES ('x', 0, CAST('' AS BLOB), 1, 1, 0, '')",
+        "INSERT INTO hooks (id, name, token_hash, everything, force, created_at_ms, created_by, \
+         used_at_ms) VALUES ('id', 'x', CAST('' AS BLOB), 1, 0, 1, '', 0)",
+        "INSERT INTO imports (id, publisher, prefix, is_dry, state, problem, begun_at_ms, \
+         ended_at_ms, key, begun_by) VALUES ('id', 'x', '', 0, 1, '', 1, 0, '', '')",
+        "INSERT INTO verified_hosts (host, vault, certificate_id, certificate, sealed_key, \
+         challenge_token, key_authorization) VALUES ('x', 'old', '', '', \
+         CAST('' AS BLOB), '', '')",
+    ] {
+        source.run(insert).await;
+    }
+    let fence = capture(&source).await;
+    for (change, expected) in [
+        ("UPDATE tenant_limits SET max_frost_per_day = 1", Some(LimitsChanged)),
+        ("UPDATE tenant_limits SET operator_cap = 1", Some(LimitsChanged)),
+        ("UPDATE tenant_limits SET operator_cap = 1, cap_percent = 80", None),
+        ("UPDATE webhooks SET name = name, failures = 1", None),
+        ("UPDATE webhooks SET secret = secret + 1", Some(WebhookChanged)),
+        ("UPDATE webhooks SET enabled = 0", Some(WebhookChanged)),
+        ("DELETE FROM webhooks", Some(WebhookChanged)),
+        ("UPDATE alert_channels SET problem = 'down'", None),
+        ("UPDATE alert_channels SET enabled = 0", Some(ChannelChanged)),
+        ("DELETE FROM alert_channels", Some(ChannelChanged)),
+        ("UPDATE hooks SET used_at_ms = 1", None),
+        ("UPDATE hooks SET everything = 0", Some(HookChanged)),
+        ("UPDATE api_keys SET expires_at_ms = 1", Some(KeyChanged)),
+        ("UPDATE imports SET state = 2", None),
+        ("UPDATE imports SET state = 5", Some(ImportStopped)),
+        ("UPDATE verified_hosts SET vault = 'old'", None),
+        ("UPDATE verified_hosts SET vault = 'new'", Some(DomainRemoved)),
+    ] {
+        source.run("UPDATE backup_state SET snapshot_requested_ms = 0").await;
+        source.run(change).await;
+        let applied = apply(&copy, segment(&source, fence).await).await;
+        let notices = Vec::from_iter(expected.map(|kind| (kind, "x".to_owned())));
+        assert_eq!(Vec::from_iter(applied.unrestored), notices, "{change}");
+        let requested_ms = source.backup_state().await.unwrap().snapshot_requested_ms;
+        assert_eq!(requested_ms > 0, expected.is_some(), "{change}");
+    }
 }

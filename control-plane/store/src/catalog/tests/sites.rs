@@ -4,7 +4,9 @@ use wcdn_proto::pb::admin::v1::SiteProtection;
 
 use super::{apply, capture, segment, texts};
 use crate::{
-    Store, now_ms,
+    Store,
+    catalog::record::NoticeKind,
+    now_ms,
     sites::model::{Deploy, NewDeploy, Site, SiteChange},
     testing::{Backend, StoreExt as _, author, on_both},
     vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
@@ -14,6 +16,7 @@ on_both!(
     a_new_site_is_recreated_with_its_password_and_encryption,
     a_recreated_site_replaces_the_deleted_one_and_inherits_its_suspension,
     a_restore_gives_sites_new_manifests_and_later_dates,
+    a_deleted_deploy_stays_deleted_or_is_reported_if_it_is_live,
 );
 
 /// Creates the site "www". Vault records are applied in the order of `id_time`.
@@ -132,4 +135,27 @@ async fn a_restore_gives_sites_new_manifests_and_later_dates(on: Backend) {
         assert!(after.last_modified_s >= started_s.max(before.last_modified_s + 1));
         before = after;
     }
+}
+
+async fn a_deleted_deploy_stays_deleted_or_is_reported_if_it_is_live(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let site = add_site(&store, 1).await;
+    let mut deploys = Vec::new();
+    for _ in 0..3 {
+        deploys.push(add_deploy(&store).await.id);
+    }
+    let fence = capture(&store).await;
+    for id in &deploys[..2] {
+        store.remove_deploy(&site, id, &author("test")).await.unwrap().unwrap();
+    }
+    let records = segment(&store, fence).await;
+    assert!(store.backup_state().await.unwrap().snapshot_requested_ms > 0);
+
+    // The state of an earlier snapshot, in which the second deploy is live.
+    store.run("UPDATE deploys SET remove_at_ms = 0").await;
+    store.run("UPDATE sites SET live = (SELECT id FROM deploys WHERE number = 2)").await;
+    let applied = apply(&store, records).await;
+    assert_eq!(Vec::from_iter(applied.unrestored), [(NoticeKind::DeployDeleted, "www".to_owned())]);
+    let retained = "SELECT id FROM deploys WHERE remove_at_ms = 0 ORDER BY number";
+    assert_eq!(texts(&store, retained).await, deploys[1..]);
 }
