@@ -1,4 +1,5 @@
-//! Which objects S3 treats as absent although their file exists: those whose current version has expired.
+//! Which objects S3 treats as absent although their file exists: those whose current version has expired, or was lost before it
+//! reached Walrus. A failed upload whose bytes are still in the spool is present.
 //!
 //! Sync tools then upload such an object again. The rule has two forms, which must agree: [`is_absent`] for lookups and write conditions,
 //! and [`ObjectFilter::sql`] for listings.
@@ -7,25 +8,31 @@ use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::model::{Object, ObjectFilter};
-use crate::{Store, StoreError, db::states::with_states, vaults::model::VaultId};
+use crate::{Store, StoreError, db::states::with_states, sql, vaults::model::VaultId};
+
+/// Number of failed uploads that [`may_have_absent_objects`] reads at most. They have no index by vault.
+const MAX_FAILED_ROWS: usize = 100;
 
 /// Returns whether an object whose current version is in this state is absent.
-pub(super) fn is_absent(state: VersionState) -> bool {
-    state == VersionState::Expired
+pub(super) fn is_absent(state: VersionState, is_in_spool: bool) -> bool {
+    state == VersionState::Expired || (state == VersionState::Failed && !is_in_spool)
 }
 
 impl Object {
     /// Returns whether listings, HEAD and write conditions treat the object as missing.
     pub fn is_absent(&self) -> bool {
-        self.content.as_ref().is_some_and(|content| is_absent(content.version.stored.state))
+        self.content
+            .as_ref()
+            .is_some_and(|content| is_absent(content.version.stored.state, content.spool.is_some()))
     }
 }
 
-/// Compares the state of the current version of the file `f`. A scalar subquery keeps PostgreSQL on the index that orders the files.
-macro_rules! current_state {
+/// Compares a value that is 1 if the file `f` is absent, and otherwise 0. A scalar subquery keeps PostgreSQL on the index that orders the files.
+macro_rules! absence {
     ($comparison:literal) => {
         with_states!(concat!(
-            " AND (SELECT c.state FROM versions s CROSS JOIN blobs c \
+            " AND (SELECT CASE WHEN c.state = {blob.expired} OR (c.state = {blob.failed} \
+             AND c.spool = '' AND c.retained = '') THEN 1 ELSE 0 END FROM versions s CROSS JOIN blobs c \
              WHERE s.file = f.id AND s.number = f.current AND c.id = s.blob) ",
             $comparison
         ))
@@ -37,13 +44,13 @@ impl ObjectFilter {
     pub(super) fn sql(self) -> &'static str {
         match self {
             Self::All => "",
-            Self::Present => current_state!("<> {blob.expired}"),
-            Self::Absent => current_state!("= {blob.expired}"),
+            Self::Present => absence!("= 0"),
+            Self::Absent => absence!("= 1"),
         }
     }
 }
 
-/// Returns false if no object of the vault is absent, which takes one index lookup. Older rows have no vault, and may belong to any.
+/// Returns false if no object of the vault is absent, which takes two short index scans. Older rows have no vault, and may belong to any.
 pub(super) async fn may_have_absent_objects(
     connection: &mut AnyConnection,
     vault: &VaultId,
@@ -51,7 +58,16 @@ pub(super) async fn may_have_absent_objects(
     let select = sqlx::query(with_states!(
         "SELECT vault FROM blobs WHERE state = {blob.expired} AND vault IN ('', $1) ORDER BY vault LIMIT 1"
     ));
-    Ok(select.bind(vault.as_str()).fetch_optional(connection).await?.is_some())
+    if select.bind(vault.as_str()).fetch_optional(&mut *connection).await?.is_some() {
+        return Ok(true);
+    }
+    let select = sqlx::query_scalar(with_states!(
+        "SELECT vault FROM blobs WHERE state = {blob.failed} ORDER BY received_at_ms LIMIT $1"
+    ));
+    let vaults: Vec<String> =
+        select.bind(sql(MAX_FAILED_ROWS as u64)).fetch_all(connection).await?;
+    Ok(vaults.len() == MAX_FAILED_ROWS
+        || vaults.iter().any(|id| id.is_empty() || id == vault.as_str()))
 }
 
 impl Store {

@@ -48,6 +48,7 @@ from_row! {
         state: i64,
         received_at_ms: i64,
         in_sent_quilt: i64,
+        in_spool: i64,
         digest: Vec<u8>,
         tags: String,
         metadata: String,
@@ -88,6 +89,7 @@ pub(super) struct StoredVersion {
     pub(super) received_at_ms: u64,
     /// Whether the bytes are in a pending quilt that may have been paid for. Without them, a retry would pay for another quilt.
     pub(super) is_in_sent_quilt: bool,
+    is_in_spool: bool,
     etag: String,
     created_by: String,
 }
@@ -95,7 +97,7 @@ pub(super) struct StoredVersion {
 impl LiveFile {
     /// Returns whether S3 treats the file as missing.
     pub(super) fn is_absent(&self) -> bool {
-        is_absent(self.current.state)
+        is_absent(self.current.state, self.current.is_in_spool)
     }
 
     pub(super) fn validators(&self) -> Validators<'_> {
@@ -146,7 +148,9 @@ const SELECT_VERSIONS: &str = with_states!(concat!(
      r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, r.key_id, \
      COALESCE(r.plain_size, b.length) AS length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
-    " AS in_sent_quilt, b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
+    " AS in_sent_quilt, \
+     CAST(CASE WHEN b.spool = '' AND b.retained = '' THEN 0 ELSE 1 END AS BIGINT) AS in_spool, \
+     b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
      CASE WHEN r.number = f.current THEN f.metadata ELSE '' END AS metadata, \
      CASE WHEN r.number = f.current THEN r.s3_details ELSE '' END AS s3_details \
      FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
@@ -219,6 +223,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
             received_at_ms: number(row.received_at_ms),
             is_in_sent_quilt: row.in_sent_quilt != 0,
+            is_in_spool: row.in_spool != 0,
             etag: etag_of_version(row.etag, &row.blob),
             created_by: row.created_by,
         };

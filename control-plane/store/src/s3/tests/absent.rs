@@ -6,7 +6,11 @@ use crate::{
     testing::{Backend, StoreExt as _, on_both},
 };
 
-on_both!(listings_omit_expired_objects_and_their_prefixes, an_expired_object_is_stored_again);
+on_both!(
+    listings_omit_expired_objects_and_their_prefixes,
+    an_expired_object_is_stored_again,
+    a_failed_object_is_absent_once_its_bytes_are_lost
+);
 
 impl Bucket {
     /// Certifies the pending objects at a cost, and marks them as expired.
@@ -52,4 +56,24 @@ async fn an_expired_object_is_stored_again(on: Backend) {
     assert_eq!(stored.state, VersionState::Received);
     assert_eq!((stored.cost_frost, stored.estimated_cost_frost), (0, 0));
     assert!(bucket.store.has_objects(&bucket.vault).await.unwrap());
+}
+
+async fn a_failed_object_is_absent_once_its_bytes_are_lost(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    let is_listed = async || bucket.store.has_objects(&bucket.vault).await.unwrap();
+    bucket.put("a", 1).await;
+    bucket.store.run("UPDATE blobs SET state = 4, retained = spool, spool = ''").await;
+    assert!(is_listed().await);
+    assert!(!bucket.find("a").await.unwrap().is_absent());
+    let refused = bucket.put_if("a", 1, if_none_match("*")).await.unwrap_err();
+    assert_eq!(refused, ObjectRefused::PreconditionFailed);
+
+    bucket.store.run("UPDATE blobs SET retained = ''").await;
+    assert!(!is_listed().await);
+    assert!(bucket.find("a").await.unwrap().is_absent());
+
+    let written = bucket.put_if("a", 1, if_none_match("*")).await.unwrap();
+    assert!(written.needs_spool);
+    assert_eq!(written.object.content.unwrap().version.stored.state, VersionState::Received);
+    assert!(is_listed().await);
 }
