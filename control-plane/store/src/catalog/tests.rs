@@ -191,6 +191,11 @@ async fn access_is_restricted_but_never_widened(on: Backend) {
         assert_eq!(texts(&copy, kept).await, [expected]);
     }
 
+    copy.run("UPDATE vaults SET allowed_referrers = 'x.a.test\nb.test\nc.test'").await;
+    source.run("UPDATE vaults SET revision = 7, allowed_referrers = '*.a.test\nb.test'").await;
+    apply(&copy, segment(&source, fence).await).await;
+    assert_eq!(texts(&copy, kept).await, ["b.test\nx.a.test"]);
+
     source.remove_vault(&vault, &author("test")).await.unwrap().unwrap();
     let successor = add_vault(&source, "photos").await;
     assert_eq!(apply(&copy, segment(&source, fence).await).await.vaults, 1);

@@ -96,18 +96,21 @@ fn keep_delivery_rules(recorded: &mut VaultRow, existing: &VaultRow) -> bool {
     shows_versions || adds_referrers
 }
 
-/// Returns the recorded referrers that the existing list also allows. Both lists have one host per line.
+/// Returns the referrers that both lists allow. Each list has one host per line.
 fn restrict_referrers(recorded: &str, existing: &str) -> String {
     if existing.is_empty() {
         return recorded.to_owned();
     }
-    let is_allowed = |host: &&str| {
-        existing.lines().any(|pattern| match pattern.strip_prefix('*') {
+    let allows = |list: &str, host: &str| {
+        list.lines().any(|pattern| match pattern.strip_prefix('*') {
             Some(suffix) => host.ends_with(suffix),
-            None => *host == pattern,
+            None => host == pattern,
         })
     };
-    let kept: Vec<&str> = recorded.lines().filter(is_allowed).collect();
+    let mut kept: Vec<&str> = recorded.lines().filter(|host| allows(existing, host)).collect();
+    // A recorded wildcard that is too wide still allows the existing hosts that it matches.
+    let covered = kept.join("\n");
+    kept.extend(existing.lines().filter(|host| allows(recorded, host) && !allows(&covered, host)));
     // An empty list would allow every host.
     if kept.is_empty() { existing.to_owned() } else { kept.join("\n") }
 }
