@@ -23,9 +23,9 @@ use wcdn_store::{
 
 use crate::{
     catalog,
-    destination::{self, Access},
+    destination::{self, ChecksumDemand},
     keys::{MASTER_KEY, read_configured},
-    repository::{CATALOG, Repository},
+    repository::{CATALOG, Repository, SnapshotId},
     retention::{Retention, remove_partial_files},
     snapshot,
 };
@@ -51,6 +51,7 @@ struct BackupJob {
     keys: Vec<KeyFingerprint>,
     /// Signals the end of each catalog round, which may have requested a snapshot.
     round_ended: Notify,
+    checksums: ChecksumDemand,
 }
 
 /// The result of a catalog round.
@@ -88,6 +89,7 @@ pub async fn add_jobs(
         store: store.clone(),
         keys,
         round_ended: Notify::new(),
+        checksums: ChecksumDemand::default(),
     });
     let interval = config.backup.catalog_interval.duration();
     let track_keys = Job::new("track-backup-keys", Arc::clone(&job), |it| it.track_keys().boxed());
@@ -124,6 +126,7 @@ pub async fn write_last_segment(config: &Config, store: &Store) {
         store: store.clone(),
         keys: Vec::new(),
         round_ended: Notify::new(),
+        checksums: ChecksumDemand::default(),
     };
     let problem = match timeout(LAST_SEGMENT_TIMEOUT, Box::pin(job.run_last_round())).await {
         Ok(Ok(())) => return,
@@ -188,6 +191,10 @@ impl BackupJob {
     }
 
     async fn run_catalog_round(&self, fence: FencingToken) -> Result<Round> {
+        self.checksums.retry(|| Box::pin(self.try_catalog_round(fence))).await
+    }
+
+    async fn try_catalog_round(&self, fence: FencingToken) -> Result<Round> {
         let store = &self.store;
         // Read first, because `enable_backups` starts no capture for a recovery file that appears after it.
         let had_recovery_file = self.state().await?.recipient.is_some();
@@ -246,13 +253,7 @@ impl BackupJob {
         }
         let repository = self.connect().await?;
         if is_due {
-            let id = snapshot::save(
-                &self.config.store.path,
-                &self.destination,
-                &repository,
-                &parse_recipient(recipient)?,
-            )
-            .await?;
+            let id = self.checksums.retry(|| Box::pin(self.save_snapshot(recipient))).await?;
             store.record_snapshot(fence, id.at_ms, id.epoch).await?;
             tracing::info!(
                 lineage = repository.lineage,
@@ -263,6 +264,12 @@ impl BackupJob {
         *pruned_at_ms = now_ms();
         self.prune(&repository).await.context("cannot delete old backups")?;
         Ok(store.record_snapshot_problem(fence, "").await?)
+    }
+
+    async fn save_snapshot(&self, recipient: &str) -> Result<SnapshotId> {
+        let repository = self.connect().await?;
+        let recipient = parse_recipient(recipient)?;
+        snapshot::save(&self.config.store.path, &self.destination, &repository, &recipient).await
     }
 
     async fn is_snapshot_due(&self, state: &BackupState) -> Result<bool> {
@@ -297,7 +304,8 @@ impl BackupJob {
     async fn connect(&self) -> Result<Repository> {
         let credentials = self.config.backup.credentials_file.as_deref();
         Ok(Repository {
-            objects: destination::connect(&self.destination, credentials, Access::Write).await?,
+            objects: destination::connect(&self.destination, credentials, self.checksums.access())
+                .await?,
             lineage: self.store.in_time(self.store.lineage_id()).await?,
         })
     }
