@@ -7,7 +7,10 @@
 //! LINEAGE/spool/ENTRY-RECIPIENT.gz.age
 //! ```
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use age::x25519::Recipient;
 use anyhow::{Context as _, Result};
@@ -109,7 +112,7 @@ impl Repository {
                 epoch,
             }));
         }
-        listing.snapshots.sort();
+        sort_snapshots(&mut listing.snapshots);
         listing.segments.sort();
         Ok(listing)
     }
@@ -140,7 +143,52 @@ pub(crate) fn spool_name(entry: &str, recipient: &Recipient) -> String {
     format!("{entry}-{}.gz.age", base32::encode(&hash.as_bytes()[..5]))
 }
 
+/// Sorts snapshots, oldest first.
+///
+/// Within an epoch, the segment number decides, because it never decreases and the clock may have been wrong. A restore rewinds
+/// that number, so snapshots of different epochs are compared by time.
+fn sort_snapshots(snapshots: &mut [SnapshotId]) {
+    snapshots.sort_by_key(|id| (id.segment, id.at_ms));
+    // No snapshot was taken later than the next one of its epoch.
+    let mut next_ms_by_epoch = BTreeMap::new();
+    let mut corrected_ms = BTreeMap::new();
+    for &id in snapshots.iter().rev() {
+        let at_ms = next_ms_by_epoch.entry(id.epoch).or_insert(id.at_ms);
+        *at_ms = id.at_ms.min(*at_ms);
+        corrected_ms.insert(id, *at_ms);
+    }
+    // The sort is stable, so equal times stay in segment order.
+    snapshots.sort_by_key(|id| corrected_ms[id]);
+}
+
 fn parse_name(name: &str, suffix: &str) -> Option<[u64; 3]> {
     let numbers = name.strip_suffix(suffix)?.split('-').map(|number| number.parse().ok());
     numbers.collect::<Option<Vec<u64>>>()?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::{PutPayload, memory::InMemory};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn snapshots_are_listed_in_the_order_in_which_they_were_taken() {
+        for (case, taken) in [
+            ("clock ahead", [(20, 10, 1), (900, 890, 1), (40, 891, 1)]),
+            ("clock behind", [(20, 10, 1), (40, 30, 1), (5, 31, 1)]),
+            ("no new segment", [(20, 10, 1), (30, 10, 1), (40, 10, 1)]),
+            ("restore of an earlier state", [(20, 10, 1), (40, 30, 1), (50, 10, 2)]),
+            ("restore after a clock ahead", [(900, 890, 1), (40, 891, 1), (50, 891, 2)]),
+        ] {
+            let repository =
+                Repository { objects: Arc::new(InMemory::new()), lineage: "lineage".to_owned() };
+            let taken = taken.map(|(at_ms, segment, epoch)| SnapshotId { at_ms, segment, epoch });
+            for id in taken {
+                let path = repository.manifest_path(id);
+                repository.objects.put(&path, PutPayload::new()).await.unwrap();
+            }
+            assert_eq!(repository.list().await.unwrap().snapshots, taken, "{case}");
+        }
+    }
 }

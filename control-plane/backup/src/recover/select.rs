@@ -65,7 +65,7 @@ pub(super) async fn lineage(
 pub(super) fn until(mut listing: Listing, until_ms: u64) -> Result<Listing> {
     let is_included = |at_ms: u64| at_ms / 1_000 <= until_ms / 1_000;
     let oldest_ms =
-        listing.snapshots.first().map(|id| id.at_ms).or(listing.times_ms().min()).unwrap_or(0);
+        listing.snapshots.iter().map(|id| id.at_ms).min().or(listing.times_ms().min()).unwrap_or(0);
     ensure!(
         is_included(oldest_ms),
         "--at is {}, but the oldest backup is from {}",
