@@ -25,14 +25,14 @@ use crate::{
     transfer::{Unreadable, download, upload},
 };
 
-/// Stores the recorded changes as the segment `id`.
+/// Stores the recorded changes as the segment `id`, and returns the size of its object.
 pub(crate) async fn save(
     config: &Config,
     store: &Store,
     id: SegmentId,
     repository: &Repository,
     recipient: &Recipient,
-) -> Result<()> {
+) -> Result<u64> {
     // A local copy keeps the read transaction short, however slow the destination is.
     let mut file = tokio::fs::File::from_std(temporary_file(config)?);
     let mut reader = store.in_time(store.read_segment()).await?;

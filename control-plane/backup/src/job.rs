@@ -1,5 +1,7 @@
 //! The background job that writes backups. No request waits for it, so a failing destination blocks nothing.
 
+mod verify;
+
 use std::{sync::Arc, time::Duration};
 
 use age::x25519::Recipient;
@@ -21,6 +23,7 @@ use wcdn_store::{
     now_ms,
 };
 
+use self::verify::Findings;
 use crate::{
     catalog,
     destination::{self, ChecksumDemand},
@@ -52,6 +55,7 @@ struct BackupJob {
     /// Signals the end of each catalog round, which may have requested a snapshot.
     round_ended: Notify,
     checksums: ChecksumDemand,
+    findings: Findings,
 }
 
 /// The result of a catalog round.
@@ -90,6 +94,7 @@ pub async fn add_jobs(
         keys,
         round_ended: Notify::new(),
         checksums: ChecksumDemand::default(),
+        findings: Findings::default(),
     });
     let interval = config.backup.catalog_interval.duration();
     let track_keys = Job::new("track-backup-keys", Arc::clone(&job), |it| it.track_keys().boxed());
@@ -99,6 +104,7 @@ pub async fn add_jobs(
             it.write_catalog(fence).boxed()
         });
         leased.add(catalog.every(interval).retry(Backoff::new(interval, interval)));
+        leased.add(verify::job(Arc::clone(&job), fence));
         let snapshots =
             Job::new("back-up-database", (Arc::clone(&job), 0), move |(job, pruned)| {
                 job.write_snapshot(fence, pruned).boxed()
@@ -127,6 +133,7 @@ pub async fn write_last_segment(config: &Config, store: &Store) {
         keys: Vec::new(),
         round_ended: Notify::new(),
         checksums: ChecksumDemand::default(),
+        findings: Findings::default(),
     };
     let problem = match timeout(LAST_SEGMENT_TIMEOUT, Box::pin(job.run_last_round())).await {
         Ok(Ok(())) => return,
@@ -218,8 +225,9 @@ impl BackupJob {
                     .put(&repository.path(CATALOG, "probe"), PutPayload::new())
                     .await?;
             }
-            catalog::save(&self.config, store, id, &repository, &parse_recipient(recipient)?)
-                .await?;
+            let recipient = parse_recipient(recipient)?;
+            let bytes = catalog::save(&self.config, store, id, &repository, &recipient).await?;
+            self.findings.record_segment(id, bytes);
             store.finish_segment(fence, id).await?;
         }
         store.record_catalog_result(fence, Ok(started_ms)).await?;
@@ -277,7 +285,8 @@ impl BackupJob {
             self.store.in_time(self.store.head()).await?.epoch != state.snapshot_epoch;
         let is_requested =
             state.snapshot_at_ms <= state.snapshot_requested_ms.max(state.enabled_at_ms);
-        Ok(is_restored || is_requested || self.is_interval_over(state.snapshot_at_ms))
+        let is_damaged = self.findings.needs_snapshot(state);
+        Ok(is_restored || is_requested || is_damaged || self.is_interval_over(state.snapshot_at_ms))
     }
 
     fn is_interval_over(&self, since_ms: u64) -> bool {

@@ -45,6 +45,8 @@ pub(crate) struct SnapshotId {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     pub(crate) files: u64,
+    /// The size of the database's object. Earlier versions did not record it.
+    pub(crate) bytes: Option<u64>,
     /// The names of its objects in the spool folder.
     pub(crate) spool: BTreeSet<String>,
 }
@@ -95,26 +97,40 @@ impl Repository {
     }
 
     pub(crate) async fn list(&self) -> Result<Listing> {
-        let mut listing = Listing::default();
-        for name in self.names(SNAPSHOTS).await? {
-            let numbers = parse_name(&name, MANIFEST_SUFFIX);
-            listing.snapshots.extend(numbers.map(|[at_ms, segment, epoch]| SnapshotId {
-                at_ms,
-                segment,
-                epoch,
-            }));
+        let snapshots = self.snapshots().await?;
+        let names = self.names(CATALOG).await?;
+        let mut segments = Vec::from_iter(names.iter().filter_map(|name| parse_segment(name)));
+        segments.sort();
+        Ok(Listing { snapshots, segments })
+    }
+
+    /// Lists the snapshots that have a manifest, oldest first.
+    pub(crate) async fn snapshots(&self) -> Result<Vec<SnapshotId>> {
+        let names = self.names(SNAPSHOTS).await?;
+        let numbers = names.iter().filter_map(|name| parse_name(name, MANIFEST_SUFFIX));
+        let mut snapshots = Vec::from_iter(numbers.map(|[at_ms, segment, epoch]| SnapshotId {
+            at_ms,
+            segment,
+            epoch,
+        }));
+        sort_snapshots(&mut snapshots);
+        Ok(snapshots)
+    }
+
+    /// Lists the segments from number `first` on, with their sizes in bytes. A bucket does not return the earlier ones.
+    pub(crate) async fn segment_sizes(&self, first: u64) -> Result<BTreeMap<SegmentId, u64>> {
+        let prefix = Path::from_iter([self.lineage.as_str(), CATALOG]);
+        // Unix times in milliseconds have the same number of digits, so they sort as text.
+        let offset = self.path(CATALOG, &first.to_string());
+        let mut objects = self.objects.list_with_offset(Some(&prefix), &offset);
+        let mut sizes = BTreeMap::new();
+        while let Some(object) =
+            objects.try_next().await.with_context(|| format!("cannot list {prefix}"))?
+        {
+            let id = object.location.filename().and_then(parse_segment);
+            sizes.extend(id.map(|id| (id, object.size)));
         }
-        for name in self.names(CATALOG).await? {
-            let numbers = parse_name(&name, SEGMENT_SUFFIX);
-            listing.segments.extend(numbers.map(|[number, previous, epoch]| SegmentId {
-                number,
-                previous,
-                epoch,
-            }));
-        }
-        sort_snapshots(&mut listing.snapshots);
-        listing.segments.sort();
-        Ok(listing)
+        Ok(sizes)
     }
 
     pub(crate) async fn manifest(&self, id: SnapshotId) -> Result<Manifest> {
@@ -159,6 +175,11 @@ fn sort_snapshots(snapshots: &mut [SnapshotId]) {
     }
     // The sort is stable, so equal times stay in segment order.
     snapshots.sort_by_key(|id| corrected_ms[id]);
+}
+
+fn parse_segment(name: &str) -> Option<SegmentId> {
+    let [number, previous, epoch] = parse_name(name, SEGMENT_SUFFIX)?;
+    Some(SegmentId { number, previous, epoch })
 }
 
 fn parse_name(name: &str, suffix: &str) -> Option<[u64; 3]> {

@@ -50,16 +50,17 @@ pub(crate) async fn save(
         recipient,
         Compression::fast(),
     ));
-    match destination {
+    let bytes = match destination {
         BackupDestination::Directory(root) => {
             // The directory may share the database's disk. The client writes to this name, and syncs only at the end.
             let partial = root.join(format!("{path}#1"));
-            with_incremental_sync(&partial, sending).await??;
+            with_incremental_sync(&partial, sending).await??
         }
         BackupDestination::S3(_) => sending.await?,
-    }
+    };
     let spool = save_spool(&snapshot, &stored, repository, recipient).await?;
-    let manifest = serde_json::to_vec(&Manifest { files: snapshot.files, spool })?;
+    let manifest =
+        serde_json::to_vec(&Manifest { files: snapshot.files, bytes: Some(bytes), spool })?;
     repository.objects.put(&repository.manifest_path(id), manifest.into()).await?;
     at_low_priority(move || snapshot.delete_gradually()).await?;
     Ok(id)

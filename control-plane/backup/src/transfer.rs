@@ -62,13 +62,15 @@ pub(crate) async fn at_low_priority<T: Send + 'static>(
 }
 
 /// Encrypts and stores a file, and reads the object back to verify it. The object appears only when it is complete.
+///
+/// Returns its size in bytes.
 pub(crate) async fn upload(
     objects: &Arc<dyn ObjectStore>,
     path: &Path,
     file: File,
     recipient: &Recipient,
     compression: Compression,
-) -> Result<()> {
+) -> Result<u64> {
     let (sender, mut receiver) = mpsc::channel(QUEUED_CHUNKS);
     let recipient = recipient.clone();
     let encrypting = async move {
@@ -77,13 +79,15 @@ pub(crate) async fn upload(
     let mut writer = BufWriter::with_capacity(Arc::clone(objects), path.clone(), PART_BYTES)
         .with_max_concurrency(2);
     let sending = async {
+        let mut bytes = 0;
         while let Some(chunk) = receiver.recv().await {
+            bytes += chunk.len() as u64;
             writer.put(chunk).await?;
         }
-        anyhow::Ok(())
+        anyhow::Ok(bytes)
     };
-    let digest = match tokio::try_join!(encrypting, sending) {
-        Ok((digest, ())) => digest,
+    let (digest, bytes) = match tokio::try_join!(encrypting, sending) {
+        Ok(sent) => sent,
         Err(error) => {
             // The first error is the one to report.
             drop(writer.abort().await);
@@ -98,7 +102,7 @@ pub(crate) async fn upload(
         objects.delete(path).await?;
     }
     ensure!(stored == digest, "the destination returned other bytes for {path} than it was sent");
-    Ok(())
+    Ok(bytes)
 }
 
 /// Decrypts an object into a file. The outer error may be temporary.

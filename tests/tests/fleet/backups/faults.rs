@@ -10,7 +10,7 @@ use tokio::{
 use wcdn_store::now_ms;
 use wcdn_tests::backups::{DRILL, Deployment, RECOVER, content_of};
 
-use super::{assert_mentions, contains, file_names, read_keys, start};
+use super::{assert_mentions, contains, file_names, objects, read_keys, snapshots, start};
 
 /// Recognizes the path of a file that a step creates.
 type Step = fn(&str) -> bool;
@@ -48,6 +48,23 @@ async fn wait_for_step(deployment: &Deployment, before: &BTreeSet<PathBuf>, step
     timeout(Duration::from_secs(60), watch).await.expect("the step begins");
 }
 
+/// Truncates the newest snapshot, and then deletes the segments after its replacement.
+async fn assert_lost_objects_are_replaced(deployment: &Deployment) {
+    let first_ms = deployment.wait_for_snapshot(0).await;
+    fs::write(snapshots(deployment).last().unwrap(), "truncated").unwrap();
+    let second_ms = deployment.wait_for_snapshot(first_ms).await;
+
+    deployment.api().has_vault(json!({"name": "later"})).await;
+    deployment.wait_until_backed_up().await;
+    for segment in objects(deployment, "/catalog/") {
+        fs::remove_file(segment).unwrap();
+    }
+    deployment.wait_for_snapshot(second_ms).await;
+    deployment.wait_for("backups are healthy", |state| state.snapshot_problem.is_empty()).await;
+    let log = fs::read_to_string(deployment.path("control-plane.log")).unwrap();
+    assert_mentions(&log, &["the stored backup is incomplete"]);
+}
+
 #[tokio::test]
 async fn uploads_continue_while_the_destination_fails_and_the_catalog_catches_up() {
     let mut deployment = start(|topology| topology.regions = 0).await;
@@ -68,6 +85,7 @@ async fn uploads_continue_while_the_destination_fails_and_the_catalog_catches_up
     fs::rename(unmounted, mounted).unwrap();
     deployment.wait_until_backed_up().await;
     deployment.wait_for("the problem is cleared", |state| state.catalog_problem.is_empty()).await;
+    assert_lost_objects_are_replaced(&deployment).await;
     deployment.destroy().await;
     let report = deployment.run(DRILL, 0).await;
     assert!(report.contains("files 2 ") && !report.contains("lost"), "{report}");
@@ -136,10 +154,10 @@ async fn killing_a_recovery_loses_neither_the_backup_nor_the_database_that_it_re
     deployment.enable_backups().await;
     deployment.store(saved[1]).await;
     deployment.wait_until_backed_up().await;
-    let objects = deployment.files_in("backups");
+    let saved_objects = deployment.files_in("backups");
     deployment.upload("pending/unsaved.txt").await;
     deployment.kill().await;
-    for segment in deployment.files_in("backups").difference(&objects) {
+    for segment in deployment.files_in("backups").difference(&saved_objects) {
         fs::remove_file(segment).unwrap();
     }
     let keys = read_keys(&deployment);
