@@ -19,7 +19,7 @@ use crate::{
         Nodes,
         tracker::{NodeStatus, State, Unsaved},
     },
-    jobs::{Job, Jobs},
+    jobs::{Job, Jobs, record_item},
     metrics::Metrics,
     records::Records,
 };
@@ -129,12 +129,12 @@ impl BackgroundTasks {
     }
 
     /// Saves when keys were last used. A failed write is not retried: the key's next use records it again.
-    async fn save_key_usage(&self) -> Result<(), StoreError> {
+    async fn save_key_usage(&self) {
         let key_usage = self.access.keyring.uses.take();
-        if key_usage.is_empty() {
-            return Ok(());
+        if !key_usage.is_empty() {
+            // As an item, a failure outlasts the passes that have nothing to save.
+            record_item("latest batch", self.records.store.note_uses(&key_usage).await);
         }
-        self.records.store.note_uses(&key_usage).await
     }
 
     /// Loads the nodes that registered with other control planes.

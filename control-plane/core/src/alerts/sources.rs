@@ -115,7 +115,10 @@ impl MetricSources {
     async fn read_job_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
         let jobs = self.jobs.status().await?;
         let failing = jobs.iter().filter(|job| job.is_failing_persistently());
-        let problems = failing.filter_map(|job| Some((job.name.clone(), job.describe_failure()?)));
+        // The summary omits the error, because reading alerts needs a weaker scope.
+        let problems = failing.map(|job| {
+            (job.name.clone(), format!("job {} is failing on {}", job.name, job.control_plane))
+        });
         readings.set_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
         Ok(())
     }

@@ -6,10 +6,7 @@ use std::{fmt, net::SocketAddr, sync::Arc, time::Duration};
 use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
-use tokio::{
-    net::UdpSocket,
-    time::Instant,
-};
+use tokio::{net::UdpSocket, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_config::Config;
 use wcdn_gossip::{

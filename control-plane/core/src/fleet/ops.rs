@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     analytics::LiveTrafficStats,
-    auth::Caller,
+    auth::{Caller, Operation},
     committee::CommitteeTracker,
     doctor::Doctor,
     jobs::{JobStatus, Jobs},
@@ -198,12 +198,15 @@ pub async fn status(
     committees: &CommitteeTracker,
     doctor: &Doctor,
     jobs: &Jobs,
-    _: &Caller,
+    caller: &Caller,
     _: admin::GetStatusRequest,
 ) -> Result<admin::GetStatusResponse, Refusal> {
     let pruned = records.store.pruned().await?;
     let backups = doctor.backups.read(&records.store).await?;
-    let jobs = jobs.status().await?;
+    let mut jobs = jobs.status().await?;
+    if caller.for_operation(Operation::Diagnose).is_err() {
+        jobs.iter_mut().for_each(JobStatus::hide_errors);
+    }
     let known = nodes.tracker.lock().nodes(Instant::now());
     let live = known.iter().filter(|node| node.state == State::Live).count();
     let checks = nodes.verification.sum();

@@ -21,7 +21,7 @@ impl Clock {
         self.skipped.send_modify(|skipped| *skipped += time);
     }
 
-    pub(super) fn now(&self) -> Instant {
+    pub(crate) fn now(&self) -> Instant {
         Instant::now() + *self.skipped.borrow()
     }
 

@@ -81,7 +81,7 @@ impl Drop for Retries {
 
 /// Records the result of one item, so that the pass can continue with the others. Returns the value of a success.
 ///
-/// The job is failing until that item succeeds, or has not failed for 15 minutes.
+/// The job is failing until that item succeeds, or seems gone because it has not failed for at least 15 minutes.
 pub fn record_item<T>(item: impl Display, result: Result<T, impl Into<JobError>>) -> Option<T> {
     match result {
         Ok(value) => {

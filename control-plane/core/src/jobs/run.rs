@@ -131,8 +131,10 @@ impl JobLoop {
             // A pass that never waits must not keep other tasks from running.
             yield_now().await;
         }
-        if let Some(last_pass) = self.work.last_pass() {
-            self.status.finish_pass(&last_pass.await);
+        if let Some(last_pass) = self.work.last_pass()
+            && let Err(error) = last_pass.await
+        {
+            tracing::error!(job = self.status.name(), error, "a background job failed at shutdown");
         }
     }
 

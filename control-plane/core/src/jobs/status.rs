@@ -17,8 +17,13 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{Clock, Next, clock::millis, job::PassResult, metrics::FailureCounters};
 
-/// Time without a new failure after which an item no longer counts as failing. It may have been deleted.
-const ITEM_PROBLEM_TTL_MS: u64 = 15 * 60_000;
+/// Bounds of the time without a new failure after which an item no longer counts. It may have been deleted.
+const MIN_ITEM_TTL_MS: u64 = 15 * 60_000;
+const MAX_ITEM_TTL_MS: u64 = 2 * 3_600_000;
+
+/// Time that an item's failures must span to be persistent. Unlike a pass, an item may never be retried, so a short outage
+/// would otherwise fire an alert after it has ended.
+const PERSISTENT_ITEM_MS: u64 = 5 * 60_000;
 
 /// Maximum number of problems that are tracked for one job. Further ones are only counted and logged.
 const MAX_PROBLEMS: usize = 1_000;
@@ -102,7 +107,8 @@ struct Problem {
     error: String,
     first_at_ms: u64,
     last_at_ms: u64,
-    is_repeated: bool,
+    /// The time between the last two failures; `None` after the first.
+    gap_ms: Option<u64>,
 }
 
 impl JobStatus {
@@ -110,10 +116,13 @@ impl JobStatus {
         self.failure.as_ref().is_some_and(|failure| failure.is_persistent)
     }
 
-    /// Describes a failing job in one sentence.
-    pub fn describe_failure(&self) -> Option<String> {
-        let error = &self.failure.as_ref()?.error;
-        Some(format!("job {} is failing on {}: {error}", self.name, self.control_plane))
+    /// Removes the text of errors, which can name tenants' domains, vaults and blocked content.
+    pub fn hide_errors(&mut self) {
+        let failure = self.failure.as_mut().map(|failure| &mut failure.error);
+        let last_error = self.last_error.as_mut().map(|(error, _)| error);
+        for error in failure.into_iter().chain(last_error) {
+            "the error is visible only with the scope nodes:admin".clone_into(error);
+        }
     }
 
     pub fn to_wire(&self) -> admin::JobStatus {
@@ -173,6 +182,10 @@ impl StatusBoard {
 impl StatusHandle {
     pub(super) fn clock(&self) -> &Clock {
         &self.board.clock
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.name
     }
 
     pub(super) fn remove_on_drop(&self) -> RemoveOnDrop {
@@ -264,7 +277,7 @@ impl Record {
             error: error.to_owned(),
             first_at_ms: earlier.as_ref().map_or(now_ms, |earlier| earlier.first_at_ms),
             last_at_ms: now_ms,
-            is_repeated: earlier.is_some(),
+            gap_ms: earlier.map(|earlier| now_ms.abs_diff(earlier.last_at_ms)),
         };
         if self.problems.len() < MAX_PROBLEMS {
             self.problems.insert(cause, problem);
@@ -273,17 +286,23 @@ impl Record {
 
     fn forget_old_items(&mut self, now_ms: u64) {
         self.problems.retain(|cause, problem| {
-            !matches!(cause, Cause::Item(_))
-                || now_ms.abs_diff(problem.last_at_ms) < ITEM_PROBLEM_TTL_MS
+            // The TTL outgrows an item's own exponential backoff.
+            let ttl_ms = (3 * problem.gap_ms.unwrap_or(0)).clamp(MIN_ITEM_TTL_MS, MAX_ITEM_TTL_MS);
+            !matches!(cause, Cause::Item(_)) || now_ms.abs_diff(problem.last_at_ms) < ttl_ms
         });
     }
 
     /// Returns the most serious current failure. An error says more than the stuck pass that it may have caused.
     fn failure(&self, now_ms: u64) -> Option<JobFailure> {
-        let errors = self.problems.values().map(|problem| JobFailure {
+        let errors = self.problems.iter().map(|(cause, problem)| JobFailure {
             error: problem.error.clone(),
             duration_ms: now_ms.saturating_sub(problem.first_at_ms),
-            is_persistent: problem.is_repeated,
+            is_persistent: match cause {
+                Cause::Item(_) => {
+                    problem.last_at_ms.abs_diff(problem.first_at_ms) >= PERSISTENT_ITEM_MS
+                }
+                Cause::Pass(_) | Cause::Operation(_) => problem.gap_ms.is_some(),
+            },
         });
         let worst = errors.max_by_key(|failure| (failure.is_persistent, failure.duration_ms));
         match worst {

@@ -107,7 +107,10 @@ async fn failures_back_off_and_show_until_a_pass_succeeds() {
     runner.jobs.add(job.retry(wcdn_proto::Backoff::new(10 * MINUTE, HOUR)));
     script.finish(Err("disk\nfull")).await;
     let status = runner.status("a");
-    assert_eq!(status.describe_failure().unwrap(), "job a is failing on first: disk full");
+    assert_eq!(status.failure.as_ref().unwrap().error, "disk full");
+    let mut hidden = status.clone();
+    hidden.hide_errors();
+    assert!(hidden.failure.is_some() && !format!("{hidden:?}").contains("disk"));
     assert!(!status.is_failing_persistently() && status.last_success_at_ms.is_none());
 
     runner.skip(10 * MINUTE).await;
@@ -179,6 +182,19 @@ async fn a_failing_item_shows_until_it_succeeds_or_is_gone() {
 }
 
 #[tokio::test]
+async fn an_item_is_persistent_after_five_minutes_and_through_a_long_backoff() {
+    let runner = Runner::start().await;
+    let status = runner.jobs.board.register("a");
+    for (minutes, is_persistent) in
+        [(0, false), (1, false), (2, false), (10, true), (20, true), (30, true)]
+    {
+        runner.skip(minutes * MINUTE).await;
+        current::scope(status.clone(), async { record_item("file", Err::<(), _>("torn")) }).await;
+        assert_eq!(runner.status("a").is_failing_persistently(), is_persistent, "{minutes}");
+    }
+}
+
+#[tokio::test]
 async fn retries_inside_a_pass_show_as_a_failure() {
     let runner = Runner::start().await;
     let state = (runner.jobs.store.clone(), std::sync::atomic::AtomicU8::new(0));
@@ -203,14 +219,18 @@ async fn retries_inside_a_pass_show_as_a_failure() {
 async fn a_shutdown_waits_only_for_jobs_with_a_last_pass() {
     let runner = Runner::start().await;
     let (job, mut script) = scripted("a");
-    runner.jobs.add(job.every(HOUR).at_shutdown(|_| async { Err::<(), _>("last") }.boxed()));
+    let (last_pass, mut last_passes) = mpsc::unbounded_channel();
+    runner.jobs.add(job.every(HOUR).at_shutdown(move |_| {
+        last_pass.send(()).unwrap();
+        async {}.boxed()
+    }));
     runner.jobs.add(Job::new("dropped", (), |()| pending::<()>().boxed()));
     settle().await;
     runner.jobs.shutdown.cancel();
     settle().await;
     assert_eq!(runner.jobs.tasks.len(), 1);
     script.finish(Ok(Next::Idle)).await;
-    assert_eq!(runner.status("a").failure.unwrap().error, "last");
+    assert!(last_passes.try_recv().is_ok());
     assert!(runner.jobs.tasks.is_empty());
 }
 
@@ -248,7 +268,6 @@ async fn a_control_plane_sees_the_failing_job_of_another() {
     first.add(job);
     script.finish(Err("broken")).await;
     first.save_report(&first.local_status()).await.unwrap();
-    let failures =
-        Vec::from_iter(second.status().await.unwrap().iter().map(JobStatus::describe_failure));
-    assert_eq!(failures, [Some("job a is failing on first: broken".to_owned())]);
+    let [job] = &second.status().await.unwrap()[..] else { panic!("one job") };
+    assert_eq!((&*job.control_plane, &*job.failure.as_ref().unwrap().error), ("first", "broken"));
 }

@@ -34,7 +34,7 @@ use wcdn_store::{
 };
 
 use super::{Log, LogError};
-use crate::jobs::{Job, Jobs, Next, record_item, report_backlog};
+use crate::jobs::{Clock, Job, Jobs, Next, record_item, report_backlog};
 
 /// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
 const JOB_LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(3);
@@ -70,18 +70,19 @@ struct BulkWorker {
     /// Whether to claim jobs whose lease has not expired.
     claims_all: bool,
     claim_at: Instant,
+    clock: Clock,
 }
 
 impl BulkWorker {
     /// Runs one step of the next job.
     async fn step(&mut self) -> Next {
-        if self.claim_at <= Instant::now() {
+        if self.claim_at <= self.clock.now() {
             self.renew_and_claim().await;
         }
         let Self { log, store, .. } = &*self;
         report_backlog(log.queue.runs.lock().len() as u64);
         let Some(mut run) = log.queue.next() else {
-            return Next::After(self.claim_at.saturating_duration_since(Instant::now()));
+            return Next::After(self.claim_at.saturating_duration_since(self.clock.now()));
         };
         let continues = match log.paced(log.run_job_step(store, &mut run)).await {
             Err(LogError::Refused(LogRequestRefused::Superseded)) => Ok(false),
@@ -103,7 +104,7 @@ impl BulkWorker {
             log.queue.add(job);
         }
         self.claims_all = false;
-        self.claim_at = Instant::now() + JOB_LEASE_RENEWAL_INTERVAL;
+        self.claim_at = self.clock.now() + JOB_LEASE_RENEWAL_INTERVAL;
     }
 }
 
@@ -163,7 +164,8 @@ impl Log {
             store: store.clone(),
             // No other process uses a SQLite file, so its leases are left over from before the restart.
             claims_all: !store.is_shared(),
-            claim_at: Instant::now(),
+            claim_at: jobs.clock().now(),
+            clock: jobs.clock().clone(),
         };
         let job = Job::new("run-bulk-operations", worker, |worker| worker.step().boxed());
         jobs.add(job.woken_by(|worker| worker.log.queue.wake.notified().boxed()));

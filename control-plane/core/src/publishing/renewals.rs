@@ -29,7 +29,7 @@ use self::{
 use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::{
     fleet::tracker::State,
-    jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _},
+    jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _, record_item},
     renewal::Outlook,
 };
 
@@ -38,6 +38,8 @@ const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Delay after the first round in which a renewal failed. It doubles up to [`INTERVAL`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_secs(60);
+
+const ROUND_FAILED: &str = "some files could not be renewed; `wcdn doctor` shows the cause";
 
 /// The conditions whose change lets a failed renewal succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,14 +97,15 @@ impl Renewer {
         };
         leader.shared.metrics.renewal.record_round(started_ms);
         leader.finished_rounds.fetch_add(1, Relaxed);
-        if now_ms().abs_diff(started_ms) >= MAX_ROUND_MS {
+        let result = if has_failed { Err(ROUND_FAILED) } else { Ok(Next::Idle) };
+        let is_unfinished = now_ms().abs_diff(started_ms) >= MAX_ROUND_MS;
+        // An unfinished round continues without a backoff, so it cannot return its failure.
+        record_item("long round", if is_unfinished { result } else { Ok(Next::Idle) });
+        if is_unfinished {
             self.unfinished_since_ms = Some(pass_started_ms);
             return Ok(Next::More);
         }
-        if has_failed {
-            return Err("some files could not be renewed; `wcdn doctor` shows the cause".into());
-        }
-        Ok(Next::Idle)
+        Ok(result?)
     }
 
     fn have_conditions_improved(&mut self) -> bool {

@@ -9,7 +9,6 @@ use wcdn_walrus::Encoding;
 
 use super::*;
 use crate::{
-    jobs::Jobs,
     lifecycle::Lifecycle,
     master_key::MasterKey,
     testing::{Backend, TestStore, on_both},
