@@ -304,9 +304,13 @@ pub(crate) enum Command {
     /// Without a subcommand, lists the most recent entries that match all of the filters.
     #[command(after_long_help = examples(&["wcdn audit list --from 24h --action key."]) + help::AUDIT)]
     Audit(Box<AuditArgs>),
-    /// Show the control plane's version and the number of live edges
-    #[command(after_long_help = examples(&["wcdn status"]) + help::STATUS)]
-    Status,
+    /// Show the control plane's version, live edges, backups and failing background jobs
+    #[command(after_long_help = examples(&["wcdn status", "wcdn status --jobs"]) + help::STATUS)]
+    Status {
+        /// List every background job, with its last success, backlog and last error
+        #[arg(long)]
+        jobs: bool,
+    },
     /// Diagnose problems in the network
     ///
     /// Checks edges and their versions, public URLs, clock skew and certificate expiry. Tests the Walrus publishers and

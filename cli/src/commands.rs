@@ -115,7 +115,7 @@ async fn dispatch(
             Box::pin(owners::run(&mut connect().await?, output, command)).await
         }
         Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
-        Command::Status => status::show(&mut connect().await?, output).await,
+        Command::Status { jobs } => status::show(&mut connect().await?, output, jobs).await,
         Command::Doctor(args) => doctor::run(&mut connect().await?, output, args).await,
         Command::Completions { shell } => completions(output, shell),
     }

@@ -297,9 +297,10 @@ JSON output:
 pub(super) const STATUS: &str = "\
 JSON output:
   {endpoint, version, head, floorSeq, nodesLive, committee: {epoch, nodes, leftOut, ageMs, problem}, checksByProof, checksById, \
-  backups: {state, summary, catalogAt, snapshotAt}}
+  backups: {state, summary, catalogAt, snapshotAt}, \
+  jobs: [{name, controlPlane, problem, failingForMs, lastSuccessAt, lastError, lastErrorAt, backlogMs, backlogItems}]}
 
-  `backups.state` is off, pending, ok or failing.
+  `backups.state` is off, pending, ok or failing. A job is failing if its `problem` is not empty.
 
   `head` is the position of the latest event in the event log, as LOG_EPOCH:SEQ (log generation and sequence number). \
   `committee.epoch` is the current Walrus epoch, or 0 if unknown. Walrus epochs are unrelated to the event log's LOG_EPOCH.

@@ -1,6 +1,8 @@
 //! The control plane itself.
 
-use std::time::Duration;
+mod jobs;
+
+use std::time::{Duration, SystemTime};
 
 use serde::Serialize;
 use wcdn_json::fleet as json;
@@ -28,9 +30,14 @@ struct Document<'a> {
     checks_by_proof: u64,
     checks_by_id: u64,
     backups: Option<json::BackupStatus>,
+    jobs: Vec<json::JobStatus>,
 }
 
-pub(super) async fn show(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+pub(super) async fn show(
+    client: &mut Client,
+    output: &Output,
+    lists_jobs: bool,
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.get_status(request).await;
     let status = client.call("status", GetStatusRequest {}, rpc).await?;
     let head = wcdn_json::position(status.head);
@@ -45,7 +52,12 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Command
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
             backups: status.backups.clone().map(Into::into),
+            jobs: status.jobs.iter().cloned().map(Into::into).collect(),
         })?;
+        return Ok(CommandOutcome::Done);
+    }
+    if lists_jobs && !status.jobs.is_empty() {
+        output.table(&jobs::table(&status.jobs, SystemTime::now()))?;
         return Ok(CommandOutcome::Done);
     }
     let mut table =
@@ -63,6 +75,12 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Command
     output.table(&table)?;
     if let Some(backups) = &status.backups {
         output.remark(&format!("Backups: {}", backups.summary))?;
+    }
+    if lists_jobs {
+        output.remark("This control plane is too old to list its background jobs.")?;
+    }
+    for line in jobs::summary(&status.jobs) {
+        output.remark(&line)?;
     }
     for line in status.committee.iter().flat_map(known).chain(proved(&status)) {
         output.remark(&line)?;

@@ -221,6 +221,7 @@ async fn status_is_that_of_the_control_plane() {
     let expected = format!(
         "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE EDGES\n{url}  0.1.0    1:42          7           3\n\
          Backups: catalog 5 s old\n\
+         Job renew-files has been failing on first for 5 min: the disk is full\n\
          Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped\n\
          75 % of 4 blob verifications used hashes from storage nodes\n",
         "CONTROL PLANE",
@@ -236,8 +237,18 @@ async fn status_is_that_of_the_control_plane() {
         "endpoint": url, "version": "0.1.0", "head": "1:42", "floorSeq": 7, "nodesLive": 3,
         "committee": committee, "checksByProof": 3, "checksById": 1,
         "backups": {"state": "ok", "summary": "catalog 5 s old", "catalogAt": "1970-01-01T00:00:01.000Z", "snapshotAt": null},
+        "jobs": [{
+            "name": "renew-files", "controlPlane": "first", "problem": "the disk is full",
+            "failingForMs": 300_000, "lastSuccessAt": null, "lastError": "", "lastErrorAt": null,
+            "backlogMs": 0, "backlogItems": 2,
+        }],
     });
     assert_eq!(shell.run("status --json").await.json(), document);
+    assert_eq!(
+        shell.run("status --jobs").await.done(),
+        "JOB          CONTROL PLANE  STATE    LAST SUCCESS  BACKLOG  LAST ERROR\n\
+         renew-files  first          failing  -             2 items  the disk is full\n"
+    );
     // Without a scheme, as most servers write their addresses.
     let bare = url.trim_start_matches("http://");
     let named = shell.run(&format!("status --json --endpoint {bare}")).await.json();

@@ -78,6 +78,34 @@ pub struct Status {
     /// Status of automatic backups. Omitted if the control plane is too old to report it.
     #[serde(skip_serializing_if = "Option::is_none")]
     backups: Option<BackupStatus>,
+    /// Background jobs of all control planes, sorted by name.
+    jobs: Vec<JobStatus>,
+}
+
+/// Status of one background job on one control plane.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct JobStatus {
+    #[schema(example = "renew-files")]
+    name: String,
+    /// Name of the control plane that runs the job.
+    control_plane: String,
+    /// Reason why the job is failing now. Empty if it is not.
+    problem: String,
+    /// How long the job has had that problem, in milliseconds.
+    failing_for_ms: u64,
+    /// Time of the last success. Null if the job has had no work or no success since it started on this control plane.
+    #[schema(format = DateTime)]
+    last_success_at: Option<String>,
+    /// Most recent error, even if the job has recovered. Empty if there was none.
+    last_error: String,
+    /// Time of that error.
+    #[schema(format = DateTime)]
+    last_error_at: Option<String>,
+    /// How long the job has been working without catching up, in milliseconds.
+    backlog_ms: u64,
+    /// Number of items that wait for the job. Null if the job does not count them.
+    backlog_items: Option<u64>,
 }
 
 /// Status of automatic backups.
@@ -161,6 +189,23 @@ impl From<admin::GetStatusResponse> for Status {
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
             backups: status.backups.map(BackupStatus::from),
+            jobs: status.jobs.into_iter().map(JobStatus::from).collect(),
+        }
+    }
+}
+
+impl From<admin::JobStatus> for JobStatus {
+    fn from(job: admin::JobStatus) -> Self {
+        Self {
+            name: job.name,
+            control_plane: job.control_plane,
+            problem: job.problem,
+            failing_for_ms: job.failing_for_ms,
+            last_success_at: time(job.last_success_at_ms),
+            last_error: job.last_error,
+            last_error_at: time(job.last_error_at_ms),
+            backlog_ms: job.backlog_ms,
+            backlog_items: job.backlog_items,
         }
     }
 }

@@ -1107,6 +1107,27 @@ export type Invitation = {
   uses: number;
 };
 
+/** Status of one background job on one control plane. */
+export type JobStatus = {
+  /** Number of items that wait for the job. Null if the job does not count them. */
+  backlogItems?: number | null;
+  /** How long the job has been working without catching up, in milliseconds. */
+  backlogMs: number;
+  /** Name of the control plane that runs the job. */
+  controlPlane: string;
+  /** How long the job has had that problem, in milliseconds. */
+  failingForMs: number;
+  /** Most recent error, even if the job has recovered. Empty if there was none. */
+  lastError: string;
+  /** Time of that error. */
+  lastErrorAt?: string | null;
+  /** Time of the last success. Null if the job has had no work or no success since it started on this control plane. */
+  lastSuccessAt?: string | null;
+  name: string;
+  /** Reason why the job is failing now. Empty if it is not. */
+  problem: string;
+};
+
 /** The vault that the API key has joined. */
 export type Joined = {
   member: Member;
@@ -2565,6 +2586,8 @@ export type Status = {
   floorSeq: number;
   /** Latest position in the event log. */
   head?: string | null;
+  /** Background jobs of all control planes, sorted by name. */
+  jobs: JobStatus[];
   nodesLive: number;
   version: string;
 };

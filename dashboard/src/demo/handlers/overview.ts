@@ -24,6 +24,7 @@ export const handlers: MockHandlers = {
     nodesLive: 13,
     checksByProof: 1_204_811,
     checksById: 5_120,
+    jobs: [],
     backups: {
       state: "ok",
       summary: "catalog 12 s old; snapshot 24 min old",

@@ -1355,6 +1355,28 @@ class Invitation(TypedDict):
     """Number of API keys that can still accept the invitation."""
 
 
+class JobStatus(TypedDict):
+    """Status of one background job on one control plane."""
+
+    backlogItems: NotRequired[int | None]
+    """Number of items that wait for the job. Null if the job does not count them."""
+    backlogMs: int
+    """How long the job has been working without catching up, in milliseconds."""
+    controlPlane: str
+    """Name of the control plane that runs the job."""
+    failingForMs: int
+    """How long the job has had that problem, in milliseconds."""
+    lastError: str
+    """Most recent error, even if the job has recovered. Empty if there was none."""
+    lastErrorAt: NotRequired[str | None]
+    """Time of that error."""
+    lastSuccessAt: NotRequired[str | None]
+    """Time of the last success. Null if the job has had no work or no success since it started on this control plane."""
+    name: str
+    problem: str
+    """Reason why the job is failing now. Empty if it is not."""
+
+
 class Joined(TypedDict):
     """The vault that the API key has joined."""
 
@@ -2817,6 +2839,8 @@ class Status(TypedDict):
     """Sequence number of the oldest event that can still be read from the event log."""
     head: NotRequired[str | None]
     """Latest position in the event log."""
+    jobs: list[JobStatus]
+    """Background jobs of all control planes, sorted by name."""
     nodesLive: int
     version: str
 
