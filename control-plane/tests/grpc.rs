@@ -12,6 +12,8 @@ mod connections;
 mod edges;
 #[path = "grpc/hooks.rs"]
 mod hooks;
+#[path = "grpc/jobs.rs"]
+mod jobs;
 #[path = "grpc/keys.rs"]
 mod keys;
 #[path = "grpc/limits.rs"]

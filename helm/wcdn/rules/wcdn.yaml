@@ -81,6 +81,14 @@ groups:
           summary: "A control plane cannot reach its database, so it cannot accept purges or blocks"
           description: "{{ or $labels.pod $labels.instance }} cannot read its database. Its log shows the cause. Edges keep serving."
           runbook: docs/operations/postgres.md
+      - alert: WcdnJobFailing
+        expr: max by (name) (wcdn_control_job_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The background job {{ $labels.name }} is failing"
+          description: "Run `wcdn status --jobs` to see its error and its last success. WCDN retries automatically once you fix the cause."
+          runbook: docs/operations/troubleshooting.md#a-background-job-fails
       - alert: WcdnAuditRewritten
         expr: wcdn_control_audit_rewritten == 1
         labels: {severity: critical}

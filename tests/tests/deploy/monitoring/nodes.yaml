@@ -94,3 +94,14 @@ tests:
           - {labels: '{alertname="WcdnStoreGone"}', value: 1}
           - {labels: '{alertname="WcdnAuditRewritten"}', value: 1}
           - {labels: '{alertname="WcdnCertificateEnds"}', value: 1}
+
+  - name: one job keeps failing, and another recovers in time
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_control_job_failing{instance="a",name="renew-files"}', values: "1x10"}
+      - {series: 'wcdn_control_job_failing{instance="a",name="prune-alerts"}', values: "1x3 0x7"}
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="WcdnJobFailing",name="renew-files"}', value: 1}
