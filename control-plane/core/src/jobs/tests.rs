@@ -22,15 +22,15 @@ struct Runner {
 
 /// Controls a job whose passes return the outcomes that the test sends.
 struct Script {
-    outcomes: mpsc::UnboundedSender<Outcome>,
-    starts: mpsc::UnboundedReceiver<()>,
+    outcomes: mpsc::Sender<Outcome>,
+    starts: mpsc::Receiver<()>,
 }
 
 fn scripted(name: &'static str) -> (Job<impl Send + 'static>, Script) {
-    let (outcomes, next_outcome) = mpsc::unbounded_channel::<Outcome>();
-    let (started, starts) = mpsc::unbounded_channel();
+    let (outcomes, next_outcome) = mpsc::channel::<Outcome>(8);
+    let (started, starts) = mpsc::channel(8);
     let job = Job::new(name, (started, next_outcome), |(started, next_outcome)| {
-        started.send(()).unwrap();
+        started.try_send(()).unwrap();
         async { next_outcome.recv().await.unwrap_or(Ok(Next::Done)) }.boxed()
     });
     (job, Script { outcomes, starts })
@@ -52,7 +52,7 @@ impl Script {
     /// Asserts that a pass is running, and ends it.
     async fn finish(&mut self, outcome: Outcome) {
         assert!(self.has_started().await, "no pass has started");
-        self.outcomes.send(outcome).unwrap();
+        self.outcomes.try_send(outcome).unwrap();
         settle().await;
     }
 }
@@ -219,9 +219,9 @@ async fn retries_inside_a_pass_show_as_a_failure() {
 async fn a_shutdown_waits_only_for_jobs_with_a_last_pass() {
     let runner = Runner::start().await;
     let (job, mut script) = scripted("a");
-    let (last_pass, mut last_passes) = mpsc::unbounded_channel();
+    let (last_pass, mut last_passes) = mpsc::channel(8);
     runner.jobs.add(job.every(HOUR).at_shutdown(move |_| {
-        last_pass.send(()).unwrap();
+        last_pass.try_send(()).unwrap();
         async {}.boxed()
     }));
     runner.jobs.add(Job::new("dropped", (), |()| pending::<()>().boxed()));
@@ -237,13 +237,13 @@ async fn a_shutdown_waits_only_for_jobs_with_a_last_pass() {
 #[tokio::test]
 async fn leased_jobs_start_after_their_prerequisite() {
     let runner = Runner::start().await;
-    let (scripts, mut next_term) = mpsc::unbounded_channel();
+    let (scripts, mut next_term) = mpsc::channel(8);
     runner.jobs.add_singleton("lease", move |_, leased| {
         let (prerequisite, first) = scripted("prepare");
         let (job, second) = scripted("work");
         leased.add(job);
         leased.add_prerequisite(prerequisite);
-        scripts.send((first, second)).unwrap();
+        scripts.try_send((first, second)).unwrap();
     });
     let (mut prepare, mut work) = next_term.recv().await.unwrap();
     prepare.finish(Err("not yet")).await;
