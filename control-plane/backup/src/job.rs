@@ -275,6 +275,8 @@ impl BackupJob {
     }
 
     async fn save_snapshot(&self, recipient: &str) -> Result<SnapshotId> {
+        // A drill compares the recovery file with this record, which a new recovery file resets.
+        self.track_keys().await?;
         let repository = self.connect().await?;
         let recipient = parse_recipient(recipient)?;
         snapshot::save(&self.config.store.path, &self.destination, &repository, &recipient).await

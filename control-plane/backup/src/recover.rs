@@ -14,7 +14,7 @@ use futures_util::{StreamExt as _, stream};
 use wcdn_config::{BackupDestination, Config};
 use wcdn_store::{
     Location, Store,
-    backups::BackupState,
+    backups::{BackupState, KeyFingerprint},
     catalog::apply::CatalogApplier,
     db::backup::{Restoration, adopt_shared_spool},
 };
@@ -48,9 +48,15 @@ struct Recovery<'a> {
     repository: Repository,
     listing: Listing,
     report: Report,
+    /// The keys that were saved in a recovery file, but that neither this file nor this host has.
+    lost_keys: Vec<KeyFingerprint>,
 }
 
 /// Restores the database and the key files, or only checks that it could. Prints each phase to standard error.
+///
+/// # Errors
+/// Among others, if a key in the recovery file is damaged or missing. The database is then still restored, and the report is
+/// printed, because the operator may have no other copy of the file.
 #[wcdn_boxed::boxed]
 pub async fn run(config: &Config, request: &Request) -> Result<Report> {
     let location = Location::of(&config.store)?;
@@ -90,7 +96,8 @@ pub async fn run(config: &Config, request: &Request) -> Result<Report> {
         ..Report::default()
     };
 
-    let mut recovery = Recovery { config, request, repository, listing, report };
+    let mut recovery =
+        Recovery { config, request, repository, listing, report, lost_keys: Vec::new() };
     if !location.is_shared() {
         Box::pin(recovery.recover_sqlite(least_epoch)).await?;
     } else if request.is_dry_run {
@@ -101,6 +108,16 @@ pub async fn run(config: &Config, request: &Request) -> Result<Report> {
             store.close().await;
         }
         Box::pin(recovery.recover_postgres(&location, least_epoch)).await?;
+    }
+    if !request.is_dry_run && !recovery.lost_keys.is_empty() {
+        println!("{}", recovery.report);
+        let keys = recovery.lost_keys.iter().map(|key| format!("{} (ID {})", key.name, key.id));
+        bail!(
+            "the database was recovered, but these keys are damaged or missing in the recovery \
+             file: {}; before you start the control plane, run this again with an intact, \
+             current copy of the file, or put the key files in place",
+            Vec::from_iter(keys).join(", ")
+        );
     }
     Ok(recovery.report)
 }
@@ -366,10 +383,25 @@ impl Recovery<'_> {
 
     async fn plan_keys(&mut self, store: &Store) -> Result<KeyPlan> {
         let unsaved = store.keys_missing_from_recovery_file().await?;
+        let mut expected = self.find_mismatched_keys(store).await?;
+        expected.retain(|key| !unsaved.contains(key));
         let samples = &self.report.catalog.sample_keys;
-        let plan = KeyPlan::new(self.config, &self.request.recovery_file, unsaved, samples);
+        let needed = [unsaved.as_slice(), &expected].concat();
+        let plan = KeyPlan::new(self.config, &self.request.recovery_file, needed, samples);
+        expected.retain(|key| !plan.has(key));
+        self.lost_keys = expected;
         plan.check(&mut self.report);
         Ok(plan)
+    }
+
+    /// Returns the keys that the backup needs, and whose fingerprint matches no key in the recovery file.
+    async fn find_mismatched_keys(&self, store: &Store) -> Result<Vec<KeyFingerprint>> {
+        // The comparison writes to the database. Only SQLite has a scratch copy.
+        if store.is_shared() {
+            return Ok(Vec::new());
+        }
+        self.request.recovery_file.register(store).await?;
+        Ok(store.keys_missing_from_recovery_file().await?)
     }
 
     /// Moves the database to the current master key, and its future backups to this recovery file.

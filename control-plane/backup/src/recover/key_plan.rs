@@ -84,6 +84,11 @@ impl KeyPlan {
         }
     }
 
+    /// Returns whether the recovery file or a configured key file has this key.
+    pub(super) fn has(&self, fingerprint: &KeyFingerprint) -> bool {
+        self.keys.iter().any(|key| key.fingerprint() == *fingerprint)
+    }
+
     pub(super) fn master_key(&self) -> MasterKey {
         let keys = self.keys.iter().filter(|key| key.name == MASTER_KEY);
         MasterKey::for_recovery(keys.map(|key| key.key.clone()).collect())
@@ -93,7 +98,9 @@ impl KeyPlan {
     pub(super) fn check(&self, report: &mut Report) {
         for KeyFingerprint { name, id } in &self.unsaved {
             report.problems.push(format!(
-                "The recovery file lacks the {name} with ID {id}. Use a newer file, or update it with `recovery-file --from`."
+                "The recovery file lacks the {name} with ID {id}: the key is damaged or missing, \
+                 or the file is outdated. Use an intact or newer file, or update it with \
+                 `recovery-file --from`."
             ));
         }
         let master_key = self.master_key();

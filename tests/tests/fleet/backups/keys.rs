@@ -7,7 +7,7 @@ use tokio::process::Command;
 use wcdn_daemon::secret::Key;
 use wcdn_dev::redis::write_cluster_key;
 use wcdn_tests::{
-    backups::{DRILL, Deployment, content_of},
+    backups::{DRILL, Deployment, RECOVER, content_of},
     program::program,
 };
 
@@ -82,11 +82,27 @@ async fn an_updated_recovery_file_restores_files_from_both_sides_of_a_master_key
     deployment.run("recovery-file new.txt --from recovery.txt", 0).await;
     let keys = read_keys(&deployment);
     deployment.destroy().await;
+    assert_damaged_keys_are_named(&deployment, &keys).await;
     let report = deployment.run("recover --recovery-file new.txt", 0).await;
     assert!(report.contains("2 of 2 master keys") && !report.contains("Problems"), "{report}");
     assert_eq!(read_keys(&deployment), keys);
     deployment.start().await;
     deployment.assert_served(&["secret/old.txt", "secret/new.txt"]).await;
+}
+
+/// Overwrites `recovery.txt` with damaged copies of `new.txt`, and tries to recover with each.
+async fn assert_damaged_keys_are_named(deployment: &Deployment, keys: &[String; 3]) {
+    let [cluster_key, signing_key, _] = keys;
+    let intact = fs::read_to_string(deployment.path("new.txt")).unwrap();
+    for (name, damaged) in [
+        ("cluster.key", intact.replace(cluster_key, &"0".repeat(64))),
+        ("signing.key", intact.replace(&format!("# signing.key: {signing_key}\n"), "")),
+    ] {
+        fs::write(deployment.path("recovery.txt"), damaged).unwrap();
+        assert_mentions(&deployment.run(DRILL, 1).await, &[&format!("lacks the {name}")]);
+    }
+    let output = deployment.run(RECOVER, 1).await;
+    assert_mentions(&output, &["Recovered lineage", "in the recovery file: signing.key"]);
 }
 
 async fn init(home: &Path, dir: &str, flags: &[&str]) -> std::process::Output {
