@@ -41,12 +41,15 @@ async fn a_damaged_snapshot_falls_back_to_that_of_a_deploy_and_the_catalog_adds_
     deployment.wait_until_backed_up().await;
     let before_password = snapshots(&deployment);
     assert_ne!(before_password, before_deploy, "a deploy brings the snapshot forward");
-    // A snapshot may also have saved the deploy's file while it was pending.
-    assert!(read_objects(&deployment, "/spool/").contains(&spool[0]), "a spool entry is sent once");
+    // A snapshot may also have saved the deploy's only file while it was pending.
+    let deployed_spool = read_objects(&deployment, "/spool/");
+    assert!(deployed_spool.contains(&spool[0]) && deployed_spool.len() <= 2);
 
     let protection = json!({"protection": "all", "password": "open sesame"});
     deployment.call(Method::PATCH, "/sites/blog", protection).await;
     deployment.wait_until_backed_up().await;
+    assert_ne!(snapshots(&deployment), before_password);
+    assert_eq!(read_objects(&deployment, "/spool/"), deployed_spool, "a spool entry is sent once");
     deployment.destroy().await;
     for path in snapshots(&deployment).difference(&before_password) {
         let mut bytes = fs::read(path).unwrap();
