@@ -5,6 +5,7 @@
 //! `job-failing` alert without further code.
 
 mod clock;
+mod counters;
 mod current;
 mod items;
 mod job;

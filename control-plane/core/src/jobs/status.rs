@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use wcdn_daemon::with_causes;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{Clock, Next, clock::millis, job::PassResult, metrics::FailureCounters};
+use super::{Clock, Next, clock::millis, counters::FailureCounters, job::PassResult};
 
 /// Bounds of the time without a new failure after which an item no longer counts. It may have been deleted.
 const MIN_ITEM_TTL_MS: u64 = 15 * 60_000;
