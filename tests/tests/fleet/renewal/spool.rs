@@ -82,6 +82,13 @@ async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
     })
     .await;
     operator.run("files trash filler/a").await;
+    // An attempt that is still running would store the filler once the wallet has funds.
+    let metrics = format!("http://{}/metrics", fleet.cluster.control_plane().unwrap().admin);
+    let sample = format!("wcdn_storing_trashed_bytes {SPOOL_BYTES}\n");
+    eventually("the filler is suspended", async || {
+        String::from_utf8_lossy(&fleet.client.get(&metrics).await.body).contains(&sample)
+    })
+    .await;
     set_wallet(&fleet, None);
 
     skip_epochs(&fleet, TERM - 1);
