@@ -19,7 +19,10 @@ use wcdn_core::{
     s3,
     services::Services,
 };
-use wcdn_daemon::tls::{Certificates, Reloaded};
+use wcdn_daemon::{
+    tls::{Certificates, Reloaded},
+    with_causes,
+};
 use wcdn_proto::Backoff;
 use wcdn_store::{Store, StoreError};
 
@@ -102,7 +105,10 @@ fn add_index_build(store: &Store, jobs: &Jobs) {
 /// Loads a changed certificate. After a failure, the previous one stays in use.
 async fn reload(certificates: &Certificates) -> Result<(), JobError> {
     let certificates = certificates.clone();
-    if let Reloaded::Changed = spawn_blocking(move || certificates.reload()).await?? {
+    let reloaded = spawn_blocking(move || certificates.reload()).await?.map_err(|error| {
+        format!("cannot reload the certificate; keeping the previous one: {}", with_causes(&error))
+    })?;
+    if let Reloaded::Changed = reloaded {
         tracing::info!("certificate reloaded");
     }
     Ok(())

@@ -86,13 +86,7 @@ impl ControlPlane {
             stop_accepting.cancel();
             end_streams.cancel();
         });
-        let Records { log, audit, .. } = &self.services.records;
-        let head = log.head();
-        let detail = json!({
-            "version": env!("CARGO_PKG_VERSION"), "node": config.gossip.node.to_string(),
-            "position": format!("{}:{}", head.epoch, head.seq),
-        });
-        audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_START, "", detail));
+        let head = self.services.records.log.head();
         let Addresses { grpc, http, admin, s3, .. } = self.addresses;
         tracing::info!(
             %grpc, %http, %admin, s3 = s3.map(tracing::field::display), epoch = head.epoch, seq = head.seq,
@@ -100,6 +94,16 @@ impl ControlPlane {
             "control plane started"
         );
     }
+}
+
+/// Notes the start in the audit log. Call this before the jobs start, so that their first flush saves it.
+pub(super) fn note_start(config: &Config, records: &Records) {
+    let head = records.log.head();
+    let detail = json!({
+        "version": env!("CARGO_PKG_VERSION"), "node": config.gossip.node.to_string(),
+        "position": format!("{}:{}", head.epoch, head.seq),
+    });
+    records.audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_START, "", detail));
 }
 
 async fn serve_grpc(services: Arc<Services>, port: grpc::Port, stop_accepting: CancellationToken) {

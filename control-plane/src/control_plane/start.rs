@@ -62,7 +62,11 @@ use wcdn_daemon::{
 };
 use wcdn_store::{Location, Store, StoreError, keep_warm::model::WarmDefaults, log::Most};
 
-use super::{Addresses, ControlPlane, jobs, open_store::open_with_retry, serve::ClientListeners};
+use super::{
+    Addresses, ControlPlane, jobs,
+    open_store::open_with_retry,
+    serve::{ClientListeners, note_start},
+};
 use crate::listeners::Listeners;
 
 /// Failure to start a control plane.
@@ -332,6 +336,7 @@ async fn start_components(
         retention: config.analytics.clone(),
         storing: config.storing.clone(),
     };
+    note_start(&config, &services.records);
     let certificates = secrets.tls.as_ref().map(|tls| &tls.certificates);
     Box::pin(jobs::start(&config, &services, certificates, &mut registry)).await?;
     let plane = ControlPlane {

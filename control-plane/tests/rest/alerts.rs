@@ -180,6 +180,15 @@ async fn damaged_audit_head_fires_its_alert_while_other_rules_fail() {
     let options =
         SqliteConnectOptions::new().filename(&stage.config.store.path).busy_timeout(PATIENCE);
     let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+    // A head of 0 is damage only once the chain has an entry.
+    let mut pace = tokio::time::interval(std::time::Duration::from_millis(10));
+    let is_chained = async {
+        let entries = || sqlx::query_scalar::<_, i64>("SELECT COUNT(*) FROM audit");
+        while entries().fetch_one(&mut database).await.unwrap() == 0 {
+            pace.tick().await;
+        }
+    };
+    timeout(PATIENCE, is_chained).await.expect("the first entry is chained");
     // The query for the upload and budget rules reads `spent`.
     for damage in ["DROP TABLE spent", "UPDATE audit_head SET seq = 0"] {
         sqlx::query(damage).execute(&mut database).await.unwrap();
