@@ -79,10 +79,11 @@ impl AlertJob {
         let now_ms = times.now_ms;
         let rules = self.alerting.load_rules().await?;
         let rules: Vec<Rule> = rules.into_values().map(|(rule, _)| rule).collect();
-        let channels = store.in_time(store.list_alert_channels()).await?;
-        let silences = store.in_time(store.list_active_silences()).await?;
         let readings = self.sources.read_metrics(now_ms).await?;
         let entries = self.count_audit_matches(&rules, now_ms).await;
+        // Read after the metrics, so that a channel or silence that existed before a problem always applies to its alert.
+        let channels = store.in_time(store.list_alert_channels()).await?;
+        let silences = store.in_time(store.list_active_silences()).await?;
         let regions: BTreeSet<String> = readings
             .values(AlertMetric::Requests, GroupBy::Region)
             .map(|(region, _)| region.to_owned())
