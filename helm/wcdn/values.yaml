@@ -303,6 +303,7 @@ controlPlane:
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each control plane, so that edges in other regions can connect. To also
   # send purges to other regions over UDP, set `controlPlane.external.addresses` to one external `IP:PORT` per replica.
+  # `{replica}` in an annotation is replaced with the replica's number.
   external: {type: "", addresses: [], annotations: {}}
 
   # -- Overrides the chart-wide `logLevel`.

@@ -1,6 +1,7 @@
 {{/*
 A Service for each replica, by which other regions reach that one and no other. `ports` are those of its container; one by
 UDP is opened only where there are addresses, since it is of no use unless nodes can tell it to each other.
+`{replica}` in an annotation becomes the replica's number, which gives each Service its own DNS name.
 */}}
 {{- define "wcdn.external" -}}
 {{- $external := .values.external }}
@@ -19,7 +20,7 @@ metadata:
     {{- include "wcdn.labels" $ | nindent 4 }}
   {{- with $external.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- toYaml . | replace "{replica}" (toString $n) | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $external.type }}

@@ -93,12 +93,32 @@ fn edges_of_each_region_find_every_control_plane() {
 }
 
 #[test]
+fn each_control_plane_replica_has_its_own_name_that_other_regions_use() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = "--domain cdn.example.com --postgres postgres://db.example.com/wcdn --replicas 2";
+    let options = Vec::from_iter(options.split(' '));
+    assert_eq!(regions(&options, folder.path(), &["a", "b"]), "");
+    let home = Release::of(&folder.path().join("a.yaml"));
+    let other = programs(&Release::of(&folder.path().join("b.yaml")));
+    let edge = other.iter().find(|one| one.image == "wcdn-node").unwrap();
+    for replica in 0..2 {
+        let name = format!("control{replica}-a.cdn.example.com");
+        let service = home.find("Service", &format!("wcdn-control-plane-{replica}")).unwrap();
+        let hostnames = &service["metadata"]["annotations"]["external-dns.kubernetes.io/hostname"];
+        assert_eq!(*hostnames, format!("control-a.cdn.example.com,{name}"));
+        assert!(edge.config().contains(&format!("https://{name}:4501")), "{name}");
+    }
+}
+
+#[test]
 fn invalid_options_are_rejected_before_writing_anything() {
     let folder = tempfile::tempdir().unwrap();
     for (options, names, word) in [
         (&[][..], &["us-west"][..], "--domain is missing"),
         (&["--domain", "cdn.example.com"], &["us_west"], "invalid region us_west"),
         (&["--domain", "cdn.example.com", "--control-planes", "mars"], &["us-west"], "mars"),
+        (&["--domain", "a.example", "--replicas", "0"], &["a"], "invalid --replicas 0"),
+        (&["--domain", "a.example", "--replicas", "2"], &["a"], "--postgres is missing"),
         (
             &["--domain", "a.example", "--control-planes", "a,b"],
             &["a", "b"],
@@ -145,6 +165,7 @@ fn route_53_records_have_both_prefixes_and_an_owner_per_cluster() {
         }
         let settings = values(&output, &format!("{region}.external-dns"));
         assert!(settings.contains(&format!("\ntxtOwnerId: {region}.cdn.example.com\n")));
+        assert!(settings.contains(&format!("{{name: AWS_DEFAULT_REGION, value: {aws_region}}}")));
     }
 }
 
