@@ -12,9 +12,12 @@ use wcdn_tests::{
 
 use super::{named, programs, script};
 
-/// Returns the lines of the shell blocks in one section of the guide.
-fn commands(heading: &str) -> Vec<String> {
-    let guide = fs::read_to_string(file("../docs/production/single-server.md")).unwrap();
+const GUIDE: &str = "../docs/production/single-server.md";
+const BACKUP_GUIDE: &str = "../docs/operations/backup-single-server.md";
+
+/// Returns the lines of the shell blocks in one section of a guide.
+fn commands(page: &str, heading: &str) -> Vec<String> {
+    let guide = fs::read_to_string(file(page)).unwrap();
     let section = guide.split("\n## ").find(|text| text.lines().next() == Some(heading)).unwrap();
     let blocks = section.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
     blocks.flat_map(str::lines).map(str::to_owned).collect()
@@ -45,16 +48,16 @@ fn root_recovers_the_backups_of_the_service_on_an_empty_server() {
 #[test]
 #[ignore = "needs Linux namespaces"]
 fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
-    let install = commands("Install");
+    let install = commands(GUIDE, "Install");
     assert_eq!(install.len(), 10, "{install:#?}");
     for command in &install {
         let is_piped = command.contains('|') && !command.contains("install.wal.app");
         assert!(!is_piped && !command.contains(['&', ';', '$', '`']), "a chain: {command}");
     }
 
-    let output = run_on_server(
-        &[install, commands("Deploy from a laptop or CI"), commands("Back up")].concat(),
-    );
+    let deploy = commands(GUIDE, "Deploy from a laptop or CI");
+    let save = commands(BACKUP_GUIDE, "Save the wallets and the configuration");
+    let output = run_on_server(&[install, deploy, save].concat());
     let transcript = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}", told(output));
     for expected in [

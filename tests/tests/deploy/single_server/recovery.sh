@@ -33,11 +33,12 @@ control_plane recovery-file rotated.txt --from wcdn-recovery.txt
 grep -qf /etc/wcdn/previous-master.key rotated.txt || { echo "the recovery file lacks previous-master.key"; exit 1; }
 mv rotated.txt wcdn-recovery.txt
 cp /etc/wcdn/master.key original.key
+tar -C /etc/wcdn -cf config.tar control-plane.toml edge.toml publisher.env
 stop
 
 erase
 init "$destination"
-use_simulators
+tar -C /etc/wcdn -xf config.tar
 cmp /etc/wcdn/master.key original.key
 # In the second round, the state directory already belongs to the service, so systemd does not change any owner.
 for _ in empty used; do
