@@ -21,6 +21,7 @@ pub(crate) mod served;
 pub mod split_ids;
 mod stored_content;
 pub(crate) mod tags;
+pub(crate) mod version_numbers;
 
 use std::collections::BTreeMap;
 

@@ -17,7 +17,10 @@ use super::{
     rows::{BlockRow, PinRow},
 };
 use crate::{
-    Store, StoreError, Tx, db::states::with_states, files::model::WrappedKey, number, sql,
+    Store, StoreError, Tx,
+    db::states::with_states,
+    files::{model::WrappedKey, version_numbers},
+    number, sql,
 };
 
 /// An open transaction that applies records. Dropping it changes nothing.
@@ -29,6 +32,8 @@ pub struct CatalogApplier {
     vaults: BTreeMap<String, RestoredVault>,
     deleted_deploys: BTreeSet<String>,
     unrestored: BTreeSet<(NoticeKind, String)>,
+    /// Whether further records describe changes that the recovery undoes.
+    is_undoing: bool,
 }
 
 /// The state of a database after its catalog was applied.
@@ -42,6 +47,8 @@ pub struct AppliedCatalog {
     pub restricted_sites: Vec<String>,
     /// The names of the sites that were created after the database was copied. They have no deploys.
     pub recreated_sites: Vec<String>,
+    /// The names of the sites that serve nothing, because their live deploy was deleted later.
+    pub offline_sites: Vec<String>,
     /// Changes that the catalog names, but cannot restore.
     pub unrestored: BTreeSet<(NoticeKind, String)>,
     /// Versions that were not on Walrus yet.
@@ -76,6 +83,7 @@ impl Store {
             vaults: BTreeMap::new(),
             deleted_deploys: BTreeSet::new(),
             unrestored: BTreeSet::new(),
+            is_undoing: false,
         })
     }
 }
@@ -84,6 +92,10 @@ impl CatalogApplier {
     /// Applies the next record.
     pub async fn apply(&mut self, record: Record) -> Result<(), StoreError> {
         let tx = &mut self.tx;
+        if self.is_undoing {
+            let Record::File(file) = record else { return Ok(()) };
+            return version_numbers::reserve(tx, &file.entry.id, file.entry.latest).await;
+        }
         if self.files.is_full() || !matches!(record, Record::File(_) | Record::DeletedFile(_)) {
             Box::pin(self.files.flush(tx)).await?;
         }
@@ -122,20 +134,30 @@ impl CatalogApplier {
         Ok(())
     }
 
+    /// Marks the point in time to recover to. Later records only reserve the numbers of their versions.
+    pub async fn undo_later_records(&mut self) -> Result<(), StoreError> {
+        self.is_undoing = true;
+        Box::pin(self.files.flush(&mut self.tx)).await
+    }
+
     /// Completes the changes after the last record, and describes the result.
     pub async fn finish(&mut self) -> Result<AppliedCatalog, StoreError> {
         let tx = &mut self.tx;
         Box::pin(self.files.flush(tx)).await?;
+        let mut offline_sites = Vec::new();
         for id in &self.deleted_deploys {
-            let live_on = delete_deploy(tx, id).await?;
-            self.unrestored.extend(live_on.map(|site| (NoticeKind::DeployDeleted, site)));
+            offline_sites.extend(delete_deploy(tx, id).await?);
         }
+        // The deploy that replaced it is lost, even if its notice was in a missing segment.
+        self.unrestored
+            .extend(offline_sites.iter().map(|site| (NoticeKind::Deployed, site.clone())));
         let count =
             sqlx::query_as("SELECT COUNT(*), CAST(COALESCE(SUM(files), 0) AS BIGINT) FROM vaults");
         let (vaults, files): (i64, i64) = count.fetch_one(&mut **tx).await?;
         let mut applied = AppliedCatalog {
             vaults: number(vaults),
             files: number(files),
+            offline_sites,
             unrestored: std::mem::take(&mut self.unrestored),
             pending: pending_versions(tx).await?,
             ciphertext_sources: ciphertext::find_sources(tx, &self.earlier_entries).await?,
@@ -187,21 +209,18 @@ async fn has_change(tx: &mut Tx, notice: &Notice) -> Result<bool, StoreError> {
     Ok(select.fetch_optional(&mut **tx).await?.is_some())
 }
 
-/// Deletes a deploy, unless it is live. In that case, returns the name of its site.
+/// Deletes a deploy. If it is live, takes its site offline and returns the site's name.
 ///
-/// The catalog lacks the deploy that replaced a live one. Retention also deletes deploys, so stopping the site is left to the operator.
+/// The catalog lacks the deploy that replaced a live one, and only the site's owner may choose an older one.
 async fn delete_deploy(tx: &mut Tx, id: &str) -> Result<Option<String>, StoreError> {
-    let select = sqlx::query_scalar(
-        "SELECT s.name FROM deploys p CROSS JOIN sites s \
-         WHERE p.id = $1 AND s.vault = p.vault AND s.live = p.id",
+    let delete =
+        sqlx::query("UPDATE deploys SET remove_at_ms = 1, fallback_until_ms = 0 WHERE id = $1");
+    delete.bind(id).execute(&mut **tx).await?;
+    let unpublish = sqlx::query_scalar(
+        "UPDATE sites SET live = '' \
+         WHERE vault = (SELECT vault FROM deploys WHERE id = $1) AND live = $1 RETURNING name",
     );
-    let live_on: Option<String> = select.bind(id).fetch_optional(&mut **tx).await?;
-    if live_on.is_none() {
-        let delete =
-            sqlx::query("UPDATE deploys SET remove_at_ms = 1, fallback_until_ms = 0 WHERE id = $1");
-        delete.bind(id).execute(&mut **tx).await?;
-    }
-    Ok(live_on)
+    Ok(unpublish.bind(id).fetch_optional(&mut **tx).await?)
 }
 
 async fn pending_versions(tx: &mut Tx) -> Result<Vec<PendingVersion>, StoreError> {

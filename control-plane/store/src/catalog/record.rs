@@ -101,7 +101,7 @@ pub enum NoticeKind {
     Deployed,
     /// A deploy with `Basic-Auth` rules went live.
     DeployedPasswords,
-    /// The subject is the deploy's ID. Recovery repeats the deletion, or reports the site's name if the deploy is live there.
+    /// The subject is the deploy's ID. Recovery repeats the deletion, even if the deploy is live in the restored database.
     DeployDeleted,
     DomainAdded,
     DomainRemoved,

@@ -27,6 +27,7 @@ use crate::{
 
 on_both!(
     random_changes_are_reproduced,
+    undone_records_only_reserve_version_numbers,
     split_files_are_restored_with_their_parts,
     access_is_restricted_but_never_widened,
     a_change_during_a_segment_is_also_in_the_next_one,
@@ -104,6 +105,30 @@ async fn split_files_are_restored_with_their_parts(on: Backend) {
     assert_eq!(all_files(&copy).await, all_files(&source).await);
     let parts = copy.split_parts(&file, 1).await.unwrap();
     assert_eq!(Vec::from_iter(parts.iter().map(|part| part.end_epoch)), [40, 50]);
+}
+
+async fn undone_records_only_reserve_version_numbers(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let fence = capture(&source).await;
+    let vault = add_vault(&source, "notes").await;
+    let file = add_file(&source, &vault, "a", 1).await;
+    let mut applier = copy.apply_catalog().await.unwrap();
+    for record in segment(&source, fence).await {
+        applier.apply(record).await.unwrap();
+    }
+    applier.undo_later_records().await.unwrap();
+    add_file(&source, &vault, "a", 2).await;
+    add_file(&source, &vault, "b", 3).await;
+    for record in segment(&source, fence).await {
+        applier.apply(record).await.unwrap();
+    }
+    assert_eq!(applier.finish().await.unwrap().files, 1);
+    applier.commit(None).await.unwrap();
+
+    add_file(&copy, &vault, "a", 4).await;
+    let versions = copy.list_file_versions(&file, u32::MAX, 9).await.unwrap();
+    assert_eq!(Vec::from_iter(versions.iter().map(|it| it.number)), [3, 1]);
 }
 
 async fn random_changes_are_reproduced(on: Backend) {

@@ -12,6 +12,7 @@ mod restoration;
 mod snapshot;
 mod sqlite;
 mod staged;
+mod undone;
 mod validate;
 
 use std::{

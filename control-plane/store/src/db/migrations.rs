@@ -75,6 +75,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0059_delivery_settings"
     "0060_upload_urls"
     "0061_job_reports"
+    "0062_restore_date"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

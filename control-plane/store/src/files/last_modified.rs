@@ -2,7 +2,7 @@
 //!
 //! Two changes in one second must get different dates, or a client would revalidate the first as current. Each change therefore
 //! raises the file's lower bound above its previous date. A name that loses its file passes its date to the next one through
-//! `released_names`. The vault's lock orders these steps.
+//! `released_names`. The vault's lock orders these steps. A restore raises one bound for all files, so that it writes only one row.
 
 use std::collections::BTreeMap;
 
@@ -14,23 +14,34 @@ use crate::{ROWS, StoreError, Tx, db::statement::Statement, now_ms, sql};
 /// Time for which a past date is remembered, because the clock of another control plane may be behind.
 const MAX_CLOCK_SKEW_S: i64 = 60;
 
+/// SQL for the larger of two values.
+macro_rules! greatest {
+    ($first:expr, $second:expr) => {
+        concat!("(CASE WHEN ", $first, " > ", $second, " THEN ", $first, " ELSE ", $second, " END)")
+    };
+}
+pub(crate) use greatest;
+
 /// SQL for the date of a row of `files` with this alias. It also follows the writes of older control planes, which set no bound.
 macro_rules! file_date {
     ($files:literal) => {
-        concat!(
-            "(CASE WHEN ",
-            $files,
-            ".min_modified_s > ",
-            $files,
-            ".changed_at_ms / 1000 THEN ",
-            $files,
-            ".min_modified_s ELSE ",
-            $files,
-            ".changed_at_ms / 1000 END)"
+        $crate::files::last_modified::greatest!(
+            "(SELECT k.min_modified_s FROM checkpoint k WHERE k.one = 1)",
+            $crate::files::last_modified::greatest!(
+                concat!($files, ".min_modified_s"),
+                concat!($files, ".changed_at_ms / 1000")
+            )
         )
     };
 }
 pub(crate) use file_date;
+
+/// Dates all names after the current second. After a restore, clients may have versions from the lost database with later dates.
+pub(crate) async fn advance_all(tx: &mut Tx) -> Result<(), StoreError> {
+    let update = sqlx::query("UPDATE checkpoint SET min_modified_s = $1");
+    update.bind(sql(now_ms() / 1000 + 1)).execute(&mut **tx).await?;
+    Ok(())
+}
 
 /// Records the dates of files that are about to be moved, trashed or deleted.
 pub(crate) async fn release_files(tx: &mut Tx, ids: &[&str]) -> Result<(), StoreError> {

@@ -8,6 +8,7 @@ use super::{earlier_purges, read};
 use crate::{
     Commit, End, ROWS, Store, StoreError, Tx,
     db::{listen, statement::Statement},
+    files::last_modified,
     jobs::FencingToken,
     number, sites, sql,
 };
@@ -180,6 +181,7 @@ impl Store {
         sqlx::query("DELETE FROM removed").execute(&mut *tx).await?;
         sqlx::query("DELETE FROM frames").execute(&mut *tx).await?;
         sites::invalidate::for_new_epoch(&mut tx).await?;
+        last_modified::advance_all(&mut tx).await?;
         // A lost transaction may have used any of these URLs.
         sqlx::query("UPDATE upload_urls SET expires_at_ms = 0 WHERE file = ''")
             .execute(&mut *tx)

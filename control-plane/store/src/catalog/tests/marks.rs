@@ -224,7 +224,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
         "process report seen_at_ms"),
     ("head", LOG, "one epoch seq lineage warm_seq"),
     ("frames", LOG, "first_seq last_seq committed_at_ms bytes"),
-    ("checkpoint", LOG, "one seq floor_seq adopted_epoch"),
+    ("checkpoint", LOG, "one seq floor_seq adopted_epoch min_modified_s"),
     ("removed", LOG, "slot seq"),
     ("earlier_purges", LOG, "for_epoch epoch seq"),
     ("changes", LOG,

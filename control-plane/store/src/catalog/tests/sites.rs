@@ -16,7 +16,7 @@ on_both!(
     a_new_site_is_recreated_with_its_password_and_encryption,
     a_recreated_site_replaces_the_deleted_one_and_inherits_its_suspension,
     a_restore_gives_sites_new_manifests_and_later_dates,
-    a_deleted_deploy_stays_deleted_or_is_reported_if_it_is_live,
+    a_deleted_deploy_stays_deleted_even_if_it_was_live,
 );
 
 /// Creates the site "www". Vault records are applied in the order of `id_time`.
@@ -137,7 +137,7 @@ async fn a_restore_gives_sites_new_manifests_and_later_dates(on: Backend) {
     }
 }
 
-async fn a_deleted_deploy_stays_deleted_or_is_reported_if_it_is_live(on: Backend) {
+async fn a_deleted_deploy_stays_deleted_even_if_it_was_live(on: Backend) {
     let (_fresh, store) = on.store().await;
     let site = add_site(&store, 1).await;
     let mut deploys = Vec::new();
@@ -154,8 +154,11 @@ async fn a_deleted_deploy_stays_deleted_or_is_reported_if_it_is_live(on: Backend
     // The state of an earlier snapshot, in which the second deploy is live.
     store.run("UPDATE deploys SET remove_at_ms = 0").await;
     store.run("UPDATE sites SET live = (SELECT id FROM deploys WHERE number = 2)").await;
+    assert_eq!(store.live_routes(None).await.unwrap().len(), 1);
     let applied = apply(&store, records).await;
-    assert_eq!(Vec::from_iter(applied.unrestored), [(NoticeKind::DeployDeleted, "www".to_owned())]);
+    assert_eq!(applied.offline_sites, ["www"]);
+    assert_eq!(Vec::from_iter(applied.unrestored), [(NoticeKind::Deployed, "www".to_owned())]);
+    assert!(store.live_routes(None).await.unwrap().is_empty());
     let retained = "SELECT id FROM deploys WHERE remove_at_ms = 0 ORDER BY number";
-    assert_eq!(texts(&store, retained).await, deploys[1..]);
+    assert_eq!(texts(&store, retained).await, deploys[2..]);
 }

@@ -59,6 +59,14 @@ const CHECKS: &[Check] = &[
         },
     },
     Check {
+        select: "SELECT s.name, CAST(COUNT(*) AS TEXT) FROM copy.deploys n JOIN copy.sites s USING (vault) \
+                 LEFT JOIN main.deploys o ON o.id = n.id WHERE n.published_at_ms > 0 AND n.remove_at_ms <> 1 \
+                 AND COALESCE(o.remove_at_ms, 1) = 1 GROUP BY s.name",
+        describe: |site, count| {
+            format!("Deleted deploys that the site {site:?} serves again: {count}.")
+        },
+    },
+    Check {
         select: "SELECT n.name, '' FROM copy.api_keys n LEFT JOIN main.api_keys o USING (id) \
                  WHERE n.revoked_at_ms = 0 AND o.revoked_at_ms IS NOT 0",
         describe: |key, _| format!("The revoked API key {key:?} is valid again."),
@@ -136,7 +144,8 @@ const CHECKS: &[Check] = &[
     },
     Check {
         select: "SELECT CAST(COUNT(*) AS TEXT), '' FROM main.files o JOIN copy.files n USING (id) \
-                 WHERE o.latest > n.latest HAVING COUNT(*) > 0",
+                 WHERE (SELECT MAX(number) FROM main.versions WHERE file = o.id) \
+                 > (SELECT MAX(number) FROM copy.versions WHERE file = n.id) HAVING COUNT(*) > 0",
         describe: |count, _| format!("Files that lose their newest version: {count}."),
     },
     Check {

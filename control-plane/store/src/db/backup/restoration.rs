@@ -13,7 +13,7 @@ use super::{
     compare, install, scratch_beside,
     sqlite::{self, SCRATCH_FILE},
     staged::StagedSpool,
-    validate,
+    undone, validate,
 };
 use crate::{
     Location, Store, StoreError, StoreLock,
@@ -101,6 +101,7 @@ impl Restoration {
         if self.lock.is_none() {
             return Err(file_error(&self.store)(io::Error::other("a dry run cannot replace it")));
         }
+        undone::reserve_version_numbers(&self.store, &restored).boxed().await?;
         let least_epoch = least_epoch.max(next_epoch(&self.store).boxed().await);
         restored.raise_epoch(least_epoch).boxed().await?;
         let identity = self.spool.adopt(&restored).boxed().await?;

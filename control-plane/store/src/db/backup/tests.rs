@@ -219,6 +219,42 @@ async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
 }
 
 #[tokio::test]
+async fn a_restore_does_not_reuse_the_numbers_of_undone_versions() {
+    let (fresh, store) = store_with_pending_file().await;
+    let vault = add_vault(&store, "bob").await;
+    let file = add_file(&store, &vault, "b", 2).await;
+    let copy = back_up(&fresh).await;
+    add_file(&store, &vault, "b", 3).await;
+    store.close().await;
+
+    let restored = restore(&copy, &fresh.path(), None).await.unwrap();
+    assert_eq!(restored.dropped, ["Files that lose their newest version: 1."]);
+    let store = open(&fresh.path()).await;
+    add_file(&store, &vault, "b", 4).await;
+    let versions = store.list_file_versions(&file, u32::MAX, 9).await.unwrap();
+    assert_eq!(Vec::from_iter(versions.iter().map(|it| it.number)), [3, 1]);
+}
+
+#[tokio::test]
+async fn a_restore_names_the_site_of_a_deleted_deploy() {
+    let (fresh, store) = Backend::Sqlite.store().await;
+    for setup in [
+        "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
+         created_at_ms, deployed_at_ms) VALUES ('shop', 'v', '', '', '', '', 0, 1, 1)",
+        "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, headers, \
+         files, bytes, created_at_ms, created_by, published_at_ms, cost_frost, remove_at_ms, \
+         fallback_until_ms) VALUES ('d', 'v', 1, '', 0, '', x'', x'', 0, 0, 1, '', 1, 0, 0, 0)",
+    ] {
+        store.run(setup).await;
+    }
+    let copy = back_up(&fresh).await;
+    store.run("DELETE FROM deploys").await;
+    store.close().await;
+    let restored = restore(&copy, &fresh.path(), None).await.unwrap();
+    assert_eq!(restored.dropped, [r#"Deleted deploys that the site "shop" serves again: 1."#]);
+}
+
+#[tokio::test]
 async fn restored_files_get_the_owner_of_the_database_or_of_its_directory() {
     let (fresh, _store) = store_with_pending_file().await;
     let copy = back_up(&fresh).await;

@@ -6,6 +6,7 @@ use super::*;
 
 on_both!(
     every_change_of_a_name_gets_a_later_date,
+    a_restore_dates_names_after_the_undone_versions,
     an_older_version_has_no_date_while_it_replaces_the_current_one,
     the_current_version_is_dated_after_downloads_of_an_older_one,
     the_etag_is_the_blob_id_until_the_headers_change,
@@ -18,6 +19,21 @@ async fn details(scene: &Scene) -> FileDetails {
         Some(NameTarget::Detailed(_, details)) => *details,
         other => panic!("{other:?}"),
     }
+}
+
+async fn a_restore_dates_names_after_the_undone_versions(on: Backend) {
+    let scene = scene(on).await;
+    scene.add("a.txt", 1).await;
+    scene.certify(1).await;
+    scene.store.run("UPDATE files SET changed_at_ms = 1000, min_modified_s = 0").await;
+    let undone_s = crate::now_ms() / 1000;
+    scene.store.raise_epoch(0).await.unwrap();
+    let restored_s = details(&scene).await.last_modified_s;
+    assert!(restored_s > undone_s);
+
+    scene.add("a.txt", 2).await;
+    scene.certify(2).await;
+    assert!(details(&scene).await.last_modified_s > restored_s);
 }
 
 async fn every_change_of_a_name_gets_a_later_date(on: Backend) {
