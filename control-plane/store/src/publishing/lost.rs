@@ -22,8 +22,42 @@ use crate::{
 /// Error message for a file whose data was lost before it reached Walrus.
 const DATA_LOST_MESSAGE: &str = "the uploaded data was lost; upload the file again";
 
+/// The start of every problem that marks a row whose spool entry is missing. Attaching another entry clears the problem.
+macro_rules! missing_entry {
+    () => {
+        "the uploaded data is missing from the spool; "
+    };
+}
+pub(crate) use missing_entry;
+
+/// SQL that is true if the row of `blobs` with this alias names a missing spool entry. Use it inside `with_states!`.
+macro_rules! has_missing_entry {
+    ($blobs:literal) => {
+        concat!(
+            "(",
+            $blobs,
+            ".state <> {blob.certified} AND ",
+            $blobs,
+            ".problem LIKE '",
+            $crate::publishing::lost::missing_entry!(),
+            "%')"
+        )
+    };
+}
+pub(crate) use has_missing_entry;
+
 /// The problem of a pending file whose spool entry is missing, until the search on Walrus has a result.
-pub const SEARCHING_MESSAGE: &str = "the uploaded data is missing from the spool; waiting for aggregators to report whether it is on Walrus";
+pub const SEARCHING_MESSAGE: &str =
+    concat!(missing_entry!(), "waiting for aggregators to report whether it is on Walrus");
+
+/// The problem of a failed file whose retained spool entry is missing.
+const UNSEARCHED_MESSAGE: &str =
+    concat!(missing_entry!(), "upload the file again, or retry it to look for it on Walrus");
+
+/// The Rust form of `has_missing_entry!`.
+pub(crate) fn is_entry_missing(state: VersionState, problem: &str) -> bool {
+    state != VersionState::Certified && problem.starts_with(missing_entry!())
+}
 
 impl Store {
     /// Returns the IDs under which the bytes of a pending spool entry would be on Walrus: planned patch IDs, and their own blob ID.
@@ -157,8 +191,12 @@ pub(crate) async fn fail_blobs_without_location(
 ) -> Result<usize, StoreError> {
     let mut update = Statement::new(
         tx,
-        "UPDATE blobs SET problem = CASE WHEN spool = '' OR length = 0 THEN problem ELSE ",
+        with_states!(
+            "UPDATE blobs SET problem = CASE WHEN length > 0 AND state = {blob.failed} THEN "
+        ),
     );
+    update.bind(UNSEARCHED_MESSAGE.to_owned());
+    update.push(" WHEN spool = '' OR length = 0 THEN problem ELSE ");
     update.bind(SEARCHING_MESSAGE.to_owned()).push(with_states!(
         " END WHERE state <> {blob.certified} AND (LENGTH(content) > 0 OR batches <> {batches.required} OR length = 0) \
          AND ((spool <> '' AND spool IN "

@@ -1,5 +1,6 @@
 //! Which objects S3 treats as absent although their file exists: those whose current version has expired, or was lost before it
-//! reached Walrus. A failed upload whose bytes are still in the spool is present.
+//! reached Walrus. That includes an upload that is still being searched for on Walrus. A failed upload whose bytes are still in the
+//! spool is present.
 //!
 //! Sync tools then upload such an object again. The rule has two forms, which must agree: [`is_absent`] for lookups and write conditions,
 //! and [`ObjectFilter::sql`] for listings.
@@ -8,22 +9,31 @@ use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::model::{Object, ObjectFilter};
-use crate::{Store, StoreError, db::states::with_states, sql, vaults::model::VaultId};
+use crate::{
+    Store, StoreError,
+    db::states::with_states,
+    publishing::lost::{has_missing_entry, is_entry_missing},
+    sql,
+    vaults::model::VaultId,
+};
 
 /// Number of failed uploads that [`may_have_absent_objects`] reads at most. They have no index by vault.
 const MAX_FAILED_ROWS: usize = 100;
 
-/// Returns whether an object whose current version is in this state is absent.
-pub(super) fn is_absent(state: VersionState, is_in_spool: bool) -> bool {
-    state == VersionState::Expired || (state == VersionState::Failed && !is_in_spool)
+/// Returns whether an object whose current version is in this state is absent. `has_entry` is whether it names a spool entry.
+pub(super) fn is_absent(state: VersionState, has_entry: bool, problem: &str) -> bool {
+    state == VersionState::Expired
+        || (state == VersionState::Failed && !has_entry)
+        || is_entry_missing(state, problem)
 }
 
 impl Object {
     /// Returns whether listings, HEAD and write conditions treat the object as missing.
     pub fn is_absent(&self) -> bool {
-        self.content
-            .as_ref()
-            .is_some_and(|content| is_absent(content.version.stored.state, content.spool.is_some()))
+        self.content.as_ref().is_some_and(|content| {
+            let stored = &content.version.stored;
+            is_absent(stored.state, content.spool.is_some(), &stored.problem)
+        })
     }
 }
 
@@ -32,7 +42,9 @@ macro_rules! absence {
     ($comparison:literal) => {
         with_states!(concat!(
             " AND (SELECT CASE WHEN c.state = {blob.expired} OR (c.state = {blob.failed} \
-             AND c.spool = '' AND c.retained = '') THEN 1 ELSE 0 END FROM versions s CROSS JOIN blobs c \
+             AND c.spool = '' AND c.retained = '') OR ",
+            has_missing_entry!("c"),
+            " THEN 1 ELSE 0 END FROM versions s CROSS JOIN blobs c \
              WHERE s.file = f.id AND s.number = f.current AND c.id = s.blob) ",
             $comparison
         ))
@@ -50,16 +62,22 @@ impl ObjectFilter {
     }
 }
 
-/// Returns false if no object of the vault is absent, which takes two short index scans. Older rows have no vault, and may belong to any.
+/// Returns false if no object of the vault is absent, which takes three short index scans. Older rows have no vault, and may belong to any.
 pub(super) async fn may_have_absent_objects(
     connection: &mut AnyConnection,
     vault: &VaultId,
 ) -> Result<bool, StoreError> {
-    let select = sqlx::query(with_states!(
+    let expired = with_states!(
         "SELECT vault FROM blobs WHERE state = {blob.expired} AND vault IN ('', $1) ORDER BY vault LIMIT 1"
-    ));
-    if select.bind(vault.as_str()).fetch_optional(&mut *connection).await?.is_some() {
-        return Ok(true);
+    );
+    // Any problem counts, because the index does not have its text.
+    let delayed = "SELECT vault FROM blobs WHERE spool <> '' AND problem <> '' \
+        AND vault IN ('', $1) ORDER BY vault LIMIT 1";
+    for query in [expired, delayed] {
+        let select = sqlx::query(query).bind(vault.as_str());
+        if select.fetch_optional(&mut *connection).await?.is_some() {
+            return Ok(true);
+        }
     }
     let select = sqlx::query_scalar(with_states!(
         "SELECT vault FROM blobs WHERE state = {blob.failed} ORDER BY received_at_ms LIMIT $1"

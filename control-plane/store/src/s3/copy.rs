@@ -17,7 +17,7 @@ use crate::{
         expired::has_version_expired,
         model::{NewVersion, ReceivedBlob},
     },
-    publishing::{RequestedEpochs, blob_key::BlobKey, scope},
+    publishing::{RequestedEpochs, blob_key::BlobKey, lost::has_missing_entry, scope},
     vaults,
     vaults::model::Vault,
 };
@@ -135,8 +135,9 @@ async fn load_source(tx: &mut Tx, content: &ObjectContent) -> Result<Option<Sour
 
 /// Returns whether the bytes of a row are on Walrus or queued. Only an upload queues a failed or suspended row again.
 async fn has_bytes(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
-    let select = sqlx::query(with_states!(
-        "SELECT state FROM blobs WHERE id = $1 AND (state = {blob.certified} OR spool <> '')"
-    ));
+    let select = sqlx::query(with_states!(concat!(
+        "SELECT state FROM blobs b WHERE id = $1 AND (state = {blob.certified} OR spool <> '') AND NOT ",
+        has_missing_entry!("b")
+    )));
     Ok(select.bind(key.to_vec()).fetch_optional(&mut **tx).await?.is_some())
 }

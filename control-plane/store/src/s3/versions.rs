@@ -49,6 +49,7 @@ from_row! {
         received_at_ms: i64,
         in_sent_quilt: i64,
         in_spool: i64,
+        problem: String,
         digest: Vec<u8>,
         tags: String,
         metadata: String,
@@ -89,7 +90,7 @@ pub(super) struct StoredVersion {
     pub(super) received_at_ms: u64,
     /// Whether the bytes are in a pending quilt that may have been paid for. Without them, a retry would pay for another quilt.
     pub(super) is_in_sent_quilt: bool,
-    is_in_spool: bool,
+    is_absent: bool,
     etag: String,
     created_by: String,
 }
@@ -97,7 +98,7 @@ pub(super) struct StoredVersion {
 impl LiveFile {
     /// Returns whether S3 treats the file as missing.
     pub(super) fn is_absent(&self) -> bool {
-        is_absent(self.current.state, self.current.is_in_spool)
+        self.current.is_absent
     }
 
     pub(super) fn validators(&self) -> Validators<'_> {
@@ -150,7 +151,7 @@ const SELECT_VERSIONS: &str = with_states!(concat!(
     in_sent_quilt!(),
     " AS in_sent_quilt, \
      CAST(CASE WHEN b.spool = '' AND b.retained = '' THEN 0 ELSE 1 END AS BIGINT) AS in_spool, \
-     b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
+     b.problem, b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
      CASE WHEN r.number = f.current THEN f.metadata ELSE '' END AS metadata, \
      CASE WHEN r.number = f.current THEN r.s3_details ELSE '' END AS s3_details \
      FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
@@ -213,6 +214,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
     rows.sort_by_key(|row| row.number != row.current);
     for row in rows {
         let state = i32::try_from(row.state).ok().and_then(|it| it.try_into().ok());
+        let state = state.ok_or(CORRUPT_OBJECT_ERROR)?;
         let version = StoredVersion {
             number: row.number,
             blob: BlobKey::parse(&row.blob).ok_or(CORRUPT_OBJECT_ERROR)?,
@@ -220,10 +222,10 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             media_type: row.media_type,
             size: number(row.length),
             key_id: row.key_id,
-            state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
+            state,
             received_at_ms: number(row.received_at_ms),
             is_in_sent_quilt: row.in_sent_quilt != 0,
-            is_in_spool: row.in_spool != 0,
+            is_absent: is_absent(state, row.in_spool != 0, &row.problem),
             etag: etag_of_version(row.etag, &row.blob),
             created_by: row.created_by,
         };

@@ -16,7 +16,9 @@ use crate::{
         model::{FileName, RenewalStatus},
         served::is_served_from_spool,
     },
-    now_ms, number, sql,
+    now_ms, number,
+    publishing::lost::has_missing_entry,
+    sql,
 };
 
 /// How long after certification a deploy waits for the regions to fetch a file.
@@ -103,8 +105,9 @@ impl Store {
         let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(concat!(
             "SELECT d.path, d.name",
             from_deploy_content!(),
-            " AND (b.id IS NULL OR b.state > {blob.certified} OR r.number <> f.current) \
-             ORDER BY d.path"
+            " AND (b.id IS NULL OR b.state > {blob.certified} OR r.number <> f.current OR ",
+            has_missing_entry!("b"),
+            ") ORDER BY d.path"
         )))
         .bind(deploy)
         .bind(site.vault.id.as_str())
@@ -169,6 +172,8 @@ impl Store {
                  THEN b.received_at_ms END), 0) AS last_unbatched_ms, \
              COUNT(CASE WHEN b.state <> {blob.certified} AND NOT ",
             is_served_from_spool!(),
+            " OR ",
+            has_missing_entry!("b"),
             " THEN 1 END) AS unserved",
             from_deploy_content!()
         )))

@@ -32,6 +32,7 @@ on_both!(
     retention_trashes_only_content_that_no_deploy_uses,
     an_unchanged_deploy_after_an_instant_one_has_the_same_manifest,
     deleting_a_file_invalidates_the_manifest,
+    a_deploy_requests_content_whose_spool_entry_is_missing,
     deploys_rollbacks_and_new_domains_get_later_dates,
     a_protected_preview_lends_no_assets_while_it_is_announced,
     a_protected_deploy_is_public_only_on_request_and_while_it_is_live,
@@ -262,6 +263,21 @@ async fn an_unchanged_deploy_after_an_instant_one_has_the_same_manifest(on: Back
     let instant = scene.store.manifest(&first.id).await.unwrap().unwrap().files;
     assert!(instant[0].details.as_ref().is_some_and(|details| details.upload.is_some()));
     assert_eq!(scene.store.manifest(&second.id).await.unwrap().unwrap().files, instant);
+}
+
+async fn a_deploy_requests_content_whose_spool_entry_is_missing(on: Backend) {
+    let scene = Scene::new(on).await;
+    let (deploy, _) = scene.upload(&[("index.html", 1)]).await;
+    let site = scene.site().await;
+    let store = &scene.store;
+    store.run("UPDATE blobs SET state = 1, spool = 'lost', cid = 'cid'").await;
+    store.run("INSERT INTO features VALUES ('serve_pending') ON CONFLICT DO NOTHING").await;
+    for count in [0, 1] {
+        assert_eq!(store.missing_deploy_files(&site, &deploy.id).await.unwrap().len(), count);
+        let progress = store.deploy_progress(&site, &deploy.id).await.unwrap();
+        assert_eq!(progress.unserved as usize, count);
+        store.fail_lost_spool_entries(&["lost".to_owned()]).await.unwrap();
+    }
 }
 
 async fn deleting_a_file_invalidates_the_manifest(on: Backend) {

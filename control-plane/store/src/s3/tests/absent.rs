@@ -9,7 +9,8 @@ use crate::{
 on_both!(
     listings_omit_expired_objects_and_their_prefixes,
     an_expired_object_is_stored_again,
-    a_failed_object_is_absent_once_its_bytes_are_lost
+    a_failed_object_is_absent_once_its_bytes_are_lost,
+    an_object_with_a_missing_spool_entry_is_absent_until_it_is_replaced,
 );
 
 impl Bucket {
@@ -76,4 +77,25 @@ async fn a_failed_object_is_absent_once_its_bytes_are_lost(on: Backend) {
     assert!(written.needs_spool);
     assert_eq!(written.object.content.unwrap().version.stored.state, VersionState::Received);
     assert!(is_listed().await);
+}
+
+async fn an_object_with_a_missing_spool_entry_is_absent_until_it_is_replaced(on: Backend) {
+    // With a planned location, the row keeps its entry for a search on Walrus.
+    let pending = "UPDATE blobs SET content = id";
+    let failed = "UPDATE blobs SET content = id, state = 4, retained = spool, spool = ''";
+    for setup in [pending, failed] {
+        let (_fresh, bucket) = Bucket::open(on).await;
+        let store = &bucket.store;
+        bucket.put("a", 1).await;
+        store.run(setup).await;
+        let entry = bucket.find("a").await.unwrap().content.unwrap().spool.unwrap();
+        assert_eq!(store.fail_lost_spool_entries(&[entry]).await.unwrap(), 0);
+
+        assert!(!store.has_objects(&bucket.vault).await.unwrap(), "{setup}");
+        assert!(bucket.find("a").await.unwrap().is_absent(), "{setup}");
+        let refused = bucket.put_if("a", 1, if_match("e1")).await.unwrap_err();
+        assert_eq!(refused, ObjectRefused::NoSuchKey);
+        bucket.put_if("a", 2, if_none_match("*")).await.unwrap();
+        assert!(store.has_objects(&bucket.vault).await.unwrap());
+    }
 }
