@@ -76,6 +76,8 @@ mod node;
 pub mod object;
 pub mod origin;
 pub mod overload;
+#[cfg(test)]
+mod panic_injection;
 mod passwords;
 pub mod peer;
 mod peer_server;

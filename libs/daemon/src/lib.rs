@@ -19,7 +19,7 @@ pub mod listen;
 mod liveness;
 mod logs;
 pub mod origins;
-mod panics;
+pub mod panics;
 pub mod probe;
 pub mod proxy;
 mod run;

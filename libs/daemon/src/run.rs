@@ -57,7 +57,7 @@ where
         eprintln!("{name}: invalid --log filter {:?}: {error}", common.log);
         return ExitCode::from(2);
     }
-    panics::hook(name);
+    panics::install_hook(name);
     raise_file_limit();
     let outcome = runtime.block_on(async {
         let signals = signals::listen().map_err(Failure::other)?;

@@ -185,6 +185,15 @@ async fn a_panic_is_reported_and_aborts_even_with_the_log_off() {
 }
 
 #[tokio::test]
+async fn a_contained_panic_is_reported_and_only_a_later_one_aborts() {
+    let end = end_of(&["--then", "contain", "--log", "off"]).await;
+    assert_eq!(end.status.signal(), Some(Signal::ABORT.as_raw()));
+    for part in ["inner seat", "outer seat", "contained: true", "uncontained seat"] {
+        assert!(end.stderr.contains(part), "{part}: {}", end.stderr);
+    }
+}
+
+#[tokio::test]
 async fn usage_that_makes_no_sense_exits_with_2() {
     for args in [
         &["--no-such-flag"][..],

@@ -11,6 +11,7 @@ use crate::{
     content::{etag, media_type::MediaType},
     entry::{Key, Level, Part, Record, cost},
     event_log::Log,
+    panic_injection::{MARKER, run_with_real_hook},
 };
 
 /// A compressor whose jobs run only when the test says so.
@@ -109,6 +110,21 @@ fn each_variant_is_computed_once_and_hot_brotli_is_recompressed_once() {
     let best = fixture.request(1, "br").unwrap();
     assert!(best.record().length < fast.record().length);
     assert_eq!(best.etag(), fast.etag());
+}
+
+#[test]
+fn a_panic_leaves_one_file_uncompressed() {
+    run_with_real_hook("compression::tests::a_panic_leaves_one_file_uncompressed", || {
+        let fixture = Fixture::new(64);
+        fixture.admit_with(1, [MARKER, &text()].concat(), |_| {});
+        fixture.admit(2);
+        fixture.request(1, "gzip");
+        fixture.request(2, "gzip");
+        assert_eq!(fixture.run_jobs(), [Encoder::Gzip; 2]);
+        assert!(fixture.request(1, "gzip").is_none());
+        assert!(fixture.request(2, "gzip").is_some());
+        assert_eq!(fixture.run_jobs(), [], "the failed file is not retried");
+    });
 }
 
 #[test]

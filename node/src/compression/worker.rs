@@ -2,13 +2,12 @@
 
 use std::{
     io,
-    panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Weak},
     thread,
 };
 
 use tokio::time::Instant;
-use wcdn_daemon::fair::Capacity;
+use wcdn_daemon::{fair::Capacity, panics};
 
 use super::{
     encoder::Encoder,
@@ -81,8 +80,7 @@ impl Worker {
         let (Some(cache), Some(entry)) = (self.cache.upgrade(), job.entry.upgrade()) else {
             return;
         };
-        let compress = AssertUnwindSafe(|| self.compress(&cache, &entry, job.encoder));
-        let result = match catch_unwind(compress).unwrap_or(Err(io::Error::other("panic"))) {
+        let result = match self.compress(&cache, &entry, job.encoder) {
             Ok(result) => result,
             Err(error) => {
                 let (etag, encoder) = (entry.etag(), job.encoder);
@@ -132,12 +130,10 @@ impl Worker {
             return Ok(JobResult::NoMemory);
         };
         let limit = usize::try_from(limit).map_err(io::Error::other)?;
-        let Some(body) = encoder.compress(entry.slices(), limit)? else {
+        let body = panics::contain(|| compress_verified(entry, encoder, limit));
+        let Some(body) = body.map_err(io::Error::other)?? else {
             return Ok(JobResult::Incompressible);
         };
-        if encoder.decompressed_digest(&body, length + 1)? != entry.record().digest {
-            return Err(io::Error::other("the output does not decompress to the original"));
-        }
         let variant = entry.new_variant(encoder.coding(), &body, memory);
         if let Some(share) = &mut pinned_share {
             share.shrink_to(variant.weight());
@@ -145,4 +141,16 @@ impl Worker {
         slot.store(variant, pinned_share);
         Ok(JobResult::Stored)
     }
+}
+
+/// Compresses an entry, and verifies the output. Returns `None` if it would exceed `limit` bytes.
+fn compress_verified(entry: &Entry, encoder: Encoder, limit: usize) -> io::Result<Option<Vec<u8>>> {
+    #[cfg(test)]
+    crate::panic_injection::panic_if_marked(entry.slices());
+    let Some(body) = encoder.compress(entry.slices(), limit)? else { return Ok(None) };
+    let record = entry.record();
+    if encoder.decompressed_digest(&body, record.length + 1)? != record.digest {
+        return Err(io::Error::other("the output does not decompress to the original"));
+    }
+    Ok(Some(body))
 }

@@ -1,7 +1,6 @@
 //! Checks that wait for a thread, and how threads share them.
 
 use std::{
-    panic::{AssertUnwindSafe, catch_unwind},
     pin::Pin,
     sync::{Arc, OnceLock, Weak},
     task::{Context, Poll},
@@ -13,6 +12,7 @@ use tokio::{
     sync::oneshot::{self, error::RecvError},
     time::Instant,
 };
+use wcdn_daemon::panics;
 use wcdn_types::BlobId;
 use wcdn_walrus::{Encoding, Hashing, RowVerification, SliverHashes, Turn};
 
@@ -98,6 +98,8 @@ impl Job {
                 let _late = begun.send(()).is_err();
             }
             let slices = self.body.slices();
+            #[cfg(test)]
+            crate::panic_injection::panic_if_marked(&slices);
             let work = match &self.hashes {
                 None => Hashing::new(encoding, slices).ok().map(Work::Id),
                 Some(hashes) => {
@@ -110,23 +112,21 @@ impl Job {
     }
 
     /// Takes a turn; at the end of the last one it is known whether the bytes match.
-    fn turn(&self, encoding: Encoding, yielding: &mut Yielding) -> Turn<Option<bool>> {
+    fn turn(&self, encoding: Encoding, yielding: &mut Yielding) -> Turn<bool> {
         let mut pause = || yielding.yield_core();
         match &self.begin(encoding).work {
-            Some(work) => work.turn(&self.id, &mut pause).map(Some),
-            None => Turn::Done(Some(false)),
+            Some(work) => work.turn(&self.id, &mut pause),
+            None => Turn::Done(false),
         }
     }
 
-    /// Tells what was found; `None` if nothing was.
-    fn end(&self, matches: Option<bool>, metrics: &VerifyMetrics) {
-        let waiting = self.waiting.lock().take();
-        let (Some(waiting), Some(begun), Some(matches)) = (waiting, self.begun.get(), matches)
-        else {
-            return;
-        };
+    /// Reports whether the bytes match.
+    fn end(&self, matches: bool, metrics: &VerifyMetrics) {
+        let Some(waiting) = self.waiting.lock().take() else { return };
         if let VerifiableBody::Whole(_) = self.body {
-            metrics.verify_seconds.observe(begun.at.elapsed().as_secs_f64());
+            if let Some(begun) = self.begun.get() {
+                metrics.verify_seconds.observe(begun.at.elapsed().as_secs_f64());
+            }
             let result = if matches { "match" } else { "mismatch" };
             metrics.verified.get_or_create(&VerificationResultLabel { result }).inc();
         }
@@ -254,10 +254,13 @@ impl Queue {
                 continue;
             };
             drop(jobs);
-            // A check that panics is as good as none, and must not end the thread.
-            let turn = || job.turn(self.encoding, &mut yielding);
-            let turn = catch_unwind(AssertUnwindSafe(turn));
-            match turn.unwrap_or(Turn::Done(None)) {
+            let turn = panics::contain(|| job.turn(self.encoding, &mut yielding));
+            let turn = turn.unwrap_or_else(|error| {
+                tracing::error!(%error, blob = %job.id, "cannot verify a blob; rejecting its bytes");
+                // Without a result, `auto` mode would serve the bytes unverified.
+                Turn::Done(false)
+            });
+            match turn {
                 Turn::Took => {}
                 Turn::Opened => self.change(|_| {}),
                 Turn::Wait => skipped += 1,

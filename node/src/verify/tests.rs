@@ -8,6 +8,7 @@ use super::*;
 use crate::{
     content::{etag, media_type::MediaType},
     entry::{Level, Record, budget::Budget, cost},
+    panic_injection::{MARKER, run_with_real_hook},
 };
 
 /// An entry nobody has checked, charged to `budget`.
@@ -51,6 +52,21 @@ async fn the_blob_matches_and_one_flipped_bit_does_not() {
     assert!(matches!(check(&verifier, id, body).await, Verdict::Match));
     let flipped = vec![Bytes::from_static(b"some bytez")];
     assert!(matches!(check(&verifier, id, flipped).await, Verdict::Mismatch));
+}
+
+#[test]
+fn a_panic_rejects_the_bytes_and_keeps_the_thread() {
+    run_with_real_hook("verify::tests::a_panic_rejects_the_bytes_and_keeps_the_thread", || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        runtime.block_on(async {
+            let (verifier, encoding) = verifier(Mode::Auto, 1);
+            for (bytes, expected) in [(MARKER, false), (b"other bytes", true)] {
+                let body = vec![Bytes::from_static(bytes)];
+                let id = blob_id(encoding, &body).unwrap();
+                assert_eq!(found(check(&verifier, id, body).await).await, Some(expected));
+            }
+        });
+    });
 }
 
 #[tokio::test]

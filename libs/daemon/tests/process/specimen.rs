@@ -10,6 +10,7 @@ use wcdn_daemon::{
     args::{Common, HasCommon},
     config::{self, Problems},
     health::Health,
+    panics,
     supervisor::Supervisor,
 };
 
@@ -39,6 +40,8 @@ enum Then {
     Fail,
     /// Panic.
     Panic,
+    /// Panic inside contained work, and then outside it.
+    Contain,
     /// Tell how many files may be open, and how many might be.
     Files,
 }
@@ -137,6 +140,14 @@ fn main() -> ExitCode {
                 return Err(anyhow::Error::from(cause).context("cannot go on").into());
             }
             Then::Panic => panic!("seat 13"),
+            Then::Contain => {
+                let result = panics::contain(|| {
+                    assert!(panics::contain(|| panic!("inner seat")).is_err());
+                    panic!("outer seat");
+                });
+                eprintln!("contained: {}", result.is_err());
+                panic!("uncontained seat");
+            }
             Then::Files => {
                 let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile);
                 println!("{:?} {:?}", limit.current, limit.maximum);

@@ -1,11 +1,7 @@
 //! Group commit: the writes that arrive while a vault's transaction is running share its next one.
 
-use std::{
-    collections::{BTreeSet, HashMap, VecDeque, hash_map::Entry},
-    panic::AssertUnwindSafe,
-};
+use std::collections::{BTreeSet, HashMap, VecDeque, hash_map::Entry};
 
-use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
@@ -94,15 +90,11 @@ impl Store {
 
     async fn commit_queued_puts(self, vault: VaultId) {
         while let Some(group) = self.puts.take_group(&vault) {
-            let commit = Box::pin(async {
-                for queued in self.commit_group(&vault, group).await {
-                    if !queued.result.is_closed() {
-                        self.commit_group(&vault, vec![queued]).await;
-                    }
+            for queued in Box::pin(self.commit_group(&vault, group)).await {
+                if !queued.result.is_closed() {
+                    Box::pin(self.commit_group(&vault, vec![queued])).await;
                 }
-            });
-            // A panic fails this group, and must not leave the vault without a task.
-            drop(AssertUnwindSafe(commit).catch_unwind().await);
+            }
         }
     }
 
