@@ -35,12 +35,16 @@ fn the_output_and_status_of_a_command_pass_through() {
 #[cfg(target_os = "linux")]
 fn an_orphaned_process_counts_for_the_command_that_started_it() {
     let directory = tempfile::tempdir().unwrap();
-    // The subshell exits at once. Its child runs until it has used one second of CPU time.
-    let script = "(ulimit -c 0; ulimit -t 1; sh -c 'while :; do :; done' & echo $! > pid); \
-                  while kill -0 $(cat pid) 2>/dev/null; do sleep 0.1; done";
+    // The orphan reads its CPU time, in hundredths of a second, from the clock that is measured. `ulimit -t` would not do: the kernel
+    // enforces it by sampling ticks, and on a busy host it ends a process that has run for much less.
+    let orphan = "until read -r stat < /proc/$$/stat; set -- $stat; [ $((${14} + ${15})) -gt 100 ]; do :; done";
+    fs::write(directory.path().join("orphan.sh"), orphan).unwrap();
+    // The subshell exits at once.
+    let script =
+        "(sh orphan.sh & echo $! > pid); while kill -0 $(cat pid) 2>/dev/null; do sleep 0.1; done";
     assert!(cost(directory.path(), &["--phase", "lint", "sh", "-c", script]).status.success());
     let cpu_seconds: f64 = records(directory.path())[0][3].parse().unwrap();
-    assert!(cpu_seconds > 0.9, "{cpu_seconds}");
+    assert!(cpu_seconds >= 1.0, "{cpu_seconds}");
 }
 
 #[test]
