@@ -31,7 +31,7 @@ pub(crate) use self::{
     nodes::{NodesArgs, NodesCommand},
     origins::{ListArgs, OneArgs, OriginsArgs, OriginsCommand},
     stats::{StatsArgs, StatsFilterArgs, TopKindArg},
-    vaults::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsGroup, VaultsListArgs},
+    vaults::{VaultsArgs, VaultsCommand, VaultsGroup, VaultsListArgs},
     wait::WaitArgs,
     webhooks::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
 };
@@ -66,6 +66,7 @@ mod stats;
 pub(crate) mod tenants;
 #[cfg(test)]
 mod tests;
+pub(crate) mod vault_settings;
 mod vaults;
 mod wait;
 mod webhooks;

@@ -2,15 +2,14 @@
 
 use std::path::PathBuf;
 
-use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
-use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
+use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 
 use super::{
     ExportArgs, ImportFilesArgs, InvitationsArgs, MembersArgs, WaitArgs,
-    delivery::DeliveryArgs,
     help::{self, examples},
-    keep_warm::{KeepWarmArgs, STATUS_HELP},
+    keep_warm::STATUS_HELP,
     tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
+    vault_settings::VaultSettingsArgs,
 };
 
 #[derive(Debug, ClapArgs)]
@@ -48,7 +47,8 @@ pub(crate) enum VaultsGroup {
     ///
     /// --catalog also includes metadata, headers and the vault's encryption keys. `wcdn vaults import catalog` adds
     /// it to another deployment without storing the files again. The command reports the versions that are not on Walrus,
-    /// and exits with 1 if one of them is current. Exported keys cannot be revoked.
+    /// and exits with 1 if one of them is current. Exported keys cannot be revoked. The command prints the date until which the
+    /// catalog is valid. A renewal can give files new IDs, so export it again after each renewal and before that date.
     ///
     /// --to downloads each file's current version from the nearest region, and verifies its content. If you export to
     /// the same folder again, files that are already fully downloaded are skipped. The checksums of downloaded files
@@ -248,91 +248,4 @@ pub(crate) enum VaultsCommand {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
     },
-}
-
-/// Settings shared by `vaults create` and `vaults update`.
-#[derive(Debug, ClapArgs)]
-pub(crate) struct VaultSettingsArgs {
-    /// Tag for the vault; can be repeated. The given tags replace the vault's existing tags
-    #[arg(long = "tag", value_name = "TAG")]
-    pub(crate) tags: Vec<String>,
-    /// Storage period for files, in Walrus epochs (two weeks each on mainnet), at most 53. The default, 0, stores files
-    /// for the period set on the control plane, normally 26 epochs (one year on mainnet)
-    #[arg(long, value_name = "N")]
-    pub(crate) epochs: Option<u32>,
-    /// Automatically pay to extend each file's storage before it expires. Without renewal, files disappear after their
-    /// storage period [default for a new vault: the control plane's storing.renew_by_default setting]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) renew: Option<bool>,
-    /// Store small files on Walrus in batches instead of one by one. Batching costs much less, but each file takes
-    /// slightly longer to reach Walrus [default for a new vault: the control plane's storing.batch_by_default setting]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) batch: Option<bool>,
-    /// How long a small file waits for other files to batch with, such as 5m, at most 1h. A longer delay lowers the
-    /// cost of slow uploads, but the files reach Walrus later. The default, 0s, uses the control plane's
-    /// storing.quilt_delay setting
-    #[arg(long, value_name = "DURATION")]
-    pub(crate) batch_delay: Option<Span>,
-    /// At renewal, rebuild batches without their deleted and replaced files, and merge small batches. This costs less, but
-    /// gives files new Walrus IDs. Edges keep serving the old IDs; other Walrus aggregators do not [default for a new vault:
-    /// true with server-side encryption, otherwise false]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) repack: Option<bool>,
-    /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
-    #[arg(long, value_name = "SIZE")]
-    pub(crate) max_bytes: Option<ByteSize>,
-    /// Store the vault's files in this account at the Tusky storage service. Use the account's name from `wcdn origins list
-    /// --publishers`. You cannot combine this flag with --epochs, --renew or --batch. By default, or if NAME is empty,
-    /// files are stored on Walrus without a third-party storage service
-    #[arg(long, value_name = "NAME")]
-    pub(crate) backend: Option<String>,
-    /// Who can fetch the vault's files by name. Even in a private vault, anyone who knows a file's Walrus ID can read
-    /// the file, unless you use --server-side-encryption or --encrypted [default for a new vault: public, or private with
-    /// --server-side-encryption]
-    #[arg(long, value_name = "MODE")]
-    pub(crate) access: Option<AccessArg>,
-    /// Encrypt new and unsent files on the control plane, so that Walrus holds only ciphertext. Edges decrypt them for named and
-    /// signed URLs. Files already on Walrus stay in plain text. This setting cannot be turned off
-    #[arg(long)]
-    pub(crate) server_side_encryption: bool,
-    /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
-    /// on every request
-    #[arg(long, value_name = "DURATION")]
-    pub(crate) max_age: Option<Span>,
-    /// Serve the vault as a static website: use index.html for folders, and apply the rules in its _redirects and
-    /// _headers files [default for a new vault: false]
-    #[arg(long = "website", alias = "site", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) site: Option<bool>,
-    /// Compress responses to named and signed URLs with Brotli or gzip. A compressed response has a different ETag
-    /// [default for a new vault: false]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) compress: Option<bool>,
-    /// Serve old versions (`?version=N`) only to API keys that can read the vault [default for a new vault: false]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) hide_old_versions: Option<bool>,
-    #[command(flatten)]
-    pub(crate) delivery: DeliveryArgs,
-    #[command(flatten)]
-    pub(crate) warm: KeepWarmArgs,
-}
-
-/// Access mode of a vault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum AccessArg {
-    /// Anyone can fetch the files
-    Public,
-    /// Fetching a file needs a signed URL, or an API key that can read the vault
-    Key,
-    /// Fetching a file needs a signed URL
-    Private,
-}
-
-impl From<AccessArg> for VaultAccess {
-    fn from(arg: AccessArg) -> Self {
-        match arg {
-            AccessArg::Public => Self::Public,
-            AccessArg::Key => Self::Key,
-            AccessArg::Private => Self::Private,
-        }
-    }
 }

@@ -4,12 +4,9 @@ use std::{io, path::PathBuf};
 
 use serde::Serialize;
 use wcdn_json::vaults as json;
-use wcdn_proto::{
-    ByteSize, Span,
-    pb::admin::v1::{
-        Change, CreateVaultRequest, DeleteVaultRequest, EmptyVaultRequest, GetVaultRequest,
-        ListVaultsRequest, Referrers, Tags, UpdateVaultRequest, Vault, VaultAccess,
-    },
+use wcdn_proto::pb::admin::v1::{
+    Change, DeleteVaultRequest, EmptyVaultRequest, GetVaultRequest, ListVaultsRequest,
+    UpdateVaultRequest, Vault, VaultAccess,
 };
 
 use super::{
@@ -18,7 +15,10 @@ use super::{
     tenants::{self, Kind},
 };
 use crate::{
-    args::{VaultSettingsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
+    args::{
+        VaultsCommand, VaultsListArgs, WaitArgs,
+        vault_settings::{self, VaultSettingsArgs},
+    },
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
@@ -84,29 +84,8 @@ pub(super) async fn run(
         }
         C::WarmStatus { vault } => keep_warm::show(client, output, vault).await,
         C::Update { vault, name, owner, no_tags, change, wait } => {
-            let tags = no_tags || !change.tags.is_empty();
-            let request = UpdateVaultRequest {
-                vault,
-                revision: 0,
-                name,
-                tags: tags.then_some(Tags { tags: change.tags }),
-                epochs: change.epochs,
-                renew: change.renew,
-                max_bytes: change.max_bytes.map(ByteSize::bytes),
-                batch: change.batch,
-                batch_delay_s: change.batch_delay.map(ceil_seconds),
-                owner,
-                backend: change.backend,
-                access: change.access.map(|arg| VaultAccess::from(arg).into()),
-                max_age_s: change.max_age.map(ceil_seconds),
-                site: change.site,
-                compress: change.compress,
-                repack: change.repack,
-                resize_images: change.delivery.resize_images,
-                allowed_referrers: change.delivery.referrers().map(|hosts| Referrers { hosts }),
-                hide_old_versions: change.hide_old_versions,
-                server_side_encryption: change.server_side_encryption.then_some(true),
-            };
+            let request =
+                UpdateVaultRequest { name, owner, ..change.to_update_request(vault, no_tags) };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
             print_warning(&response.warning);
@@ -206,32 +185,7 @@ async fn create(
     encryption: Option<Option<PathBuf>>,
     args: VaultSettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
-    // An older control plane ignores the encryption setting, and would create a public vault.
-    let default_access =
-        if args.server_side_encryption { VaultAccess::Private } else { VaultAccess::Unspecified };
-    let request = CreateVaultRequest {
-        name,
-        owner,
-        tags: args.tags,
-        epochs: args.epochs.unwrap_or(0),
-        renew: args.renew == Some(true),
-        no_renew: args.renew == Some(false),
-        max_bytes: args.max_bytes.map_or(0, ByteSize::bytes),
-        batch: args.batch == Some(true),
-        no_batch: args.batch == Some(false),
-        batch_delay_s: args.batch_delay.map_or(0, ceil_seconds),
-        backend: args.backend.unwrap_or_default(),
-        encrypted: false,
-        server_side_encryption: args.server_side_encryption,
-        access: args.access.map_or(default_access, VaultAccess::from).into(),
-        max_age_s: args.max_age.map_or(0, ceil_seconds),
-        site: args.site.unwrap_or(false),
-        compress: args.compress.unwrap_or(false),
-        repack: args.repack,
-        resize_images: args.delivery.resize_images.unwrap_or(false),
-        allowed_referrers: args.delivery.referrers().unwrap_or_default(),
-        hide_old_versions: args.hide_old_versions.unwrap_or(false),
-    };
+    let request = args.to_create_request(name, owner);
     let vault = match encryption {
         Some(recovery_file) => {
             secrets::create_encrypted_vault(client, request, recovery_file.as_deref()).await?
@@ -252,11 +206,6 @@ async fn create(
     print_vault(output, vault, None)?;
     keep_warm::apply(client, output, &id, args.warm).await?;
     Ok(CommandOutcome::Done)
-}
-
-/// Converts a duration to whole seconds, rounding up. Overflow saturates, and the control plane rejects that value.
-fn ceil_seconds(span: Span) -> u32 {
-    u32::try_from(span.duration().as_millis().div_ceil(1_000)).unwrap_or(u32::MAX)
 }
 
 async fn fetch_vault(client: &mut Client, vault: String) -> Result<Vault, Failure> {
@@ -373,60 +322,12 @@ fn print_vault(output: &Output, vault: Vault, change: Option<&Change>) -> io::Re
     } else if output.is_quiet() {
         output.line(&text::plain(&vault.id))
     } else {
-        print_fields(output, &vault)
+        print_fields(output, vault)
     }
 }
 
-fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
-    let quota = vault
-        .max_bytes
-        .map_or_else(String::new, |quota| format!(" (quota: {})", output.size(quota)));
-    let yes_no = |flag| if flag { "yes" } else { "no" }.to_owned();
-    let delay = vault
-        .batch_delay
-        .map_or_else(String::new, |seconds| format!(" (delay: {})", Span::secs(seconds.into())));
-    let max_age = match vault.max_age {
-        0 => String::new(),
-        seconds => Span::secs(seconds.into()).to_string(),
-    };
-    let site = vault.hosted_site.as_ref().map(|site| format!("holds the site {site:?}"));
-    let encryption = match (vault.server_side_encryption, vault.plain_text_files) {
-        (true, Some(files @ 1..)) => {
-            format!("server-side ({} in plain text)", count(files, "file"))
-        }
-        (true, _) => "server-side".to_owned(),
-        (false, _) => yes_no(vault.encrypted),
-    };
-    let referrers = match vault.allowed_referrers.as_slice() {
-        [] => "any".to_owned(),
-        hosts => hosts.join(", "),
-    };
-    for (label, value) in [
-        ("id", vault.id.clone()),
-        ("name", vault.name.clone()),
-        ("owner", vault.owner.clone()),
-        ("tags", vault.tags.join(", ")),
-        ("files", vault.files.to_string()),
-        ("size", format!("{}{quota}", output.size(vault.bytes))),
-        (
-            "storage epochs",
-            vault.epochs.map_or("server default".to_owned(), |epochs| epochs.to_string()),
-        ),
-        ("auto-renew", yes_no(vault.renew)),
-        ("batching", format!("{}{delay}", yes_no(vault.batch))),
-        ("repacking", yes_no(vault.repack)),
-        ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
-        ("encrypted", encryption),
-        ("access", vault.access.clone().unwrap_or_default()),
-        ("max age", max_age),
-        ("website", site.unwrap_or_else(|| yes_no(vault.site))),
-        ("compression", yes_no(vault.compress)),
-        ("image resizing", yes_no(vault.resize_images)),
-        ("referrers", referrers),
-        ("old versions", if vault.hide_old_versions { "hidden" } else { "served" }.to_owned()),
-        ("created", vault.created_at.clone().unwrap_or_default()),
-        ("created by", vault.created_by.clone()),
-    ] {
+fn print_fields(output: &Output, vault: json::Vault) -> io::Result<()> {
+    for (label, value) in vault_settings::describe(vault, |bytes| output.size(bytes)) {
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
