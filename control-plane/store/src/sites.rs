@@ -4,7 +4,7 @@
 //! - `content`: which files of the vault a deploy uses, and their state
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
-//! - `protection`: passwords
+//! - `settings`, `protection`: settings, and the effects of a password
 //! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
 //! - `last_modified`: the date that edges send
@@ -22,13 +22,17 @@ mod publish;
 mod reserved;
 mod retention;
 pub(crate) mod routes;
+pub(crate) mod settings;
 mod summary;
 
 use serde_json::{Value, json};
-use sqlx::AnyConnection;
+use sqlx::{AnyConnection, FromRow as _, any::AnyRow};
 use wcdn_proto::{pb::admin::v1::SiteProtection, site::lookup_name};
 
-use self::model::{Site, SiteChange, SiteRefused};
+use self::{
+    model::{Site, SiteChange, SiteRefused},
+    settings::SiteSettings,
+};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
@@ -38,7 +42,9 @@ use crate::{
     db::{row::from_row, statement::Statement},
     domains,
     files::names,
-    now_ms, number, sql,
+    now_ms, number,
+    settings::Settings as _,
+    sql,
     tenants::inherit,
     vaults,
     vaults::model::{Vault, VaultId, VaultScope},
@@ -61,28 +67,33 @@ from_row! {
         created_at_ms: i64,
         deployed_at_ms: i64,
         modified_s: i64,
-        primary_domain: String,
-        force_https: i64,
-        password_hash: String,
-        previews_only: i64,
     }
 }
 
-macro_rules! select {
-    ($rest:literal) => {
+/// Starts a query for the sites `s` and their vaults `v`, whose rows [`read`] decodes.
+fn select_where(connection: &AnyConnection, condition: &'static str) -> Statement {
+    let mut select = Statement::new(
+        connection,
         concat!(
             "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
-             s.deployed_at_ms, s.primary_domain, s.force_https, s.password_hash, s.previews_only, \
+             s.deployed_at_ms, \
              COALESCE((SELECT p.message FROM deploys p WHERE p.id = s.live), '') AS live_message, ",
             last_modified::site_date!(),
-            " AS modified_s FROM sites s JOIN vaults v ON v.id = s.vault ",
-            $rest
-        )
-    };
+            " AS modified_s, ",
+        ),
+    );
+    select.push(&settings::COLUMNS).push(" FROM sites s JOIN vaults v ON v.id = s.vault WHERE ");
+    select.push(condition);
+    select
+}
+
+fn read(row: &AnyRow) -> Result<(Row, SiteSettings), sqlx::Error> {
+    Ok((Row::from_row(row)?, SiteSettings::read(row)?))
 }
 
 impl Row {
-    fn into_site(self, vault: Vault) -> Site {
+    fn into_site(self, settings: SiteSettings, vault: Vault) -> Site {
+        let SiteSettings { primary_domain, force_https, password_hash, previews_only } = settings;
         Site {
             name: self.name,
             vault,
@@ -93,10 +104,10 @@ impl Row {
             created_at_ms: number(self.created_at_ms),
             deployed_at_ms: number(self.deployed_at_ms),
             last_modified_s: number(self.modified_s),
-            primary_domain: self.primary_domain,
-            force_https: self.force_https != 0,
-            password_hash: self.password_hash,
-            previews_only: self.previews_only != 0,
+            primary_domain,
+            force_https,
+            password_hash,
+            previews_only,
         }
     }
 }
@@ -104,11 +115,16 @@ impl Row {
 impl Store {
     /// Finds a site by name.
     pub async fn site(&self, name: &str) -> Result<Option<Site>, StoreError> {
-        let select = sqlx::query_as(select!("WHERE s.name = $1")).bind(name);
-        let Some(row): Option<Row> = select.fetch_optional(&self.readers).await? else {
+        let mut readers = self.readers.acquire().await?;
+        let mut select = select_where(&readers, "s.name = ");
+        select.bind(name);
+        let Some(row) = select.build().fetch_optional(&mut *readers).await? else {
             return Ok(None);
         };
-        Ok(self.vault(&row.vault).await?.map(|vault| row.into_site(vault)))
+        // Reading the vault takes a connection of its own.
+        drop(readers);
+        let (row, settings) = read(&row)?;
+        Ok(self.vault(&row.vault).await?.map(|vault| row.into_site(settings, vault)))
     }
 
     /// Lists the sites whose names sort after `after`, in name order. `text` is a lowercase substring of the name or of a verified domain.
@@ -120,7 +136,7 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<Site>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let mut list = Statement::new(&tx, select!("WHERE s.name > "));
+        let mut list = select_where(&tx, "s.name > ");
         list.bind(after.to_owned());
         vaults::restrict_to_scope(&mut list, scope);
         if !text.is_empty() {
@@ -132,10 +148,12 @@ impl Store {
             list.bind(pattern).push(" ESCAPE '\\'))");
         }
         list.push(" ORDER BY s.name LIMIT ").bind(i64::from(limit));
-        let rows: Vec<Row> = list.build_as().fetch_all(&mut *tx).await?;
+        let rows = list.build().fetch_all(&mut *tx).await?;
         let mut sites = Vec::with_capacity(rows.len());
         for row in rows {
-            sites.extend(vaults::load(&mut tx, &row.vault).await?.map(|it| row.into_site(it)));
+            let (row, settings) = read(&row)?;
+            let vault = vaults::load(&mut tx, &row.vault).await?;
+            sites.extend(vault.map(|vault| row.into_site(settings, vault)));
         }
         Ok(sites)
     }
@@ -148,8 +166,7 @@ impl Store {
                 "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
                  created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
                  ON CONFLICT (name) DO UPDATE SET vault = $2, live = '', created_at_ms = $5, \
-                 deployed_at_ms = 0, primary_domain = '', force_https = 0, password_hash = '' \
-                 WHERE sites.owner = $3 AND sites.vault = ''",
+                 deployed_at_ms = 0 WHERE sites.owner = $3 AND sites.vault = ''",
             )
             .bind(name)
             .bind(vault.id.as_str())
@@ -161,6 +178,7 @@ impl Store {
             if claimed.rows_affected() == 0 {
                 return Ok(Rollback(Err(SiteRefused::NameTaken(name.to_owned()))));
             }
+            settings::reset(&mut tx, name).await?;
             let vault = match vaults::insert_vault(&mut tx, vault, author).await? {
                 Ok(vault) => vault,
                 Err(refused) => return Ok(Rollback(Err(SiteRefused::Vault(refused)))),
@@ -216,21 +234,19 @@ impl Store {
             let Some(mut site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
-            site.primary_domain = change.primary_domain.clone().unwrap_or(site.primary_domain);
-            site.force_https = change.force_https.unwrap_or(site.force_https);
-            sqlx::query("UPDATE sites SET primary_domain = $1, force_https = $2 WHERE name = $3")
-                .bind(&site.primary_domain)
-                .bind(i64::from(site.force_https))
-                .bind(&site.name)
-                .execute(&mut *tx)
-                .await?;
+            let SiteChange { primary_domain, force_https, protection: hosts, password_hash } =
+                change;
+            let before = site.settings();
+            site.primary_domain = primary_domain.clone().unwrap_or(site.primary_domain);
+            site.force_https = force_https.unwrap_or(site.force_https);
+            settings::save_changes(&mut tx, &site.name, &before, &site.settings()).await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
             let mut detail =
                 json!({"primaryDomain": site.primary_domain, "forceHttps": site.force_https});
-            if change.protection.is_some() || change.password_hash.is_some() {
-                let hosts = change.protection.unwrap_or(site.protection());
+            if hosts.is_some() || password_hash.is_some() {
+                let hosts = hosts.unwrap_or(site.protection());
                 site.previews_only = hosts == SiteProtection::Previews;
-                match &change.password_hash {
+                match password_hash {
                     _ if hosts == SiteProtection::None => site.password_hash.clear(),
                     Some(hash) => site.password_hash.clone_from(hash),
                     // A concurrent call removed the password that this one keeps.
@@ -243,7 +259,7 @@ impl Store {
                 detail["protection"] = json!(
                     hosts.as_str_name().trim_start_matches("SITE_PROTECTION_").to_lowercase()
                 );
-                detail["passwordChanged"] = json!(change.password_hash.is_some());
+                detail["passwordChanged"] = json!(password_hash.is_some());
             }
             record(&mut tx, AuditAction::SITE_UPDATE, &site, detail, author).await?;
             Ok(Commit(tx, Ok(site)))
@@ -292,9 +308,11 @@ pub(crate) async fn load(
     conn: &mut AnyConnection,
     vault: Vault,
 ) -> Result<Option<Site>, StoreError> {
-    let select = sqlx::query_as(select!("WHERE s.vault = $1")).bind(vault.id.as_str());
-    let row: Option<Row> = select.fetch_optional(conn).await?;
-    Ok(row.map(|row| row.into_site(vault)))
+    let mut select = select_where(conn, "s.vault = ");
+    select.bind(vault.id.as_str());
+    let Some(row) = select.build().fetch_optional(conn).await? else { return Ok(None) };
+    let (row, settings) = read(&row)?;
+    Ok(Some(row.into_site(settings, vault)))
 }
 
 /// Locks a site until the transaction ends, and returns its current state.

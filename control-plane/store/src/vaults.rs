@@ -1,5 +1,6 @@
 //! Storage of vaults, their size limits and their reserved names.
 
+pub(crate) mod access;
 pub mod change;
 pub mod delivery;
 pub mod export;
@@ -7,25 +8,28 @@ pub mod model;
 mod owner_budget;
 pub mod replica;
 mod reserved;
+mod settings;
 mod size_limit;
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
-use sqlx::AnyConnection;
+use sqlx::{AnyConnection, FromRow, Row as _, any::AnyRow};
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::{
-    delivery::{DeliverySettings, decode_referrers},
-    model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
-};
+use self::model::{Vault, VaultId, VaultScope, VaultSettings};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::{row::from_row, statement::Statement},
+    db::statement::Statement,
     files::{names, tags},
-    number, sql,
+    number,
+    settings::{Cell, Settings as _},
+    sql,
+    validate::InvalidField,
 };
 
 /// The reason why creating, updating or deleting a vault is rejected.
@@ -49,6 +53,10 @@ pub enum VaultRefused {
     UnsupportedByBackend,
     /// A site's vault would be public although it has server-side encryption.
     PublicEncryptedSite,
+    /// The API key with this name may not change one of the settings.
+    Restricted { key: String },
+    /// A setting has an invalid value.
+    Invalid(InvalidField),
 }
 
 /// A filter for listing vaults.
@@ -67,79 +75,42 @@ pub struct VaultQuery {
 pub(crate) const AND_HOSTS_NO_SITE: &str =
     " AND NOT EXISTS (SELECT 1 FROM sites s WHERE s.vault = v.id)";
 
-from_row! {
-    struct Row {
-        id: String,
-        name: String,
-        owner: String,
-        tags: String,
-        epochs: i64,
-        renews: i64,
-        batches: i64,
-        batch_delay_s: i64,
-        max_bytes: i64,
-        created_at_ms: i64,
-        created_by: String,
-        revision: i64,
-        files: i64,
-        bytes: i64,
-        backend: String,
-        encrypted: i64,
-        server_side_encryption: i64,
-        access: i64,
-        max_age_s: i64,
-        site: i64,
-        compress: i64,
-        repacks: i64,
-        resize_images: i64,
-        allowed_referrers: String,
-        hide_old_versions: i64,
-    }
+/// The columns of the vault `v` that hold its settings.
+pub(crate) static SETTINGS_COLUMNS: LazyLock<String> =
+    LazyLock::new(|| VaultSettings::column_list("v"));
+
+struct Row {
+    id: String,
+    name: String,
+    settings: VaultSettings,
+    created_at_ms: i64,
+    created_by: String,
+    revision: i64,
+    files: i64,
+    bytes: i64,
 }
 
-macro_rules! select {
-    ($rest:literal) => {
-        concat!(
-            "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
-             v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
-             v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s, \
-             v.server_side_encryption, v.repacks, v.resize_images, v.allowed_referrers, \
-             v.hide_old_versions FROM vaults v ",
-            $rest
-        )
-    };
+impl FromRow<'_, AnyRow> for Row {
+    fn from_row(row: &AnyRow) -> Result<Self, sqlx::Error> {
+        Ok(Self {
+            id: row.try_get("id")?,
+            name: row.try_get("name")?,
+            settings: VaultSettings::read(row)?,
+            created_at_ms: row.try_get("created_at_ms")?,
+            created_by: row.try_get("created_by")?,
+            revision: row.try_get("revision")?,
+            files: row.try_get("files")?,
+            bytes: row.try_get("bytes")?,
+        })
+    }
 }
-pub(crate) use select;
 
 impl Row {
     fn into_vault(self) -> Result<Vault, StoreError> {
         Ok(Vault {
             id: self.id.parse().map_err(|()| StoreError::Damaged { what: "vault" })?,
             name: self.name,
-            settings: VaultSettings {
-                owner: self.owner,
-                tags: tags::decode(&self.tags),
-                epochs: u32::try_from(self.epochs).unwrap_or(0),
-                renews: self.renews != 0,
-                batches: self.batches != 0,
-                batch_delay_s: u32::try_from(self.batch_delay_s).unwrap_or(0),
-                max_bytes: number(self.max_bytes),
-                backend: self.backend,
-                is_encrypted: self.encrypted != 0,
-                server_side_encryption: self.server_side_encryption != 0,
-                // An access mode from a newer version is treated as private.
-                access: VaultAccessPolicy::from_number(self.access)
-                    .unwrap_or(VaultAccessPolicy::Private),
-                max_age_s: u32::try_from(self.max_age_s).unwrap_or(0),
-                is_site: self.site != 0,
-                compresses: self.compress != 0,
-                repacks: self.repacks != 0,
-                delivery: DeliverySettings {
-                    resizes_images: self.resize_images != 0,
-                    allowed_referrers: decode_referrers(&self.allowed_referrers),
-                    hides_old_versions: self.hide_old_versions != 0,
-                },
-            },
+            settings: self.settings,
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
             revision: number(self.revision),
@@ -147,6 +118,16 @@ impl Row {
             bytes: number(self.bytes),
         })
     }
+}
+
+/// Starts a query for [`Row`]s of the vaults `v`.
+fn select_where(connection: &AnyConnection, condition: &'static str) -> Statement {
+    let mut select = Statement::new(
+        connection,
+        "SELECT v.id, v.name, v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, ",
+    );
+    select.push(&SETTINGS_COLUMNS).push(" FROM vaults v WHERE ").push(condition);
+    select
 }
 
 /// Normalizes text to Unicode NFC, as is done for file names.
@@ -193,8 +174,9 @@ pub(crate) async fn load_and_lock(tx: &mut Tx, id: &VaultId) -> Result<Option<Va
 
 /// Reads a vault by ID.
 pub(crate) async fn load(tx: &mut Tx, id: &str) -> Result<Option<Vault>, StoreError> {
-    let row: Option<Row> =
-        sqlx::query_as(select!("WHERE v.id = $1")).bind(id).fetch_optional(&mut **tx).await?;
+    let mut select = select_where(tx, "v.id = ");
+    select.bind(id);
+    let row: Option<Row> = select.build_as().fetch_optional(&mut **tx).await?;
     row.map(Row::into_vault).transpose()
 }
 
@@ -220,11 +202,9 @@ async fn find_by_normalized_name(
     name: &str,
     except_id: &str,
 ) -> Result<Option<Vault>, StoreError> {
-    let rows: Vec<Row> = sqlx::query_as(select!("WHERE v.folded = $1 AND v.id <> $2"))
-        .bind(fold_for_search(name))
-        .bind(except_id)
-        .fetch_all(conn)
-        .await?;
+    let mut select = select_where(conn, "v.folded = ");
+    select.bind(fold_for_search(name)).push(" AND v.id <> ").bind(except_id);
+    let rows: Vec<Row> = select.build_as().fetch_all(conn).await?;
     let name = normalize_nfc(name);
     rows.into_iter().find(|row| normalize_nfc(&row.name) == name).map(Row::into_vault).transpose()
 }
@@ -251,60 +231,10 @@ pub(crate) async fn insert_vault(
     if find_by_normalized_name(tx, &vault.name, vault.id.as_str()).await?.is_some() {
         return taken();
     }
-    let VaultSettings {
-        owner,
-        tags,
-        epochs,
-        renews,
-        batches,
-        batch_delay_s,
-        max_bytes,
-        backend,
-        is_encrypted,
-        server_side_encryption,
-        access,
-        max_age_s,
-        is_site,
-        compresses,
-        repacks,
-        delivery,
-    } = &vault.settings;
-    let inserted = sqlx::query(
-        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
-         created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, \
-         max_age_s, site, compress, batch_delay_s, server_side_encryption, repacks, \
-         resize_images, allowed_referrers, hide_old_versions) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, \
-         $17, $18, $19, $20, $21, $22, $23) ON CONFLICT DO NOTHING",
-    )
-    .bind(vault.id.as_str())
-    .bind(&vault.name)
-    .bind(fold_for_search(&vault.name))
-    .bind(owner)
-    .bind(tags::encode(tags))
-    .bind(i64::from(*epochs))
-    .bind(i64::from(*renews))
-    .bind(i64::from(*batches))
-    .bind(sql(*max_bytes))
-    .bind(sql(vault.created_at_ms))
-    .bind(&vault.created_by)
-    .bind(backend)
-    .bind(i64::from(*is_encrypted))
-    .bind(access.to_number())
-    .bind(i64::from(*max_age_s))
-    .bind(i64::from(*is_site))
-    .bind(i64::from(*compresses))
-    .bind(i64::from(*batch_delay_s))
-    .bind(i64::from(*server_side_encryption))
-    .bind(i64::from(*repacks))
-    .bind(i64::from(delivery.resizes_images))
-    .bind(delivery.encode_referrers())
-    .bind(i64::from(delivery.hides_old_versions))
-    .execute(&mut **tx)
-    .await?;
-    if inserted.rows_affected() == 0 {
+    if !insert_row(tx, vault).await? {
         return taken();
     }
+    let VaultSettings { max_bytes, tags, .. } = &vault.settings;
     let caller = size_limit::vault_scope_of_api_key(tx, &author.key_id).await?;
     let inherited = match reserved::claim_name(tx, vault, &caller).await? {
         Ok(limit) => limit,
@@ -326,21 +256,44 @@ pub(crate) async fn insert_vault(
     Ok(Ok(vault))
 }
 
+/// Inserts the vault's row. Returns `false` if its ID or name exists.
+async fn insert_row(tx: &mut Tx, vault: &Vault) -> Result<bool, StoreError> {
+    let cells = vault.settings.cells();
+    let mut insert = Statement::new(
+        tx,
+        "INSERT INTO vaults (id, name, folded, created_at_ms, created_by, revision, files, bytes",
+    );
+    for (declaration, _) in &cells {
+        insert.push(", ").push(declaration.column);
+    }
+    insert.push(") VALUES ").rows([cells], |row, cells| {
+        row.bind(vault.id.as_str()).bind(vault.name.as_str()).bind(fold_for_search(&vault.name));
+        row.bind(sql(vault.created_at_ms)).bind(vault.created_by.as_str());
+        row.bind(1_i64).bind(0_i64).bind(0_i64);
+        for (_, cell) in cells {
+            match cell {
+                Cell::Number(number) => row.bind(number),
+                Cell::Text(text) => row.bind(text),
+            };
+        }
+    });
+    insert.push(" ON CONFLICT DO NOTHING");
+    Ok(insert.build().execute(&mut **tx).await?.rows_affected() > 0)
+}
+
 impl Store {
     /// Finds a vault by ID, or else by name. Names are compared after Unicode normalization.
     pub async fn vault(&self, id_or_name: &str) -> Result<Option<Vault>, StoreError> {
-        let row: Option<Row> = sqlx::query_as(select!(
-            "WHERE v.id = $1 OR v.name = $1 ORDER BY CASE WHEN v.id = $1 THEN 0 ELSE 1 END LIMIT 1"
-        ))
-        .bind(id_or_name)
-        .fetch_optional(&self.readers)
-        .await?;
+        let mut readers = self.readers.acquire().await?;
+        let mut select = select_where(&readers, "v.id = ");
+        select.bind(id_or_name).push(" OR v.name = ").bind(id_or_name);
+        select.push(" ORDER BY CASE WHEN v.id = ").bind(id_or_name);
+        select.push(" THEN 0 ELSE 1 END LIMIT 1");
+        let row: Option<Row> = select.build_as().fetch_optional(&mut *readers).await?;
         match row {
             Some(row) => row.into_vault().map(Some),
             None if id_or_name.is_ascii() => Ok(None),
-            None => {
-                find_by_normalized_name(&mut *self.readers.acquire().await?, id_or_name, "").await
-            }
+            None => find_by_normalized_name(&mut readers, id_or_name, "").await,
         }
     }
 
@@ -352,7 +305,7 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<Vault>, StoreError> {
         let mut readers = self.readers.acquire().await?;
-        let mut list = Statement::new(&readers, select!("WHERE v.name > "));
+        let mut list = select_where(&readers, "v.name > ");
         list.bind(after.to_owned());
         restrict_to_scope(&mut list, &query.scope);
         if !query.text.is_empty() {
@@ -391,44 +344,7 @@ impl Store {
 }
 
 pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
-    let VaultSettings {
-        owner,
-        tags,
-        epochs,
-        renews,
-        batches,
-        batch_delay_s,
-        max_bytes,
-        backend,
-        is_encrypted,
-        server_side_encryption,
-        access,
-        max_age_s,
-        is_site,
-        compresses,
-        repacks,
-        delivery,
-    } = settings;
-    json!({
-        "owner": owner,
-        "tags": tags,
-        "epochs": epochs,
-        "renew": renews,
-        "batch": batches,
-        "batchDelay": batch_delay_s,
-        "maxBytes": max_bytes,
-        "backend": backend,
-        "encrypted": is_encrypted,
-        "serverSideEncryption": server_side_encryption,
-        "access": access.as_str(),
-        "maxAge": max_age_s,
-        "site": is_site,
-        "compress": compresses,
-        "repack": repacks,
-        "resizeImages": delivery.resizes_images,
-        "allowedReferrers": delivery.allowed_referrers,
-        "hideOldVersions": delivery.hides_old_versions,
-    })
+    Value::Object(settings.to_json())
 }
 
 pub(crate) fn audit_entry(

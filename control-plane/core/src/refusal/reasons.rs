@@ -8,6 +8,7 @@ use wcdn_store::{
     keys::KeyRefused,
     log::LogRequestRefused,
     sites::model::SiteRefused,
+    validate::InvalidField,
     vaults::{VaultRefused, model::TUSKY_SETTINGS_CONFLICT},
 };
 
@@ -57,6 +58,12 @@ impl From<KeyRefused> for Refusal {
     }
 }
 
+impl From<InvalidField> for Refusal {
+    fn from(InvalidField { field, problem }: InvalidField) -> Self {
+        Self::invalid(field, problem)
+    }
+}
+
 impl From<VaultRefused> for Refusal {
     fn from(refused: VaultRefused) -> Self {
         match refused {
@@ -64,6 +71,8 @@ impl From<VaultRefused> for Refusal {
                 "access",
                 "cannot be public for a site's vault with server-side encryption, because named URLs would bypass the site's password; use private or key",
             ),
+            VaultRefused::Invalid(invalid) => invalid.into(),
+            VaultRefused::Restricted { key } => Self::VaultsOnly { key },
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
             VaultRefused::NameReserved(name) => Self::VaultNameReserved { name },
             VaultRefused::TooManyReserved { limit: most } => Self::TooManyReserved { most },

@@ -3,7 +3,6 @@
 mod encryption;
 pub mod export;
 mod lifetime;
-mod referrers;
 pub mod replica;
 pub mod reserved_names;
 
@@ -15,7 +14,6 @@ use wcdn_store::{
     vaults::{
         VaultQuery,
         change::VaultChange,
-        delivery::DeliverySettings,
         fold_for_search,
         model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
         normalize_nfc,
@@ -32,15 +30,6 @@ use crate::{
     records::Records,
     refusal::Refusal,
 };
-
-/// Largest storable quota. Higher values are clamped to it, which is effectively unlimited.
-const MAX_QUOTA_BYTES: u64 = i64::MAX as u64;
-
-/// Maximum `max-age`: one year, as for immutable content.
-const MAX_AGE_S: u32 = 365 * 86_400;
-
-/// Maximum batch delay: one hour.
-const MAX_BATCH_DELAY_S: u32 = 3600;
 
 /// Finds a vault that the caller can access, by ID or name.
 ///
@@ -89,61 +78,51 @@ pub async fn create(
     caller: &Caller,
     request: admin::CreateVaultRequest,
 ) -> Result<admin::Vault, Refusal> {
-    let name = parse_name(request.name)?;
-    let access = match request.access {
-        0 if request.server_side_encryption => VaultAccessPolicy::Private,
-        0 => VaultAccessPolicy::default(),
-        number => parse_access(number)?,
-    };
-    let is_encrypted_by_default = records.master_key.encrypts_private_vaults()
-        && access != VaultAccessPolicy::Public
-        && !request.encrypted;
-    let server_side_encryption = request.server_side_encryption || is_encrypted_by_default;
-    let now = now_ms();
-    let settings = VaultSettings {
-        owner: resolve_owner(caller, request.owner)?,
-        tags: parse::tags(request.tags)?,
-        epochs: parse::epochs(request.epochs)?,
-        renews: request.renew,
-        batches: request.batch,
-        batch_delay_s: parse_batch_delay(request.batch_delay_s)?,
-        max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
-        backend: request.backend,
-        is_encrypted: request.encrypted,
-        server_side_encryption,
-        access,
-        max_age_s: parse_max_age(request.max_age_s)?,
-        is_site: request.site,
-        compresses: request.compress,
-        // The patch ID of ciphertext is of no use outside WCDN, so it may change.
-        repacks: request.repack.unwrap_or(server_side_encryption),
-        delivery: DeliverySettings {
-            resizes_images: request.resize_images,
-            allowed_referrers: referrers::parse(&request.allowed_referrers)?,
-            hides_old_versions: request.hide_old_versions,
-        },
-    };
+    let name = request.name.clone();
+    let owner = resolve_owner(caller, request.owner.clone())?;
+    let encrypts_private = records.master_key.encrypts_private_vaults();
+    let settings =
+        VaultSettings { owner, ..VaultSettings::from_request(request, encrypts_private)? };
+    let vault = add(records, caller, &new_vault(caller, name, settings)?).await?;
+    let plain_text_files = vault.settings.server_side_encryption.then_some(0);
+    Ok(admin::Vault { plain_text_files, ..vault.to_wire() })
+}
+
+/// Builds a vault with validated settings, without storing it.
+pub(crate) fn new_vault(
+    caller: &Caller,
+    name: String,
+    settings: VaultSettings,
+) -> Result<Vault, Refusal> {
     if settings.conflicts_with_tusky() {
         return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
     }
-    if settings.server_side_encryption {
-        encryption::check_can_enable(records, &settings)?;
-    }
-    let vault = Vault {
+    let now = now_ms();
+    Ok(Vault {
         id: VaultId::new(now),
-        name,
+        name: parse_name(name)?,
         settings,
         created_at_ms: now,
         created_by: caller.key.name.clone(),
         revision: 1,
         files: 0,
         bytes: 0,
-    };
-    let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
+    })
+}
+
+/// Stores a vault from [`new_vault`], and returns it as stored.
+pub(crate) async fn add(
+    records: &Records,
+    caller: &Caller,
+    vault: &Vault,
+) -> Result<Vault, Refusal> {
+    if vault.settings.server_side_encryption {
+        encryption::check_can_enable(records, &vault.settings)?;
+    }
+    let vault = records.store.in_time(records.store.add_vault(vault, &caller.author())).await??;
     // Edges may have cached that this name does not exist.
     try_notify_edges(records, caller).await;
-    let plain_text_files = vault.settings.server_side_encryption.then_some(0);
-    Ok(admin::Vault { plain_text_files, ..vault.to_wire() })
+    Ok(vault)
 }
 
 pub async fn get(
@@ -213,34 +192,10 @@ pub async fn update(
     request: admin::UpdateVaultRequest,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     let before = find(records, caller, &request.vault).await?;
-    if request.owner.is_some() && caller.key.settings.is_bound() {
-        return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
-    }
     encryption::check_update(records, &before.settings, request.server_side_encryption)?;
-    let change = VaultChange {
-        name: request.name.map(parse_name).transpose()?,
-        owner: request.owner.map(|name| parse::display_name("owner", name)).transpose()?,
-        tags: request.tags.map(|tags| parse::tags(tags.tags)).transpose()?,
-        epochs: request.epochs.map(parse::epochs).transpose()?,
-        renews: request.renew,
-        batches: request.batch,
-        batch_delay_s: request.batch_delay_s.map(parse_batch_delay).transpose()?,
-        max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_QUOTA_BYTES)),
-        backend: request.backend,
-        access: request.access.map(parse_access).transpose()?,
-        max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
-        is_site: request.site,
-        compresses: request.compress,
-        repacks: request.repack,
-        resizes_images: request.resize_images,
-        allowed_referrers: request
-            .allowed_referrers
-            .map(|list| referrers::parse(&list.hosts))
-            .transpose()?,
-        hides_old_versions: request.hide_old_versions,
-        server_side_encryption: request.server_side_encryption == Some(true),
-        public_access: None,
-    };
+    let revision = request.revision;
+    let mut change = VaultChange::from_request(request)?;
+    change.name = change.name.map(parse_name).transpose()?;
     if change.access == Some(VaultAccessPolicy::Public) {
         let current = records.store.in_time(records.store.public_access(&before.id)).await?;
         if current.is_blocked() && !current.is_public() {
@@ -249,10 +204,10 @@ pub async fn update(
             return Err(Refusal::invalid("access", problem));
         }
     }
-    apply_change(records, caller, &before, request.revision, change).await
+    apply_change(records, caller, &before, revision, change).await
 }
 
-/// Commits a validated change to a vault that the caller may update, and notifies edges.
+/// Validates and commits a change to a vault that the caller may update, and notifies edges.
 pub(crate) async fn apply_change(
     records: &Records,
     caller: &Caller,
@@ -396,28 +351,6 @@ fn parse_name(text: String) -> Result<String, Refusal> {
         return Err(Refusal::invalid("name", problem));
     }
     Ok(name)
-}
-
-fn parse_access(number: i32) -> Result<VaultAccessPolicy, Refusal> {
-    let problem = || format!("is {number}; use 1 (public), 2 (key) or 3 (private)");
-    VaultAccessPolicy::from_number(number.into())
-        .ok_or_else(|| Refusal::invalid("access", problem()))
-}
-
-fn parse_max_age(seconds: u32) -> Result<u32, Refusal> {
-    if seconds <= MAX_AGE_S {
-        return Ok(seconds);
-    }
-    let problem = format!("is {seconds} seconds; the maximum is {MAX_AGE_S} (one year)");
-    Err(Refusal::invalid("max_age_s", problem))
-}
-
-fn parse_batch_delay(seconds: u32) -> Result<u32, Refusal> {
-    if seconds <= MAX_BATCH_DELAY_S {
-        return Ok(seconds);
-    }
-    let problem = format!("is {seconds} seconds; the maximum is {MAX_BATCH_DELAY_S} (one hour)");
-    Err(Refusal::invalid("batch_delay_s", problem))
 }
 
 /// Determines the owner of a new vault.

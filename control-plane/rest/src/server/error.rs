@@ -10,6 +10,7 @@ use tonic::Code;
 use utoipa::ToSchema;
 use wcdn_core::refusal::{Refusal, Violation};
 use wcdn_json::InvalidField;
+use wcdn_store::vaults::model::VaultSettings;
 
 /// Why a request is refused.
 #[derive(Debug)]
@@ -104,7 +105,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 53] = [
+const SENT_AS: [(&str, &str); 47] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -135,12 +136,6 @@ const SENT_AS: [(&str, &str); 53] = [
     ("dry_run", "dryRun"),
     ("max_file", "maxFile"),
     ("max_bytes", "maxBytes"),
-    ("max_age_s", "maxAge"),
-    ("batch_delay_s", "batchDelay"),
-    ("server_side_encryption", "serverSideEncryption"),
-    ("resize_images", "resizeImages"),
-    ("allowed_referrers", "allowedReferrers"),
-    ("hide_old_versions", "hideOldVersions"),
     ("force_https", "forceHttps"),
     ("make_public", "makePublic"),
     ("primary_domain", "primaryDomain"),
@@ -174,7 +169,8 @@ fn sent_as(field: &str, names_one: bool) -> String {
     if names_one && ONE.contains(&name) {
         return "id".to_owned();
     }
-    let sent = SENT_AS.iter().find(|(named, _)| *named == name).map_or(name, |(_, sent)| sent);
+    let listed = SENT_AS.iter().find(|(named, _)| *named == name).map(|(_, sent)| *sent);
+    let sent = listed.or_else(|| VaultSettings::json_name(name)).unwrap_or(name);
     format!("{sent}{place}")
 }
 

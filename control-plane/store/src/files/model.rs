@@ -9,14 +9,12 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget, pb::admin::v1::VersionState};
 
 pub use self::name::{FileName, InvalidFileName};
+pub use crate::validate::MAX_TAGS;
 use crate::{
     audit::author::Author,
     publishing::blob_key::is_split,
     vaults::model::{VaultId, id},
 };
-
-/// Maximum number of tags of a file or a vault.
-pub const MAX_TAGS: usize = 50;
 
 /// Maximum number of metadata fields of a file.
 pub const MAX_FIELDS: usize = 50;

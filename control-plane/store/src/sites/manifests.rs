@@ -128,14 +128,7 @@ impl Site {
 
     /// Returns the settings with which edges serve one deploy's host name.
     pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
-        let vault = settings(
-            self.vault.id.to_string(),
-            &self.vault.settings.owner,
-            self.vault.settings.max_age_s,
-            self.deploy_route(deploy),
-        )
-        .encrypted(self.vault.settings.server_side_encryption);
-        self.vault.settings.delivery.applied_to(vault)
+        settings(self.vault.id.to_string(), self.vault.settings.clone(), self.deploy_route(deploy))
     }
 }
 

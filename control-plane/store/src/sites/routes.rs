@@ -3,23 +3,26 @@
 use std::collections::BTreeMap;
 
 use prost::Message as _;
-use sqlx::AnyConnection;
-use wcdn_daemon::fair::OwnerKey;
+use sqlx::{AnyConnection, FromRow as _, any::AnyRow};
 use wcdn_proto::{
     ChangedRoute, Name, NameKey, NameTarget, normalize_nfc,
-    pb::edge::v1::{Access, NamedVault, SiteRoute},
+    pb::edge::v1::{NamedVault, SiteRoute},
     site::{is_replicated, lookup_name},
 };
 
-use super::last_modified::site_date;
+use super::{
+    last_modified::site_date,
+    settings::{COLUMNS, SiteSettings},
+};
 use crate::{
     ROWS, Store, StoreError,
     db::{row::from_row, statement::Statement},
     number,
+    settings::Settings as _,
     tenants::restriction::{decode_restriction, restriction_of_vault},
     vaults::{
-        delivery::{DeliverySettings, decode_referrers},
-        model::VaultId,
+        SETTINGS_COLUMNS,
+        model::{VaultAccessPolicy, VaultId, VaultSettings},
     },
 };
 
@@ -33,45 +36,32 @@ from_row! {
     struct Row {
         host: String,
         vault: String,
-        owner: String,
         live: String,
         content_tag: String,
         fallback_tag: String,
-        max_age_s: i64,
         fallback_deploys: i64,
         restriction: i64,
-        primary_domain: String,
-        force_https: i64,
-        password_hash: String,
-        server_side_encryption: i64,
+        is_primary_verified: i64,
         modified_s: i64,
-        resize_images: i64,
-        allowed_referrers: String,
     }
 }
 
-/// Selects the routes of the live sites `s`, and returns the query with the column of the host name.
-macro_rules! select {
-    ($host:literal, $from:literal) => {
-        (
-            concat!(
-                "SELECT ",
-                $host,
-                " AS host, s.vault, v.owner, s.live, s.content_tag, s.fallback_tag, v.max_age_s, \
-                 (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
-                 AS fallback_deploys, s.force_https, COALESCE((SELECT m.host FROM verified_hosts m \
-                 WHERE m.host = s.primary_domain AND m.vault = s.vault), '') AS primary_domain, ",
-                "CASE WHEN s.previews_only = 0 THEN s.password_hash ELSE '' END AS password_hash, v.server_side_encryption, ",
-                site_date!(),
-                " AS modified_s, v.resize_images, v.allowed_referrers, ",
-                restriction_of_vault!(),
-                " AS restriction FROM ",
-                $from,
-                " JOIN vaults v ON v.id = s.vault WHERE s.live <> ''"
-            ),
-            $host,
-        )
-    };
+/// Starts a query for the routes of the live sites `s`. `host` is the column of the host name.
+fn select_live(connection: &AnyConnection, host: &'static str, from: &'static str) -> Statement {
+    let mut select = Statement::new(connection, "SELECT ");
+    select.push(host).push(concat!(
+        " AS host, s.vault, s.live, s.content_tag, s.fallback_tag, \
+         (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
+         AS fallback_deploys, (SELECT COUNT(*) FROM verified_hosts m \
+         WHERE m.host = s.primary_domain AND m.vault = s.vault) AS is_primary_verified, ",
+        site_date!(),
+        " AS modified_s, ",
+        restriction_of_vault!(),
+        " AS restriction, ",
+    ));
+    select.push(&COLUMNS).push(", ").push(&SETTINGS_COLUMNS).push(" FROM ").push(from);
+    select.push(" JOIN vaults v ON v.id = s.vault WHERE s.live <> ''");
+    select
 }
 
 impl Store {
@@ -142,11 +132,11 @@ async fn select_routes(
     names: Option<&[String]>,
 ) -> Result<BTreeMap<String, NamedVault>, StoreError> {
     let mut routes = BTreeMap::new();
-    for (is_domain, (query, column)) in [
-        (false, select!("s.name", "sites s")),
-        (true, select!("h.host", "verified_hosts h JOIN sites s ON s.vault = h.vault")),
+    for (is_domain, column, from) in [
+        (false, "s.name", "sites s"),
+        (true, "h.host", "verified_hosts h JOIN sites s ON s.vault = h.vault"),
     ] {
-        let mut select = Statement::new(connection, query);
+        let mut select = select_live(connection, column, from);
         if let Some(names) = names {
             let hosts = names.iter().filter_map(|name| name.strip_prefix('/').map(str::to_owned));
             let hosts: Vec<String> = hosts.filter(|host| host.contains('.') == is_domain).collect();
@@ -155,35 +145,31 @@ async fn select_routes(
             }
             select.push(" AND ").push(column).push(" IN ").list(hosts);
         }
-        let rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
-        for row in rows {
-            let fallback_tag = (row.fallback_deploys > 0).then_some(&*row.fallback_tag);
-            let route = SiteRoute {
-                redirect_host: if row.primary_domain == row.host {
-                    String::new()
-                } else {
-                    row.primary_domain
-                },
-                force_https: row.force_https != 0,
-                password_hash: row.password_hash,
-                last_modified_s: number(row.modified_s),
-                ..route(&row.live, &row.content_tag, fallback_tag)
-            };
-            let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
-            let vault = settings(row.vault, &row.owner, max_age_s, route)
-                .encrypted(row.server_side_encryption != 0);
-            let delivery = DeliverySettings {
-                resizes_images: row.resize_images != 0,
-                allowed_referrers: decode_referrers(&row.allowed_referrers),
-                ..DeliverySettings::default()
-            };
-            routes.insert(
-                lookup_name(&row.host),
-                delivery.applied_to(vault).restricted(decode_restriction(row.restriction)),
-            );
+        for row in select.build().fetch_all(&mut *connection).await? {
+            let (name, route) = read_route(&row)?;
+            routes.insert(name, route);
         }
     }
     Ok(routes)
+}
+
+/// Decodes a row of [`select_live`] into its lookup name and its route.
+fn read_route(row: &AnyRow) -> Result<(String, NamedVault), sqlx::Error> {
+    let vault = VaultSettings::read(row)?;
+    let SiteSettings { primary_domain, force_https, password_hash, previews_only } =
+        SiteSettings::read(row)?;
+    let row = Row::from_row(row)?;
+    let fallback_tag = (row.fallback_deploys > 0).then_some(&*row.fallback_tag);
+    let redirects = row.is_primary_verified != 0 && primary_domain != row.host;
+    let route = SiteRoute {
+        redirect_host: if redirects { primary_domain } else { String::new() },
+        force_https,
+        password_hash: if previews_only { String::new() } else { password_hash },
+        last_modified_s: number(row.modified_s),
+        ..route(&row.live, &row.content_tag, fallback_tag)
+    };
+    let served = settings(row.vault, vault, route).restricted(decode_restriction(row.restriction));
+    Ok((lookup_name(&row.host), served))
 }
 
 pub(super) fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>) -> SiteRoute {
@@ -195,22 +181,13 @@ pub(super) fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>)
     }
 }
 
-pub(super) fn settings(
-    vault_id: String,
-    owner: &str,
-    max_age_s: u32,
-    route: SiteRoute,
-) -> NamedVault {
-    NamedVault {
-        id: vault_id,
-        // The vault's access mode applies to its named URLs only. A site is public, unless it has a password.
-        access: Access::Public.into(),
-        max_age_s,
-        site: true,
-        link_keys: Vec::new(),
-        compress: true,
-        route: Some(route),
-        owner_key: OwnerKey::new(owner).0,
-        ..NamedVault::default()
-    }
+/// Returns the record with which edges serve one of a site's host names.
+pub(super) fn settings(vault_id: String, mut vault: VaultSettings, route: SiteRoute) -> NamedVault {
+    // The vault's access mode applies to its named URLs only. A site is public, unless it has a password.
+    vault.access = VaultAccessPolicy::Public;
+    vault.is_site = true;
+    vault.compresses = true;
+    // A site's URLs cannot select a version.
+    vault.delivery.hides_old_versions = false;
+    NamedVault { route: Some(route), ..vault.to_edge(vault_id, Vec::new()) }
 }

@@ -2,77 +2,22 @@
 
 use serde_json::json;
 
+pub use super::settings::VaultChange;
 use super::{
-    VaultRefused, audit_detail, audit_entry,
-    delivery::DeliverySettings,
-    find_by_normalized_name, fold_for_search, load_and_lock,
+    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, fold_for_search,
+    load_and_lock,
     model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
     normalize_nfc, reserved, size_limit,
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
+    db::statement::Statement,
     files::{names, tags},
     members,
-    s3::access::PublicAccess,
-    sites, sql,
+    settings::{SetBy, Settings as _},
+    sites,
 };
-
-/// A partial update of a vault. Fields that are `None` stay unchanged.
-#[derive(Debug, Clone, Default)]
-pub struct VaultChange {
-    pub name: Option<String>,
-    pub owner: Option<String>,
-    pub tags: Option<Vec<String>>,
-    pub epochs: Option<u32>,
-    pub renews: Option<bool>,
-    pub batches: Option<bool>,
-    pub batch_delay_s: Option<u32>,
-    pub max_bytes: Option<u64>,
-    pub backend: Option<String>,
-    pub access: Option<VaultAccessPolicy>,
-    pub max_age_s: Option<u32>,
-    pub is_site: Option<bool>,
-    pub compresses: Option<bool>,
-    pub repacks: Option<bool>,
-    pub resizes_images: Option<bool>,
-    pub allowed_referrers: Option<Vec<String>>,
-    pub hides_old_versions: Option<bool>,
-    /// Whether to enable server-side encryption. It cannot be disabled.
-    pub server_side_encryption: bool,
-    /// The S3 settings from which `access` follows.
-    pub public_access: Option<PublicAccess>,
-}
-
-impl VaultChange {
-    /// Returns the settings that result from applying this update.
-    fn applied_to(self, old: VaultSettings) -> VaultSettings {
-        VaultSettings {
-            owner: self.owner.unwrap_or(old.owner),
-            tags: self.tags.unwrap_or(old.tags),
-            epochs: self.epochs.unwrap_or(old.epochs),
-            renews: self.renews.unwrap_or(old.renews),
-            batches: self.batches.unwrap_or(old.batches),
-            batch_delay_s: self.batch_delay_s.unwrap_or(old.batch_delay_s),
-            max_bytes: self.max_bytes.unwrap_or(old.max_bytes),
-            backend: self.backend.unwrap_or(old.backend),
-            is_encrypted: old.is_encrypted,
-            server_side_encryption: self.server_side_encryption || old.server_side_encryption,
-            access: self.access.unwrap_or(old.access),
-            max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
-            is_site: self.is_site.unwrap_or(old.is_site),
-            compresses: self.compresses.unwrap_or(old.compresses),
-            repacks: self.repacks.unwrap_or(old.repacks),
-            delivery: DeliverySettings {
-                resizes_images: self.resizes_images.unwrap_or(old.delivery.resizes_images),
-                allowed_referrers: self.allowed_referrers.unwrap_or(old.delivery.allowed_referrers),
-                hides_old_versions: self
-                    .hides_old_versions
-                    .unwrap_or(old.delivery.hides_old_versions),
-            },
-        }
-    }
-}
 
 impl Store {
     /// Updates a vault if it is at `revision`. A revision of 0 matches any.
@@ -104,7 +49,17 @@ impl Store {
             let caller = size_limit::vault_scope_of_api_key(&mut tx, &author.key_id).await?;
             let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
             let mut operator_limit = former_limit;
-            if let Some(requested) = change.max_bytes {
+            let sets_limit = change.max_bytes.is_some();
+            let public_access = change.public_access.take();
+            let mut settings = change.applied_to(before.settings.clone());
+            if !may_change(&caller, &before.settings, &settings) {
+                return Ok(Rollback(Err(VaultRefused::Restricted { key: author.name.clone() })));
+            }
+            if let Err(invalid) = settings.validate_changes(&before.settings) {
+                return Ok(Rollback(Err(VaultRefused::Invalid(invalid))));
+            }
+            if sets_limit {
+                let requested = settings.max_bytes;
                 let current = before.settings.max_bytes;
                 if caller == VaultScope::All {
                     operator_limit = requested;
@@ -114,8 +69,6 @@ impl Store {
                     return Ok(Rollback(Err(refused)));
                 }
             }
-            let public_access = change.public_access.take();
-            let settings = change.applied_to(before.settings.clone());
             if settings.conflicts_with_tusky() {
                 return Ok(Rollback(Err(VaultRefused::UnsupportedByBackend)));
             }
@@ -124,7 +77,7 @@ impl Store {
             }
             let mut after =
                 Vault { name, settings, revision: before.revision + 1, ..before.clone() };
-            if let Err(error) = write_vault(&mut tx, &after).await {
+            if let Err(error) = write_vault(&mut tx, &before, &after).await {
                 // Another vault may have taken the name concurrently.
                 let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
                 let refused = Rollback(Err(VaultRefused::NameTaken(after.name)));
@@ -255,53 +208,24 @@ async fn exposes_encrypted_site(
     Ok(select.fetch_optional(&mut **tx).await?.is_some())
 }
 
-async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
-    let VaultSettings {
-        owner,
-        tags,
-        epochs,
-        renews,
-        batches,
-        batch_delay_s,
-        max_bytes,
-        backend,
-        is_encrypted: _,
-        server_side_encryption,
-        access,
-        max_age_s,
-        is_site,
-        compresses,
-        repacks,
-        delivery,
-    } = &vault.settings;
-    sqlx::query(
-        "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, \
-         renews = $6, batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, \
-         site = $12, compress = $13, batch_delay_s = $14, server_side_encryption = $15, \
-         repacks = $16, resize_images = $17, allowed_referrers = $18, hide_old_versions = $19, \
-         revision = revision + 1 WHERE id = $20",
-    )
-    .bind(&vault.name)
-    .bind(fold_for_search(&vault.name))
-    .bind(owner)
-    .bind(tags::encode(tags))
-    .bind(i64::from(*epochs))
-    .bind(i64::from(*renews))
-    .bind(i64::from(*batches))
-    .bind(sql(*max_bytes))
-    .bind(backend)
-    .bind(access.to_number())
-    .bind(i64::from(*max_age_s))
-    .bind(i64::from(*is_site))
-    .bind(i64::from(*compresses))
-    .bind(i64::from(*batch_delay_s))
-    .bind(i64::from(*server_side_encryption))
-    .bind(i64::from(*repacks))
-    .bind(i64::from(delivery.resizes_images))
-    .bind(delivery.encode_referrers())
-    .bind(i64::from(delivery.hides_old_versions))
-    .bind(vault.id.as_str())
-    .execute(&mut **tx)
-    .await
-    .map(drop)
+/// Returns whether the caller may change every setting that differs.
+fn may_change(caller: &VaultScope, before: &VaultSettings, after: &VaultSettings) -> bool {
+    after.changes_since(before).iter().all(|(declaration, _)| match declaration.set_by {
+        SetBy::Writer => true,
+        SetBy::Operator => *caller == VaultScope::All,
+        SetBy::Creator => false,
+    })
+}
+
+pub(super) async fn write_vault(
+    tx: &mut Tx,
+    before: &Vault,
+    after: &Vault,
+) -> Result<(), sqlx::Error> {
+    let mut update = Statement::new(tx, "UPDATE vaults SET revision = revision + 1");
+    update.set("name", after.name.clone());
+    update.set("folded", fold_for_search(&after.name));
+    after.settings.push_changes(&before.settings, &mut update);
+    update.push(" WHERE id = ").bind(after.id.as_str());
+    update.build().execute(&mut **tx).await.map(drop)
 }

@@ -1,37 +1,7 @@
 //! The vault settings for image resizing, hotlink protection and old versions. They also apply to the vault's site.
 
-use wcdn_proto::pb::edge::v1::NamedVault;
-
+pub use super::settings::DeliverySettings;
 use crate::{Store, StoreError};
-
-/// Optional rules for serving a vault's files. All are off by default.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct DeliverySettings {
-    /// Whether the `width` and `format` query parameters resize images.
-    pub resizes_images: bool,
-    /// The hosts whose pages may embed the files, in lowercase ASCII. Empty allows all.
-    pub allowed_referrers: Vec<String>,
-    /// Whether versions other than the current one require an API key.
-    pub hides_old_versions: bool,
-}
-
-impl DeliverySettings {
-    /// Adds the settings to the record that edges receive.
-    pub fn applied_to(&self, vault: NamedVault) -> NamedVault {
-        NamedVault {
-            resize_images: self.resizes_images,
-            allowed_referrers: self.allowed_referrers.clone(),
-            hide_old_versions: self.hides_old_versions,
-            ..vault
-        }
-        .guarded()
-    }
-
-    /// Returns the value of the `allowed_referrers` column.
-    pub(crate) fn encode_referrers(&self) -> String {
-        self.allowed_referrers.join("\n")
-    }
-}
 
 /// Parses the `allowed_referrers` column.
 pub fn decode_referrers(column: &str) -> Vec<String> {
@@ -52,7 +22,7 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::pb::edge::v1::{Access, Restriction};
+    use wcdn_proto::pb::edge::v1::{Access, NamedVault, Restriction};
 
     use super::*;
 

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Vault, VaultId};
+use serde_json::json;
+
+use super::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings};
 use crate::{
     Store, StoreError,
     catalog::{
@@ -12,10 +14,11 @@ use crate::{
         rows::{BlobRow, FileRow, SealedCopyRow, VaultRow, VaultSecretRow, VersionRow},
     },
     db::{row::from_row, statement::Statement},
-    files::tags,
     number,
     s3::details::StoredDetails,
+    settings::{Carrier, Setting, Settings as _},
     sql,
+    validate::InvalidField,
 };
 
 /// Maximum number of versions of one file in an export, and of all files in one import request.
@@ -64,24 +67,33 @@ from_row! {
 impl Vault {
     /// Returns the settings that another deployment can use.
     pub fn to_export_record(&self) -> VaultRecord {
-        let source = &self.settings;
-        let settings = VaultRow {
-            name: self.name.clone(),
-            tags: tags::encode(&source.tags),
-            epochs: source.epochs.into(),
-            renews: source.renews.into(),
-            batches: source.batches.into(),
-            encrypted: source.is_encrypted.into(),
-            access: source.access.to_number(),
-            max_age_s: source.max_age_s.into(),
-            compress: source.compresses.into(),
-            resize_images: source.delivery.resizes_images.into(),
-            allowed_referrers: source.delivery.encode_referrers(),
-            hide_old_versions: source.delivery.hides_old_versions.into(),
-            server_side_encryption: source.server_side_encryption.into(),
-            ..VaultRow::default()
-        };
+        let cells = self.settings.cells().into_iter();
+        let exported = cells.filter(|(it, _)| it.is_carried_by(Carrier::Exports));
+        let columns = BTreeMap::from_iter(exported.map(|(it, cell)| (it.column, cell)));
+        let row = serde_json::from_value(json!(columns)).expect("a row has every setting's column");
+        // The revision tells an import that an omitted `repacks` means "off".
+        let settings = VaultRow { name: self.name.clone(), revision: sql(self.revision), ..row };
         VaultRecord { settings, ..VaultRecord::default() }
+    }
+}
+
+impl VaultSettings {
+    /// Returns the validated settings for a new, private vault that receives an exported one. The caller sets the owner.
+    pub fn from_export(source: &VaultRow, encrypts_private: bool) -> Result<Self, InvalidField> {
+        let mut columns = json!(source);
+        let mut settings = Self::default();
+        for Setting { declaration, mut value } in settings.declare() {
+            // A row omits the columns that are zero or empty.
+            if declaration.is_carried_by(Carrier::Exports)
+                && let Ok(cell) = serde_json::from_value(columns[declaration.column].take())
+            {
+                value.set(cell);
+            }
+        }
+        settings.access = VaultAccessPolicy::Private;
+        // Older exports have neither a revision nor this setting.
+        let repacks = (source.revision != 0).then_some(settings.repacks);
+        settings.for_new_vault(repacks, encrypts_private)
     }
 }
 

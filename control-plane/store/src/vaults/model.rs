@@ -1,13 +1,16 @@
 //! Vaults, their settings and their access rules.
 
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_proto::pb::{
-    admin::v1::{self as admin, VaultAccess},
-    edge::v1 as edge,
-};
+use wcdn_proto::pb::admin::v1 as admin;
 
-use super::delivery::DeliverySettings;
-use crate::keys::model::Settings;
+pub use super::{
+    access::VaultAccessPolicy,
+    settings::{TUSKY_SETTINGS_CONFLICT, VaultSettings},
+};
+use crate::{
+    keys::model::Settings,
+    settings::{Carrier, Settings as _},
+};
 
 /// Defines an ID type: a prefix for the kind of record, followed by unguessable digits.
 macro_rules! id {
@@ -79,109 +82,6 @@ pub struct Vault {
     pub bytes: u64,
 }
 
-/// Settings that a caller with write access to the vault can change.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct VaultSettings {
-    /// The tenant that owns the vault.
-    pub owner: String,
-    pub tags: Vec<String>,
-    /// Storage duration in epochs; 0 uses the control plane's default.
-    pub epochs: u32,
-    /// Whether current versions are renewed before they expire.
-    pub renews: bool,
-    /// Whether small files are batched into quilts.
-    pub batches: bool,
-    /// How long a small file waits to be batched, in seconds; 0 uses `storing.quilt_delay`.
-    pub batch_delay_s: u32,
-    /// Quota for all versions together; 0 for no limit.
-    pub max_bytes: u64,
-    /// The Tusky endpoint that stores the files; empty to use Walrus publishers.
-    pub backend: String,
-    /// Whether clients encrypt files before upload. Fixed at creation.
-    pub is_encrypted: bool,
-    /// Whether the control plane encrypts new versions. It cannot be disabled, and excludes `is_encrypted`.
-    pub server_side_encryption: bool,
-    /// Access policy for named URLs.
-    pub access: VaultAccessPolicy,
-    /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
-    pub max_age_s: u32,
-    /// Whether the vault is served as a website, with index pages and site rules.
-    pub is_site: bool,
-    /// Whether edges compress responses to named URLs.
-    pub compresses: bool,
-    /// Whether renewal rebuilds sparse quilts and merges small ones, which changes patch IDs.
-    pub repacks: bool,
-    pub delivery: DeliverySettings,
-}
-
-/// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum VaultAccessPolicy {
-    /// No credentials are required.
-    #[default]
-    Public,
-    /// Requires an API key with read access to the vault, or a signed URL.
-    Key,
-    /// Requires a signed URL.
-    Private,
-}
-
-/// Error text for storage settings on a vault that Tusky stores.
-pub const TUSKY_SETTINGS_CONFLICT: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
-
-impl VaultSettings {
-    /// Whether the vault uses Tusky but sets options that Tusky controls.
-    pub fn conflicts_with_tusky(&self) -> bool {
-        !self.backend.is_empty() && (self.epochs > 0 || self.renews || self.batches)
-    }
-}
-
-impl VaultAccessPolicy {
-    /// Parses the number used in messages and in the database.
-    pub fn from_number(number: i64) -> Option<Self> {
-        match VaultAccess::try_from(i32::try_from(number).ok()?).ok()? {
-            VaultAccess::Unspecified => None,
-            VaultAccess::Public => Some(Self::Public),
-            VaultAccess::Key => Some(Self::Key),
-            VaultAccess::Private => Some(Self::Private),
-        }
-    }
-
-    /// Returns the number used in messages and in the database.
-    pub fn to_number(self) -> i64 {
-        i64::from(i32::from(VaultAccess::from(self)))
-    }
-
-    /// Returns the lowercase name.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Public => "public",
-            Self::Key => "key",
-            Self::Private => "private",
-        }
-    }
-}
-
-impl From<VaultAccessPolicy> for VaultAccess {
-    fn from(access: VaultAccessPolicy) -> Self {
-        match access {
-            VaultAccessPolicy::Public => Self::Public,
-            VaultAccessPolicy::Key => Self::Key,
-            VaultAccessPolicy::Private => Self::Private,
-        }
-    }
-}
-
-impl From<VaultAccessPolicy> for edge::Access {
-    fn from(access: VaultAccessPolicy) -> Self {
-        match access {
-            VaultAccessPolicy::Public => Self::Public,
-            VaultAccessPolicy::Key => Self::Key,
-            VaultAccessPolicy::Private => Self::Private,
-        }
-    }
-}
-
 /// The vaults that a caller can access: all of them, or those selected by owner or ID.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum VaultScope {
@@ -218,70 +118,29 @@ impl Vault {
     }
 
     pub fn to_wire(&self) -> admin::Vault {
-        let VaultSettings {
-            owner,
-            tags,
-            epochs,
-            renews,
-            batches,
-            batch_delay_s,
-            max_bytes,
-            backend,
-            is_encrypted,
-            server_side_encryption,
-            access,
-            max_age_s,
-            is_site,
-            compresses,
-            repacks,
-            delivery,
-        } = self.settings.clone();
         admin::Vault {
             id: self.id.to_string(),
             name: self.name.clone(),
-            owner,
-            tags,
-            epochs,
-            renew: renews,
-            max_bytes,
-            batch: batches,
-            batch_delay_s,
             created_at_ms: self.created_at_ms,
             created_by: self.created_by.clone(),
             revision: self.revision,
             files: self.files,
             bytes: self.bytes,
-            backend,
-            encrypted: is_encrypted,
-            access: VaultAccess::from(access).into(),
-            max_age_s,
-            site: is_site,
-            compress: compresses,
-            repack: repacks,
-            resize_images: delivery.resizes_images,
-            allowed_referrers: delivery.allowed_referrers,
-            hide_old_versions: delivery.hides_old_versions,
-            hosted_site: String::new(),
-            server_side_encryption,
-            plain_text_files: None,
+            ..self.settings.clone().into_wire()
         }
     }
 
-    /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
+    /// Whether the name, or a setting that edges use, differs from `before`.
     pub fn needs_edge_update(&self, before: &Self) -> bool {
-        let serving_options = |vault: &Self| {
-            let VaultSettings { access, max_age_s, is_site, compresses, .. } = vault.settings;
-            (access, max_age_s, is_site, compresses, vault.settings.server_side_encryption)
-        };
-        serving_options(self) != serving_options(before)
-            || self.settings.delivery != before.settings.delivery
-            || self.name != before.name
-            || self.settings.owner != before.settings.owner
+        let changes = self.settings.changes_since(&before.settings);
+        self.name != before.name || changes.iter().any(|(it, _)| it.is_carried_by(Carrier::Edges))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use wcdn_proto::pb::edge::v1 as edge;
+
     use super::*;
 
     #[test]

@@ -9,7 +9,7 @@ use wcdn_site::{HEADERS, REDIRECTS};
 use super::{
     Row,
     model::{Vault, VaultAccessPolicy},
-    select,
+    select_where,
 };
 use crate::{
     Store, StoreError,
@@ -67,7 +67,7 @@ async fn select_records(
     connection: &mut AnyConnection,
     ids: &[String],
 ) -> Result<VaultRecords, StoreError> {
-    let mut settings = Statement::new(connection, select!("WHERE v.id IN "));
+    let mut settings = select_where(connection, "v.id IN ");
     settings.list(ids.iter().cloned());
     let rows: Vec<Row> = settings.build_as().fetch_all(&mut *connection).await?;
     let mut rows: BTreeMap<String, Row> =

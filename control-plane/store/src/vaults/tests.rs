@@ -1,4 +1,4 @@
-use super::{change::VaultChange, *};
+use super::{change::VaultChange, model::VaultAccessPolicy, *};
 use crate::{
     fixtures::upload,
     testing::{Backend, on_both},

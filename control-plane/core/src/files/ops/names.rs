@@ -164,19 +164,7 @@ fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 pub(crate) fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
     let link_key =
         |key: &UrlSigningKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
-    let wire = edge::NamedVault {
-        id: vault.id.to_string(),
-        access: edge::Access::from(vault.settings.access).into(),
-        max_age_s: vault.settings.max_age_s,
-        site: vault.settings.is_site,
-        link_keys: link_keys.iter().map(link_key).collect(),
-        compress: vault.settings.compresses,
-
-        owner_key: vault.owner_key().0,
-        ..Default::default()
-    }
-    .encrypted(vault.settings.server_side_encryption);
-    vault.settings.delivery.applied_to(wire)
+    vault.settings.to_edge(vault.id.to_string(), link_keys.iter().map(link_key).collect())
 }
 
 /// Looks up whether an API key may read a vault.

@@ -6,17 +6,14 @@ use wcdn_proto::{ContentId, pb::admin::v1 as admin};
 use wcdn_store::{
     files::{
         log_change::Selector,
-        model::{FileName, MAX_FIELDS, MAX_TAGS},
+        model::{FileName, MAX_FIELDS},
     },
-    keys::model::is_legible,
+    validate,
     vaults::{model::VaultScope, normalize_nfc},
 };
 
-use super::{MAX_NAME, unreadable};
+use super::unreadable;
 use crate::refusal::Refusal;
-
-/// Maximum length of a tag, in characters.
-const MAX_TAG_CHARS: usize = 100;
 
 /// Maximum lengths of a metadata field's name and value, in characters.
 const MAX_FIELD_NAME_CHARS: usize = 100;
@@ -26,16 +23,9 @@ const MAX_FIELD_VALUE_CHARS: usize = 1_000;
 /// which also fails any writes batched with it.
 const MAX_SEARCH_BYTES: usize = 1_024;
 
-/// Maximum number of epochs for which Walrus stores a file.
-pub(crate) const MAX_EPOCHS: u32 = 53;
-
 /// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
 pub fn check_tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
-    if count > MAX_TAGS.max(existing) {
-        let problem = format!("has {count} entries; the maximum is {MAX_TAGS}");
-        return Err(Refusal::invalid("tags", problem));
-    }
-    Ok(())
+    Ok(validate::tag_count(count, existing)?)
 }
 
 /// Validates and deduplicates tags, keeping their order.
@@ -45,23 +35,7 @@ pub fn tags(requested: Vec<String>) -> Result<Vec<String>, Refusal> {
 
 /// Parses tags that replace `existing` ones. Those stay valid as they are, because S3 allows longer tags.
 pub fn replaced_tags(requested: Vec<String>, existing: &[String]) -> Result<Vec<String>, Refusal> {
-    check_tag_count(requested.len(), existing.len())?;
-    let mut tags = Vec::new();
-    for (n, tag) in requested.into_iter().enumerate() {
-        let tag = if existing.contains(&tag) { tag } else { tag.trim().to_owned() };
-        let is_valid =
-            (1..=MAX_TAG_CHARS).contains(&tag.chars().count()) && !tag.contains(char::is_control);
-        if !is_valid && !existing.contains(&tag) {
-            let quoted: String = tag.chars().take(MAX_TAG_CHARS).collect();
-            let problem =
-                format!("is {quoted:?}; use 1 to {MAX_TAG_CHARS} characters on a single line");
-            return Err(Refusal::invalid(format!("tags[{n}]"), problem));
-        }
-        if !tags.contains(&tag) {
-            tags.push(tag);
-        }
-    }
-    Ok(tags)
+    Ok(validate::tags(requested, existing)?)
 }
 
 /// Validates a file's user-defined metadata.
@@ -98,13 +72,7 @@ pub fn replaced_metadata(
 
 /// Validates a storage term in epochs; 0 selects the default.
 pub fn epochs(count: u32) -> Result<u32, Refusal> {
-    if count <= MAX_EPOCHS {
-        return Ok(count);
-    }
-    Err(Refusal::invalid(
-        "epochs",
-        format!("is {count}; Walrus stores files for at most {MAX_EPOCHS} epochs"),
-    ))
+    Ok(validate::epochs(count)?)
 }
 
 /// Parses a file name.
@@ -114,11 +82,7 @@ pub fn file_name(text: &str) -> Result<FileName, Refusal> {
 
 /// Validates a display name, such as an owner's.
 pub fn display_name(field: &str, name: String) -> Result<String, Refusal> {
-    if is_legible(&name) {
-        return Ok(name);
-    }
-    let quoted: String = name.chars().take(MAX_NAME).collect();
-    Err(Refusal::invalid(field, format!("is {quoted:?}; use 1 to {MAX_NAME} printable characters")))
+    Ok(validate::display_name(field, name)?)
 }
 
 /// Validates search terms, given as pairs of field name and value.
@@ -179,7 +143,7 @@ mod tests {
 
     #[test]
     fn an_update_can_keep_tags_that_only_s3_accepts() {
-        let existing = vec![format!(" key={} ", "v".repeat(MAX_TAG_CHARS))];
+        let existing = vec![format!(" key={} ", "v".repeat(100))];
         assert_eq!(replaced_tags(existing.clone(), &existing).unwrap(), existing);
         assert!(tags(existing).is_err());
     }

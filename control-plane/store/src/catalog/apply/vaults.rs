@@ -156,7 +156,7 @@ async fn recreate_site(tx: &mut Tx, vault: &str, name: &str) -> Result<bool, Sto
         "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
          created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
          ON CONFLICT (name) DO UPDATE SET vault = $2, owner = $3, live = '', created_at_ms = $5, \
-         deployed_at_ms = 0, primary_domain = '', force_https = 0, password_hash = ''",
+         deployed_at_ms = 0",
     )
     .bind(name)
     .bind(vault.id.as_str())
@@ -165,6 +165,7 @@ async fn recreate_site(tx: &mut Tx, vault: &str, name: &str) -> Result<bool, Sto
     .bind(sql(vault.created_at_ms))
     .execute(&mut **tx)
     .await?;
+    sites::settings::reset(tx, name).await?;
     let heir = (former_owner == vault.settings.owner).then_some(&vault.id);
     inherit::from_site(tx, name, heir).await?;
     Ok(true)

@@ -10,7 +10,10 @@ use crate::{
         rows::TABLES,
         segment::routine_kinds,
     },
+    settings::{Carrier, Settings as _},
+    sites::settings::SiteSettings,
     testing::Backend,
+    vaults::model::VaultSettings,
 };
 
 /// The kinds of changes that become records which restore data.
@@ -91,6 +94,21 @@ fn marks_agree_with_the_catalog_rows_and_the_triggers() {
         }
     }
     assert!(wrong.is_empty(), "rows.rs or capture.rs contradicts these marks: {wrong:#?}");
+}
+
+#[test]
+fn the_catalog_has_exactly_the_settings_that_are_declared_for_it() {
+    for (table, declarations) in
+        [("vaults", VaultSettings::declarations()), ("sites", SiteSettings::declarations())]
+    {
+        for it in declarations {
+            assert_eq!(
+                is_in_catalog(table, it.column),
+                it.is_carried_by(Carrier::Catalog),
+                "{it:?}"
+            );
+        }
+    }
 }
 
 #[test]

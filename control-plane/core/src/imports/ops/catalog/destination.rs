@@ -1,19 +1,14 @@
 //! The vault that receives a catalog's files.
 
-use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
+use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     catalog::rows::VaultRow,
-    files::model::MAX_TAGS,
-    now_ms,
-    vaults::{
-        delivery::decode_referrers,
-        model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
-    },
+    vaults::model::{Vault, VaultAccessPolicy, VaultSettings},
 };
 
 use crate::{
-    auth::Caller, imports::linking::check_not_encrypted, ops::parse, records::Records,
-    refusal::Refusal, vaults::ops,
+    auth::Caller, imports::linking::check_not_encrypted, records::Records, refusal::Refusal,
+    vaults::ops,
 };
 
 /// Creates a private vault with the storage settings of the exported one. A dry run returns a vault that is not stored.
@@ -23,45 +18,14 @@ pub(super) async fn create(
     request: &admin::ImportCatalogRequest,
     source: &VaultRow,
 ) -> Result<Vault, Refusal> {
-    let create = admin::CreateVaultRequest {
-        name: request.vault.clone(),
-        access: VaultAccess::Private.into(),
-        tags: source.tags.lines().take(MAX_TAGS + 1).map(str::to_owned).collect(),
-        epochs: parse::epochs(u32::try_from(source.epochs).unwrap_or(u32::MAX))?,
-        renew: source.renews != 0,
-        batch: source.batches != 0,
-        max_age_s: u32::try_from(source.max_age_s).unwrap_or(u32::MAX),
-        encrypted: source.encrypted != 0,
-        compress: source.compress != 0,
-        resize_images: source.resize_images != 0,
-        allowed_referrers: decode_referrers(&source.allowed_referrers),
-        hide_old_versions: source.hide_old_versions != 0,
-        server_side_encryption: source.server_side_encryption != 0,
-        ..admin::CreateVaultRequest::default()
-    };
-    if !request.dry_run {
-        let created = Box::pin(ops::create(records, caller, create)).await?;
-        return ops::find(records, caller, &created.id).await;
+    let owner = ops::resolve_owner(caller, String::new())?;
+    let encrypts_private = records.master_key.encrypts_private_vaults();
+    let settings = VaultSettings { owner, ..VaultSettings::from_export(source, encrypts_private)? };
+    let vault = ops::new_vault(caller, request.vault.clone(), settings)?;
+    if request.dry_run {
+        return Ok(vault);
     }
-    let settings = VaultSettings {
-        owner: ops::resolve_owner(caller, create.owner)?,
-        access: VaultAccessPolicy::Private,
-        epochs: create.epochs,
-        is_encrypted: create.encrypted,
-        renews: create.renew,
-        server_side_encryption: create.server_side_encryption,
-        ..VaultSettings::default()
-    };
-    Ok(Vault {
-        id: VaultId::new(now_ms()),
-        name: create.name,
-        settings,
-        created_at_ms: now_ms(),
-        created_by: caller.key.name.clone(),
-        revision: 1,
-        files: 0,
-        bytes: 0,
-    })
+    Box::pin(ops::add(records, caller, &vault)).await
 }
 
 /// Checks that the vault may receive the files, and returns warnings about its settings.

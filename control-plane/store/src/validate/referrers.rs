@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use wcdn_config::is_host_name;
 
-use crate::refusal::Refusal;
+use super::InvalidField;
 
 const FIELD: &str = "allowed_referrers";
 
@@ -14,7 +14,7 @@ const MAX_HOSTS: usize = 50;
 const MAX_BYTES: usize = 1_024;
 
 /// Converts a list to the lowercase ASCII form that browsers send, and removes duplicates.
-pub(super) fn parse(entries: &[String]) -> Result<Vec<String>, Refusal> {
+pub(crate) fn referrers(entries: &[String]) -> Result<Vec<String>, InvalidField> {
     check_size(entries)?;
     let mut hosts = Vec::new();
     for entry in entries {
@@ -23,14 +23,14 @@ pub(super) fn parse(entries: &[String]) -> Result<Vec<String>, Refusal> {
                 "contains {entry:?}; use a host such as example.com or *.example.com, \
                  without a scheme, port or path"
             );
-            return Err(Refusal::invalid(FIELD, problem));
+            return Err(InvalidField::new(FIELD, problem));
         };
         if matches!(host.as_str(), "any" | "none") {
             let problem = format!(
                 "contains {entry:?}, which is not a host; remove it, or clear the list to allow \
                  every referrer"
             );
-            return Err(Refusal::invalid(FIELD, problem));
+            return Err(InvalidField::new(FIELD, problem));
         }
         if !hosts.contains(&host) {
             hosts.push(host);
@@ -41,7 +41,7 @@ pub(super) fn parse(entries: &[String]) -> Result<Vec<String>, Refusal> {
     Ok(hosts)
 }
 
-fn check_size(hosts: &[String]) -> Result<(), Refusal> {
+fn check_size(hosts: &[String]) -> Result<(), InvalidField> {
     let count = hosts.len();
     let bytes: usize = hosts.iter().map(String::len).sum();
     if count <= MAX_HOSTS && bytes <= MAX_BYTES {
@@ -51,7 +51,7 @@ fn check_size(hosts: &[String]) -> Result<(), Refusal> {
         "has {count} hosts of {bytes} bytes; the maximum is {MAX_HOSTS} hosts of {MAX_BYTES} \
          bytes together, so combine subdomains as *.example.com"
     );
-    Err(Refusal::invalid(FIELD, problem))
+    Err(InvalidField::new(FIELD, problem))
 }
 
 fn normalize(entry: &str) -> Option<String> {
@@ -71,23 +71,23 @@ mod tests {
     #[test]
     fn hosts_are_normalized_and_deduplicated() {
         let entries = [" Shop.Example. ", "shop.example", "*.bücher.example", "127.0.0.1"];
-        let hosts = parse(&entries.map(str::to_owned)).unwrap();
+        let hosts = referrers(&entries.map(str::to_owned)).unwrap();
         assert_eq!(hosts, ["shop.example", "*.xn--bcher-kva.example", "127.0.0.1"]);
     }
 
     #[test]
     fn keywords_are_not_hosts() {
         for keyword in ["any", "None"] {
-            assert!(parse(&["a.test", keyword].map(str::to_owned)).is_err(), "{keyword}");
+            assert!(referrers(&["a.test", keyword].map(str::to_owned)).is_err(), "{keyword}");
         }
     }
 
     #[test]
     fn urls_and_oversized_lists_are_rejected() {
         for entry in ["", "*", "*.", "a.*.test", "https://a.test", "a.test:80", "a\nb", "a\0"] {
-            assert!(parse(&[entry.to_owned()]).is_err(), "{entry:?}");
+            assert!(referrers(&[entry.to_owned()]).is_err(), "{entry:?}");
         }
-        assert!(parse(&vec!["a.test".to_owned(); MAX_HOSTS + 1]).is_err());
-        assert!(parse(&vec!["a".repeat(60); 20]).is_err());
+        assert!(referrers(&vec!["a.test".to_owned(); MAX_HOSTS + 1]).is_err());
+        assert!(referrers(&vec!["a".repeat(60); 20]).is_err());
     }
 }
