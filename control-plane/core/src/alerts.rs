@@ -20,6 +20,7 @@ mod renewals;
 mod rule;
 mod sources;
 mod state;
+mod statement;
 mod summary;
 mod trend;
 
@@ -143,7 +144,7 @@ impl Alerting {
             id: format!("test-{now}"),
             rule: "test".to_owned(),
             severity: Severity::Notice.into(),
-            summary: format!("test notification sent by {sender}; no action is needed"),
+            summary: format!("This is a test notification from {sender}. No action is needed."),
             began_at_ms: now,
             ended_at_ms,
             ..Alert::default()

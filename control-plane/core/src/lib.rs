@@ -4,6 +4,7 @@
 //! [`Refusal`](refusal::Refusal). Operations may use any component, but only `s3` and `services` may use an operation. Otherwise, each module uses
 //! only those listed before it:
 //!
+//! - `sentence`: capitalization and punctuation of messages
 //! - `lifecycle`: stages of graceful shutdown
 //! - `limits`: rate, concurrency and connection limits
 //! - `secrets`: keys and certificates in files
@@ -83,6 +84,7 @@ pub mod refusal;
 pub mod renewal;
 pub mod s3;
 pub mod secrets;
+mod sentence;
 pub mod services;
 pub mod signed_urls;
 pub mod sites;

@@ -344,14 +344,12 @@ fn check_metric_condition(
             }
         }
     };
-    let is_upper_limit = condition.method == DetectionMethod::Threshold && !condition.below;
-    let own_summary = input.readings.summary(condition.metric, condition.group_by, subject);
-    let summary = match (status, own_summary) {
-        (ConditionStatus::Breached, Some(summary)) if is_upper_limit => summary.to_owned(),
-        (ConditionStatus::Breached, _) => {
-            summary::metric_summary(condition, subject, value, baseline, time_to_breach)
-        }
-        _ => String::new(),
+    let summary = if status == ConditionStatus::Breached {
+        let problem = input.readings.summary(condition.metric, condition.group_by, subject);
+        let context = summary::BreachContext { problem, baseline, time_to_breach };
+        summary::metric_summary(condition, subject, value, context)
+    } else {
+        String::new()
     };
     RuleCheckResult { status, value, summary }
 }

@@ -17,13 +17,11 @@ pub(super) async fn read_backups(
     readings: &mut MetricReadings,
 ) -> Result<(), StoreError> {
     let health = monitor.read(store).await?;
-    let summary = format!("backups: {}", health.summary());
-    readings.set_count(
-        AlertMetric::BackupOverdue,
-        u64::from(health.is_overdue()),
-        Some(summary.clone()),
-    );
-    readings.set_count(AlertMetric::BackupFailing, u64::from(health.is_failing()), Some(summary));
+    let facts = health.summary();
+    let overdue = format!("the backup is overdue: {facts}");
+    readings.set_count(AlertMetric::BackupOverdue, u64::from(health.is_overdue()), Some(overdue));
+    let failing = format!("backups are failing: {facts}");
+    readings.set_count(AlertMetric::BackupFailing, u64::from(health.is_failing()), Some(failing));
     let problem = health.recovery_file.as_ref().map(RecoveryFileProblem::describe);
     readings.set_count(AlertMetric::RecoveryFileNeeded, u64::from(problem.is_some()), problem);
     Ok(())
@@ -44,7 +42,7 @@ pub(super) async fn read_master_keys(
 ) -> Result<(), StoreError> {
     let mut problems = store.in_time(store.master_key_problems()).await?;
     for (node, problem) in &mut problems {
-        *problem = format!("{node}: {problem}");
+        *problem = format!("control plane {node} cannot use the master key: {problem}");
     }
     readings.set_problems(AlertMetric::MasterKeysUnavailable, GroupBy::ControlPlane, problems);
     Ok(())
@@ -120,7 +118,7 @@ mod tests {
         assert!(alerts.at(200).await.fired.is_empty());
         let overdue = alerts.at(205).await.fired.remove(0);
         assert_eq!(overdue.rule, "backup-overdue");
-        assert!(overdue.summary.ends_with("last error: timeout"), "{overdue:?}");
+        assert!(overdue.summary.ends_with("last error: timeout."), "{overdue:?}");
         assert_eq!(alerts.at(215).await.fired[0].rule, "backup-failing");
     }
 
@@ -129,7 +127,8 @@ mod tests {
         let (_fresh, store) = Box::pin(Backend::Sqlite.store()).await;
         let mut alerts = Harness::new(&store);
         store.record_master_key_problem("second", "no key").await.unwrap();
-        assert_eq!(alerts.at(1).await.fired[0].summary, "second: no key");
+        let summary = alerts.at(1).await.fired.remove(0).summary;
+        assert_eq!(summary, "Control plane second cannot use the master key: no key.");
         store.run("UPDATE master_key_problems SET seen_at_ms = 0").await;
         assert!(alerts.at(2).await.resolved.is_empty());
         assert_eq!(alerts.at(3).await.resolved.len(), 1);

@@ -77,7 +77,8 @@ async fn an_edge_that_rejects_the_log_fails_the_doctor_and_fires_an_alert() {
     let check = failed_checks(&stage, "event-log").await.remove(0);
     assert!(check.message.starts_with("edge eu-1 rejects"), "{check:?}");
     assert!(check.next_step.contains("recover") && check.next_step.contains("adopt-edges"));
-    assert_eq!(wait_for_alert(&stage, "event-log-unrelated").await.summary, check.message);
+    let alert = wait_for_alert(&stage, "event-log-unrelated").await;
+    assert_eq!(alert.summary, format!("{}.", check.message.replacen("edge", "Edge", 1)));
 
     store.remove_unrelated_edge(&edge.node).await.unwrap();
     assert!(failed_checks(&stage, "event-log").await.is_empty());

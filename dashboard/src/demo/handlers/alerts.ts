@@ -20,11 +20,7 @@ const mockAlert = (id: string, rule: string, summary: string): Alert => ({
 
 const ALERTS: Alert[] = [
   {
-    ...mockAlert(
-      "yz",
-      "node-lost",
-      "lost edges in asia-pacific: 1, above the threshold of 0 for 2m",
-    ),
+    ...mockAlert("yz", "node-lost", "1 edge in region asia-pacific has stopped responding."),
     subject: "asia-pacific",
     beganAt: new Date(NODE_LOST_AT).toISOString(),
   },
@@ -32,7 +28,7 @@ const ALERTS: Alert[] = [
     ...mockAlert(
       "yw",
       "certificate-ends",
-      "days until the certificate expires: 9, below the threshold of 14",
+      "The control plane's TLS certificate expires in 9 days, below the threshold of 14 days.",
     ),
     beganAt: new Date(ORIGIN_EJECTED_AT).toISOString(),
   },
@@ -40,13 +36,13 @@ const ALERTS: Alert[] = [
     ...mockAlert(
       "yv",
       "origins-failing",
-      "healthy origins: 44 %, below the threshold of 50 % for 10m",
+      "44% of the aggregators are healthy, below the threshold of 50% for 10m.",
     ),
     beganAt: isoTimeAgo(735 * MINUTE_MS),
     endedAt: isoTimeAgo(600 * MINUTE_MS),
   },
   {
-    ...mockAlert("yu", "region-dark", "live edges in sa-east: 0, below the threshold of 1 for 30s"),
+    ...mockAlert("yu", "region-dark", "No edge in region sa-east is live and receiving traffic."),
     severity: "critical",
     subject: "sa-east",
     told: ["ops", "night"],
@@ -57,7 +53,7 @@ const ALERTS: Alert[] = [
     ...mockAlert(
       "yt",
       "channel-failing",
-      `failing channels for ${XSS_TEST_TEXT}: 1, above the threshold of 0`,
+      `Alert channel ${XSS_TEST_TEXT} is failing to deliver notifications.`,
     ),
     severity: "critical",
     subject: XSS_TEST_TEXT,

@@ -9,7 +9,7 @@ const open: Alert = {
   id: "alr_1",
   rule: "node-lost",
   severity: "warning",
-  summary: "lost edges of sa-east: 1, above 0 for 2m",
+  summary: "Edge sa-east-1 has a failing disk cache.",
   value: 1,
   silenced: false,
   told: ["ops"],
@@ -29,7 +29,7 @@ describe("the sentence of alerts", () => {
   it("says what is wrong if it is one thing", () => {
     expect(alertsStatus([open, resolved], 1, NOW)).toEqual({
       tone: "warn",
-      summary: "1 alert firing: lost edges of sa-east: 1, above 0 for 2m",
+      summary: "1 alert firing: Edge sa-east-1 has a failing disk cache.",
       detail: "",
     });
   });

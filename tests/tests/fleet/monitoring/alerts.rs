@@ -66,7 +66,7 @@ async fn timed_slack_is_notified_once_when_an_origin_fails_and_once_when_it_reco
     let failed_at = Instant::now();
     let told = meanwhile(&fleet, slack.hears(ILL, CALM)).await.expect("the alert fires");
     timed::assert_within(failed_at.elapsed(), SOON);
-    assert!(told.starts_with("warning: unavailable origins (aggregator-1)"), "{told}");
+    assert!(told.starts_with("warning: Origin aggregator-1 has stopped responding."), "{told}");
     assert!(told.contains("Run `wcdn origins list` to see why"), "it says what to do: {told}");
 
     // It comes and goes, and each time somebody notices.

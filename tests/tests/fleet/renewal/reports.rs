@@ -114,7 +114,7 @@ async fn tenants_see_only_their_own_renewals_and_budget() {
         assert!(shortfall["owner"] == owner && shortfall["addFrostPerDay"].as_u64() > Some(0));
     }
     let summary = alert_summary(&operator, "renewal-budget-short").await;
-    assert_contains(&summary, "the daily budget of owner");
+    assert_contains(&summary, "The daily budget of owner");
     assert_contains(&summary, "WAL per day to its 0.0001 WAL");
 }
 
@@ -132,7 +132,7 @@ async fn a_wallet_that_runs_out_within_60_days_raises_an_alert_with_the_amount_t
         wallet.unspendable_frost = 5 * ONE_WAL;
     });
     let summary = alert_summary(&operator, "renewal-wallet-short").await;
-    let amount = summary.rsplit_once("; ").unwrap().1;
+    let amount = summary.rsplit_once("; ").unwrap().1.strip_suffix('.').unwrap();
     assert!(amount.starts_with("add 0.") && amount.ends_with(" WAL"), "{summary}");
     let usage = operator.run("usage").await;
     for expected in [amount, "funded   until 2", "5.0000 WAL unspendable"] {
