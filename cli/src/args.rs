@@ -305,7 +305,7 @@ pub(crate) enum Command {
     /// Without a subcommand, lists the most recent entries that match all of the filters.
     #[command(after_long_help = examples(&["wcdn audit list --from 24h --action key."]) + help::AUDIT)]
     Audit(Box<AuditArgs>),
-    /// Show the control plane's version, live edges, backups and failing background jobs
+    /// Show whether the deployment is serving, funded and backed up, and whether any job is failing
     #[command(after_long_help = examples(&["wcdn status", "wcdn status --jobs"]) + help::STATUS)]
     Status {
         /// List every background job, with its last success, backlog and last error

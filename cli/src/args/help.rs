@@ -298,7 +298,11 @@ pub(super) const STATUS: &str = "\
 JSON output:
   {endpoint, version, head, floorSeq, nodesLive, committee: {epoch, nodes, leftOut, ageMs, problem}, checksByProof, checksById, \
   backups: {state, summary, catalogAt, snapshotAt}, \
-  jobs: [{name, controlPlane, problem, failingForMs, lastSuccessAt, lastError, lastErrorAt, backlogMs, backlogItems}]}
+  jobs: [{name, controlPlane, problem, failingForMs, lastSuccessAt, lastError, lastErrorAt, backlogMs, backlogItems}], \
+  health: {state, summary, serving, funding, backups, jobs, fundedUntil}}
+
+  Each of the four answers in `health` is {state, summary, details}. Its state is ok, unknown, warning or critical, and \
+  `health.state` is the worst of them. The exit status does not depend on it.
 
   `backups.state` is off, pending, ok or failing. A job is failing if its `problem` is not empty.
 

@@ -1,5 +1,6 @@
-//! The control plane itself.
+//! `wcdn status`: the health of the deployment, and the state of the control plane.
 
+mod health;
 mod jobs;
 
 use std::time::{Duration, SystemTime};
@@ -17,7 +18,7 @@ use crate::{
     text::{self, NOTHING},
 };
 
-/// Differs from REST: a missing `committee` or `backups` is null, not omitted.
+/// Differs from REST: a missing `committee`, `backups` or `health` is null, not omitted.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Document<'a> {
@@ -31,6 +32,7 @@ struct Document<'a> {
     checks_by_id: u64,
     backups: Option<json::BackupStatus>,
     jobs: Vec<json::JobStatus>,
+    health: Option<json::health::HealthReport>,
 }
 
 pub(super) async fn show(
@@ -53,6 +55,7 @@ pub(super) async fn show(
             checks_by_id: status.checks_by_id,
             backups: status.backups.clone().map(Into::into),
             jobs: status.jobs.iter().cloned().map(Into::into).collect(),
+            health: status.health.clone().map(Into::into),
         })?;
         return Ok(CommandOutcome::Done);
     }
@@ -73,18 +76,13 @@ pub(super) async fn show(
         status.nodes_live.to_string().into(),
     ]);
     output.table(&table)?;
-    if let Some(backups) = &status.backups {
-        output.remark(&format!("Backups: {}", backups.summary))?;
-    }
     if lists_jobs {
         output.remark("This control plane is too old to list its background jobs.")?;
-    }
-    for line in jobs::summary(&status.jobs) {
-        output.remark(&line)?;
     }
     for line in status.committee.iter().flat_map(known).chain(proved(&status)) {
         output.remark(&line)?;
     }
+    health::print(output, status.health.as_ref())?;
     Ok(CommandOutcome::Done)
 }
 

@@ -392,7 +392,26 @@ impl AdminService for Service {
         let seq = self.events.borrow().last().and_then(|event| event.position);
         let head = seq.or(at(1, 42));
         let version = "0.1.0".into();
+        let answer = |state: &str, summary: &str, details: &[&str]| {
+            let details = details.iter().map(ToString::to_string).collect();
+            let state = state.into();
+            Some(wcdn_proto::pb::admin::v1::HealthAnswer {
+                state,
+                summary: summary.into(),
+                details,
+            })
+        };
+        let health = wcdn_proto::pb::admin::v1::HealthReport {
+            state: "critical".into(),
+            summary: "In short".into(),
+            serving: answer("warning", "Drained.", &["Capped."]),
+            funding: answer("unknown", "Hidden.", &[]),
+            backups: answer("ok", "Current.", &[]),
+            jobs: answer("critical", "Failing.", &[]),
+            funded_until_ms: 0,
+        };
         Ok(Response::new(GetStatusResponse {
+            health: Some(health),
             version,
             head,
             floor_seq: 7,

@@ -220,10 +220,13 @@ async fn status_is_that_of_the_control_plane() {
     let url = control_plane.url();
     let expected = format!(
         "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE EDGES\n{url}  0.1.0    1:42          7           3\n\
-         Backups: catalog 5 s old\n\
-         Job renew-files has been failing on first for 5 min: the disk is full\n\
          Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped\n\
-         75 % of 4 blob verifications used hashes from storage nodes\n",
+         75 % of 4 blob verifications used hashes from storage nodes\n\n\
+         HEALTH   STATE     DETAILS\n\
+         serving  warning   Drained. Capped.\n\
+         funding  unknown   Hidden.\n\
+         backups  ok        Current.\n\
+         jobs     critical  Failing.\n",
         "CONTROL PLANE",
         w = url.len()
     );
@@ -242,6 +245,13 @@ async fn status_is_that_of_the_control_plane() {
             "failingForMs": 300_000, "lastSuccessAt": null, "lastError": "", "lastErrorAt": null,
             "backlogMs": 0, "backlogItems": 2,
         }],
+        "health": {
+            "state": "critical", "summary": "In short", "fundedUntil": null,
+            "serving": {"state": "warning", "summary": "Drained.", "details": ["Capped."]},
+            "funding": {"state": "unknown", "summary": "Hidden.", "details": []},
+            "backups": {"state": "ok", "summary": "Current.", "details": []},
+            "jobs": {"state": "critical", "summary": "Failing.", "details": []},
+        },
     });
     assert_eq!(shell.run("status --json").await.json(), document);
     assert_eq!(

@@ -186,7 +186,7 @@ impl Progress {
     }
 }
 
-fn format_age(age: Duration) -> String {
+pub(crate) fn format_age(age: Duration) -> String {
     match age.as_secs() {
         seconds @ ..120 => format!("{seconds} s"),
         seconds @ 120..7_200 => format!("{} min", seconds / 60),

@@ -14,7 +14,7 @@ mod event_log;
 mod fleet;
 mod full_nodes;
 mod global_url;
-mod jobs;
+pub(crate) mod jobs;
 pub mod ops;
 mod public_urls;
 mod publishers;

@@ -29,6 +29,7 @@
 //! - `keep_warm`: updates and status of the files that edges keep on disk
 //! - `walrus_sites`: reading Walrus Sites from Sui, and keeping them current
 //! - `doctor`: the checks of `wcdn doctor`
+//! - `status`: the health report of `wcdn status` and the dashboard
 //! - `alerts`: rule evaluation and notification
 //! - `publishing`: storing uploads on Walrus, and renewing them
 //! - `tusky_proxy`: filtering of proxied Tusky requests
@@ -88,6 +89,7 @@ mod sentence;
 pub mod services;
 pub mod signed_urls;
 pub mod sites;
+pub mod status;
 pub mod tenants;
 pub mod tusky_proxy;
 pub mod uploads;

@@ -7,6 +7,7 @@ mod budgets;
 mod census;
 mod epoch_status;
 mod forecast;
+pub(crate) mod funding;
 mod load;
 mod losses;
 mod outlook;

@@ -32,6 +32,7 @@ use crate::{
     renewal::RenewalPlanner,
     s3::api::S3Api,
     sites::SiteHosting,
+    status::StatusSources,
     uploads::UploadPipeline,
     walrus_sites::WalrusSites,
     webhooks::WebhookSender,
@@ -66,6 +67,7 @@ pub struct Services {
     pub committees: CommitteeTracker,
     pub planner: RenewalPlanner,
     pub doctor: Doctor,
+    pub status_sources: StatusSources,
     pub streams: StreamFactory,
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,

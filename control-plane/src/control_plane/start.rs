@@ -49,6 +49,7 @@ use wcdn_core::{
     secrets::Secrets,
     services::Services,
     sites::SiteHosting,
+    status::StatusSources,
     uploads,
     uploads::{ContentHasher, UploadPipeline, spool::Spool},
     walrus_sites::WalrusSites,
@@ -299,6 +300,14 @@ async fn start_components(
         spool,
         s3: S3Addresses::new(&config.s3, addresses.s3.map(|address| address.port())),
     };
+    let status_sources = StatusSources {
+        nodes: Arc::clone(&nodes),
+        cordons: cordons.clone(),
+        origins: health.clone(),
+        traffic: live.clone(),
+        planner: planner.clone(),
+        max_frost_per_day: config.storing.max_frost_per_day,
+    };
     let services = Services {
         instance,
         issuer,
@@ -317,6 +326,7 @@ async fn start_components(
         committees,
         planner,
         doctor: Doctor::new(&config, secrets.tls.as_ref(), walrus_sites.pool().cloned()),
+        status_sources,
         streams,
         file_view: view,
         intake,

@@ -57,6 +57,9 @@ async fn each_failing_job_is_named_until_it_recovers() {
         })
         .await;
         assert!(find(&stage, name).await.problem.contains(table));
+        let status = stage.admin.clone().get_status(stage.keyed(GetStatusRequest {})).await;
+        let answer = status.unwrap().into_inner().health.unwrap().jobs.unwrap();
+        assert!(answer.state == "critical" && format!("{answer:?}").contains(name), "{answer:?}");
         let mut doctor = DoctorServiceClient::new(stage.channel());
         let checks = doctor.diagnose(stage.keyed(DiagnoseRequest::default())).await.unwrap();
         let check = checks.into_inner().checks.into_iter().find(|it| it.subject == name).unwrap();

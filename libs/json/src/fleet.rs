@@ -1,5 +1,6 @@
 //! JSON types for edge nodes and the control plane's status.
 
+pub mod health;
 pub mod pins;
 pub mod preloads;
 pub mod regions;
@@ -80,6 +81,9 @@ pub struct Status {
     backups: Option<BackupStatus>,
     /// Background jobs of all control planes, sorted by name.
     jobs: Vec<JobStatus>,
+    /// Health of the whole deployment. Omitted if the control plane is too old to report it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    health: Option<health::HealthReport>,
 }
 
 /// Status of one background job on one control plane.
@@ -190,6 +194,7 @@ impl From<admin::GetStatusResponse> for Status {
             checks_by_id: status.checks_by_id,
             backups: status.backups.map(BackupStatus::from),
             jobs: status.jobs.into_iter().map(JobStatus::from).collect(),
+            health: status.health.map(health::HealthReport::from),
         }
     }
 }

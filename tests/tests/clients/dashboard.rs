@@ -218,6 +218,29 @@ async fn first_visit_covers_upload_purge_keys_and_a_control_plane_outage() {
     browser.ends().await;
 }
 
+/// Saves screenshots as `target/tmp/health-*.png`.
+#[tokio::test(flavor = "multi_thread")]
+async fn overview_shows_a_drain_and_a_cap_and_the_files_page_explains_the_cap() {
+    let (fleet, uploader) = fleet(|_| {}).await;
+    uploader.has_vault(json!({"name": "media"})).await;
+    let file = uploader.upload_to("media", "notes.txt", &bytes(1, 100)).await;
+    uploader.sees(&file, "certified", 3).await;
+    let screenshots = [env!("CARGO_TARGET_TMPDIR")];
+    let mut browser = Browser::open(&fleet, "health.mjs", &uploader.key, &screenshots).await;
+
+    browser.tells("serving").await;
+    has(&uploader, Method::POST, "/limits", json!({"vault": "media", "trafficCapBytes": 1})).await;
+    eventually("the cap is reached", async || {
+        let response = fleet.client.get(&fleet.edge(0, "/cdn/n/media/notes.txt")).await;
+        response.status == StatusCode::TOO_MANY_REQUESTS
+    })
+    .await;
+    has(&uploader, Method::POST, "/regions/eu-west/drain", json!({})).await;
+    browser.go_on().await;
+    browser.tells("explained").await;
+    browser.ends().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn sites_page_deploys_a_folder_rolls_back_and_adds_a_domain() {
     let dns = NameServer::start().await;

@@ -8,5 +8,7 @@ mod analytics;
 mod explain;
 #[path = "monitoring/rankings.rs"]
 mod rankings;
+#[path = "monitoring/status.rs"]
+mod status;
 #[path = "monitoring/webhooks.rs"]
 mod webhooks;

@@ -91,7 +91,7 @@ async function sharesSessionWithSecondTab(first) {
   // Unlike `window.open`, `newPage` does not copy the first tab's session storage.
   const second = new Tab(await first.page.context().newPage(), url);
   await second.page.goto(url);
-  await second.status("All regions serving").waitFor();
+  await second.status(/^Serving, /).waitFor();
   await second.settled();
   const localStorageJson = await second.page.evaluate(() => JSON.stringify({ ...localStorage }));
   assert(!localStorageJson.includes(key), "the API key is in local storage");
@@ -123,5 +123,5 @@ async function staysWhileControlPlaneIsKilled(tab) {
   await ask({ start: "the control plane" });
   await page.clock.fastForward("01:00");
   await state.getByText("Live").waitFor();
-  await tab.status("All regions serving").waitFor();
+  await tab.status(/^Serving, /).waitFor();
 }

@@ -10,20 +10,6 @@ use crate::{
     text::{self, NOTHING},
 };
 
-/// Returns a line for each failing job, or one line that says that none is.
-pub(super) fn summary(jobs: &[JobStatus]) -> Vec<String> {
-    let describe = |job: &JobStatus| {
-        let JobStatus { name, control_plane, problem, .. } = job;
-        let duration = age(Duration::from_millis(job.failing_for_ms));
-        format!("Job {name} has been failing on {control_plane} for {duration}: {problem}")
-    };
-    let failing = Vec::from_iter(jobs.iter().filter(|job| is_failing(job)).map(describe));
-    if failing.is_empty() && !jobs.is_empty() {
-        return vec![format!("Background jobs: none of {} is failing", jobs.len())];
-    }
-    failing
-}
-
 /// Lists the jobs, with the failing ones first.
 pub(super) fn table(jobs: &[JobStatus], now: SystemTime) -> Table<6> {
     let ago = |at_ms| {

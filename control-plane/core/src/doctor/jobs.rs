@@ -3,7 +3,7 @@
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 
 use super::check::{CheckBuilder, format_count};
-use crate::jobs::{JobStatus, Jobs};
+use crate::jobs::{JobFailure, JobStatus, Jobs};
 
 /// Time after which repeated failures fail the check. Shorter ones are normal during a restart of the database.
 const FAIL_AFTER_MS: u64 = 60_000;
@@ -22,6 +22,11 @@ pub(super) async fn check(jobs: &Jobs) -> Vec<Check> {
     }
 }
 
+/// Checks whether a job has failed for so long that it needs an operator.
+pub(crate) fn is_lasting(failure: &JobFailure) -> bool {
+    failure.is_persistent && failure.duration_ms >= FAIL_AFTER_MS
+}
+
 fn assess(jobs: &[JobStatus]) -> Vec<Check> {
     let problems = Vec::from_iter(jobs.iter().filter_map(check_job));
     if !problems.is_empty() {
@@ -33,8 +38,7 @@ fn assess(jobs: &[JobStatus]) -> Vec<Check> {
 
 fn check_job(job: &JobStatus) -> Option<Check> {
     let failure = job.failure.as_ref()?;
-    let is_lasting = failure.is_persistent && failure.duration_ms >= FAIL_AFTER_MS;
-    let status = if is_lasting { CheckStatus::Fail } else { CheckStatus::Warn };
+    let status = if is_lasting(failure) { CheckStatus::Fail } else { CheckStatus::Warn };
     let message = format!("failing on {}: {}", job.control_plane, failure.error);
     Some(CheckBuilder::new("jobs", &job.name).result(status, message, NEXT_STEP))
 }

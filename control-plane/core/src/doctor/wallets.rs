@@ -69,7 +69,7 @@ fn check_funds(funds: Funds, smallest: Cost, outlook: Option<&Outlook>) -> Check
         }
     }
     let subject = CheckBuilder::new("wallet", "");
-    if funds.wal.spendable < smallest.frost || funds.sui.spendable < smallest.mist() {
+    if !funds.covers(smallest) {
         subject.fail(format!("the wallet is empty: {message}"), FUND_STEP)
     } else if is_short {
         subject.warn(message, FUND_STEP)

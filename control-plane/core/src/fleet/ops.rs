@@ -1,4 +1,4 @@
-//! Nodes, what they hold, and the control plane itself.
+//! Operations on edges and on the content that they hold.
 
 pub mod pins;
 pub mod preloads;
@@ -21,15 +21,8 @@ use super::{
     urls::UrlRestrictions,
 };
 use crate::{
-    analytics::LiveTrafficStats,
-    auth::{Caller, Operation},
-    committee::CommitteeTracker,
-    doctor::Doctor,
-    jobs::{JobStatus, Jobs},
-    ops::parse,
-    purge::ops::urls::UrlContext,
-    records::Records,
-    refusal::Refusal,
+    analytics::LiveTrafficStats, auth::Caller, ops::parse, purge::ops::urls::UrlContext,
+    records::Records, refusal::Refusal,
 };
 
 /// How long a node may take to say what it holds.
@@ -189,36 +182,5 @@ pub async fn explain(
         nodes,
         resolved_by_host,
         restriction,
-    })
-}
-
-pub async fn status(
-    records: &Records,
-    nodes: &Nodes,
-    committees: &CommitteeTracker,
-    doctor: &Doctor,
-    jobs: &Jobs,
-    caller: &Caller,
-    _: admin::GetStatusRequest,
-) -> Result<admin::GetStatusResponse, Refusal> {
-    let pruned = records.store.pruned().await?;
-    let backups = doctor.backups.read(&records.store).await?;
-    let mut jobs = jobs.status().await?;
-    if caller.for_operation(Operation::Diagnose).is_err() {
-        jobs.iter_mut().for_each(JobStatus::hide_errors);
-    }
-    let known = nodes.tracker.lock().nodes(Instant::now());
-    let live = known.iter().filter(|node| node.state == State::Live).count();
-    let checks = nodes.verification.sum();
-    Ok(admin::GetStatusResponse {
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        head: Some(records.log.head().into()),
-        floor_seq: pruned + 1,
-        nodes_live: live as u64,
-        committee: committees.status(),
-        checks_by_proof: checks.by_proof,
-        checks_by_id: checks.by_id,
-        backups: Some(backups.to_wire()),
-        jobs: jobs.iter().map(JobStatus::to_wire).collect(),
     })
 }

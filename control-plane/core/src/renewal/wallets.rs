@@ -17,6 +17,7 @@ use wcdn_config::Config;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::{Balance, FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
 
+use super::forecast::Cost;
 use crate::jobs::{Job, Jobs};
 
 /// A handle to the latest balances. Clones share the same state.
@@ -57,6 +58,13 @@ struct BalanceLabels {
 const READ_INTERVAL: Duration = Duration::from_secs(300);
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Funds {
+    /// Checks whether the spendable balances pay for a purchase and its gas.
+    pub(crate) fn covers(self, cost: Cost) -> bool {
+        self.wal.spendable >= cost.frost && self.sui.spendable >= cost.mist()
+    }
+}
 
 impl Wallets {
     pub fn new(config: &Config, headers: Headers, registry: &mut Registry) -> Self {

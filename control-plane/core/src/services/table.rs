@@ -17,7 +17,7 @@ use crate::{
     s3::credentials,
     signed_urls, sites,
     sites::ops::deploys,
-    tenants, uploads, vaults,
+    status, tenants, uploads, vaults,
     vaults::ops::reserved_names,
     walrus_sites, webhooks,
 };
@@ -49,7 +49,7 @@ handlers! {
     TailEvents              => log::ops::tail(records, streams).await as stream;
     Explain                 => fleet::ops::explain(records, nodes, urls).await;
     ExplainUrl              => explain::ops::url(urls, committees, health).await;
-    GetStatus               => fleet::ops::status(records, nodes, committees, doctor, jobs).await;
+    GetStatus               => status::ops::get(records, status_sources, committees, doctor, jobs).await;
 
     // AlertService
     ListAlerts              => alerts::ops::list(records).await;

@@ -920,6 +920,34 @@ export type Health = {
   version: string;
 };
 
+/** Answer to one question about the health of the deployment. */
+export type HealthAnswer = {
+  /** Sentence about each other finding, the most serious first. */
+  details: string[];
+  /** From best to worst: "ok", "unknown", "warning" or "critical". */
+  state: string;
+  /** Sentence about the most serious finding. */
+  summary: string;
+};
+
+/** Whether the deployment is serving, funded and backed up, and whether any background job is failing. */
+export type HealthReport = {
+  /** Whether the database is backed up. */
+  backups: HealthAnswer;
+  /** Time until which renewals are funded. Null if unknown. */
+  fundedUntil?: string | null;
+  /** Whether the wallets and budgets pay for uploads and renewals. Unknown without the scope `analytics:read`. */
+  funding: HealthAnswer;
+  /** Whether any background job is failing. */
+  jobs: HealthAnswer;
+  /** Whether viewers are served: edges, drains, origins, errors and traffic caps. */
+  serving: HealthAnswer;
+  /** Worst state of the four answers. */
+  state: string;
+  /** The four answers in one line. */
+  summary: string;
+};
+
 /** The cache status of a blob on one edge. */
 export type Holding = {
   /** Log position of the latest change, such as a purge, that the edge has applied. */
@@ -2586,6 +2614,7 @@ export type Status = {
   floorSeq: number;
   /** Latest position in the event log. */
   head?: string | null;
+  health?: HealthReport | null;
   /** Background jobs of all control planes, sorted by name. */
   jobs: JobStatus[];
   nodesLive: number;

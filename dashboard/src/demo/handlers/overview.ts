@@ -1,6 +1,6 @@
 /** Mock caller, network status, traffic and event streams. */
 
-import type { LiveTraffic, Traffic } from "@wcdn/client";
+import type { HealthReport, LiveTraffic, Traffic } from "@wcdn/client";
 import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
 import { mockCaller } from "../fixtures";
 import {
@@ -15,6 +15,25 @@ import {
 
 const EVENT_LOG_HEAD = "1795733607446:8851";
 
+const FUNDED_UNTIL = new Date(NOW + 300 * 1_440 * MINUTE_MS).toISOString();
+
+const okAnswer = (summary: string) => ({ state: "ok", summary, details: [] });
+
+const HEALTH: HealthReport = {
+  state: "warning",
+  summary: "Serving with warnings, funded, backed up, no job failing",
+  serving: {
+    state: "warning",
+    summary:
+      "Edge asia-pacific-3 has been unreachable for 8 min, and may still serve purged content.",
+    details: ["1 of 9 aggregators is unhealthy or ejected.", "13 edges in 4 regions are serving."],
+  },
+  funding: okAnswer(`Renewals are funded until ${FUNDED_UNTIL.slice(0, 10)}.`),
+  backups: okAnswer("Backups are current: catalog 12 s old; snapshot 24 min old."),
+  jobs: okAnswer("None of 38 background jobs is failing."),
+  fundedUntil: FUNDED_UNTIL,
+};
+
 export const handlers: MockHandlers = {
   getCaller: () => mockCaller(),
   getStatus: () => ({
@@ -25,6 +44,7 @@ export const handlers: MockHandlers = {
     checksByProof: 1_204_811,
     checksById: 5_120,
     jobs: [],
+    health: HEALTH,
     backups: {
       state: "ok",
       summary: "catalog 12 s old; snapshot 24 min old",

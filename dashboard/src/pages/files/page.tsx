@@ -17,6 +17,7 @@ import { FileBrowser } from "./browser";
 import { ExpiryFilter } from "./expiry";
 import { FilePanel } from "./file-panel";
 import { isFolderView } from "./folders";
+import { RestrictionNotice } from "./restriction";
 import { EXPIRY_FILTER_DAYS, type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { SiteVaultNotice, useSiteVault, WITHOUT_SITE_VAULTS } from "./site-vaults";
 import { DAY_MS, expiryFilterStatus, filesStatus } from "./status";
@@ -69,6 +70,7 @@ export function FilesPage(params: FilesSearchParams) {
     [vaults.items, siteVault],
   );
   const vault = findVault(shownVaults, vaultParam);
+  const openVault = vault ?? findVault(shownVaults, id && openFile.data?.vaultId);
   const matches = files.isPlaceholderData ? undefined : files.items;
   const pageStatus =
     days && !trashed
@@ -89,6 +91,7 @@ export function FilesPage(params: FilesSearchParams) {
         actions={<FilesPageActions vault={vault?.name} />}
       />
       <SiteVaultNotice vault={siteVault} />
+      {openVault && <RestrictionNotice vault={openVault} />}
       {!isListing && <AllVaultsView vaults={vaults} />}
       {isListing && (
         <div

@@ -26,6 +26,13 @@ export const words = selectTranslation({
     siteVault: (site: string) =>
       `This vault stores the deploys of the site ${site}. Changing its files can break the site, so deploy a new version instead.`,
     manageSite: "Manage site",
+    restriction: {
+      capped: (vault: string, isOwnerCap: boolean) =>
+        `${isOwnerCap ? "The owner of vault" : "Vault"} ${vault} has reached its monthly traffic cap. Edges return HTTP 429, so thumbnails, previews and downloads do not work until the cap is raised or the month ends.`,
+      suspended: (vault: string) =>
+        `An operator suspended vault ${vault} or its owner. Edges return HTTP 451, so thumbnails, previews and downloads do not work.`,
+      viewLimits: "View limits",
+    },
     siteIgnoresAccess: (site: string) =>
       `This setting does not apply to the site ${site}. To require a password, edit the site's settings.`,
     deletesSite: (site: string) => `This also deletes the site ${site} and all its deploys.`,

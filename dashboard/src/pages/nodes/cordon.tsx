@@ -11,7 +11,9 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
-const CORDON_MUTATION_OPTIONS = { invalidates: ["listNodes" as const, "listRegions" as const] };
+const CORDON_MUTATION_OPTIONS = {
+  invalidates: ["listNodes" as const, "listRegions" as const, "getStatus" as const],
+};
 
 interface ButtonProps {
   node: Node;

@@ -13,7 +13,7 @@ import { Notice } from "@/ui/notice";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
-const MUTATION_OPTIONS = { invalidates: ["listRegions" as const] };
+const MUTATION_OPTIONS = { invalidates: ["listRegions" as const, "getStatus" as const] };
 
 /** Shows that a region is drained, and the reason. */
 export function DrainState({ status }: { status: RegionStatus | undefined }) {

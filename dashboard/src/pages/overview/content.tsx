@@ -7,7 +7,6 @@ import { Clock, Globe } from "lucide-react";
 import type { RequestError } from "@/api/calls";
 import { formatWal } from "@/format/cost";
 import { formatInteger } from "@/format/numbers";
-import { usageStatus } from "@/pages/usage/status";
 import { words as usageWords } from "@/pages/usage/words";
 import { Badge } from "@/ui/badge";
 import { DescriptionList } from "@/ui/description-list";
@@ -140,12 +139,7 @@ const VAULT_COLUMNS: readonly Column<Vault>[] = [
   },
 ];
 
-/** `showProblems` is for operators, whose status line is about the network. */
-export function UsagePanel({
-  query,
-  showProblems,
-}: Props<UsageSummary> & { showProblems: boolean }) {
-  const problems = showProblems && query.data && usageStatus(query.data).detail;
+export function UsagePanel({ query }: Props<UsageSummary>) {
   return (
     <Panel
       title={usageWords.summary}
@@ -169,7 +163,6 @@ export function UsagePanel({
                 [usageWords.stored, <FormattedByteSize key="stored" value={storedBytes} />],
               ]}
             />
-            {problems && <p className="text-warn wrap-anywhere">{problems}</p>}
           </PanelBody>
         )}
       </QueryStateView>

@@ -4,7 +4,7 @@ import { type ParamsOf, useApiQuery } from "@/api/calls";
 import { type Operation, useCanCall } from "@/api/session";
 import { useTrafficQuery } from "@/api/traffic";
 import { useViewFilter } from "@/api/view";
-import { overviewStatus } from "./status";
+import { healthStatus, trafficStatus } from "./status";
 
 export function useOverviewData() {
   const { region } = useViewFilter();
@@ -19,8 +19,13 @@ export function useOverviewData() {
   }).data?.items;
   const traffic = useTrafficQuery({ region }, { enabled: canReadTraffic });
   const nodes = region ? all?.filter((node) => node.region === region) : all;
-  const status = overviewStatus({ nodes, origins, total: traffic.data?.total });
-  return { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic };
+  const statusQuery = useApiQuery("getStatus", {}, { pollSeconds: 10, enabled: canReadNodes });
+  // After an error, the previous response would claim a health that is no longer known.
+  const health = (!statusQuery.isError && statusQuery.data?.health) || undefined;
+  const status = canReadNodes
+    ? healthStatus(health, statusQuery.isPending)
+    : trafficStatus(traffic.data?.total);
+  return { region, nodes, origins, traffic, health, status, canReadNodes, canReadTraffic };
 }
 
 /** The largest page that the API returns. The overview sorts and counts the items itself. */

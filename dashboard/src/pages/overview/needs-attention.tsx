@@ -10,9 +10,8 @@ import { isUnreachable } from "@/format/nodes";
 import { appendTimeZone, formatRelative, formatTimeOfDay } from "@/format/times";
 import { buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
-import { Panel, PanelBody } from "@/ui/panel";
+import { Panel } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { BackupStatusLine } from "./backups";
 import { words } from "./words";
 
 interface AttentionItem {
@@ -76,14 +75,9 @@ export const NeedsAttentionPanel = memo(function NeedsAttentionPanel({ nodes, or
       ),
     })),
   ];
+  if (issues.length === 0) return null;
   return (
-    <Panel
-      title={words.needsAttention}
-      aside={<span className="text-xs">{issues.length || ""}</span>}
-    >
-      {issues.length === 0 && (
-        <PanelBody className="text-muted-foreground">{words.noIssues}</PanelBody>
-      )}
+    <Panel title={words.needsAttention} aside={<span className="text-xs">{issues.length}</span>}>
       <ul className="divide-y">
         {issues.map(({ id, title, detail, isCritical, open }) => (
           <li
@@ -104,7 +98,6 @@ export const NeedsAttentionPanel = memo(function NeedsAttentionPanel({ nodes, or
           </li>
         ))}
       </ul>
-      <BackupStatusLine />
     </Panel>
   );
 });

@@ -31,17 +31,36 @@ describe("the Overview page", () => {
     await screen.findByText("33.1684 WAL");
     await screen.findByText(/talks is suspended/);
     expect(screen.getByRole("button", { name: "Deploy folder" })).toBeTruthy();
-    expect(screen.queryByText(/^(Regions|Needs attention|Recent events|Backups)$/)).toBeNull();
+    expect(screen.queryByText(/^(Regions|Needs attention|Recent events|Health)$/)).toBeNull();
   });
 
-  it.each([
-    ["ok", "catalog 12 s old", undefined],
-    ["off", "off, because backup.destination is not set", "text-warn"],
-    ["failing", "catalog 3 h old (overdue); last error: timeout", "text-destructive"],
-  ])("shows an operator that backups are %s", async (state, summary, color) => {
-    await visitPage("/", { getStatus: () => ({ backups: { state, summary } }) as never });
-    await screen.findByText(summary);
-    expect(screen.getByText("Backups").className.match(/text-(warn|destructive)/)?.[0]).toBe(color);
+  it("shows an operator each answer of the health report with its state", async () => {
+    const health = {
+      state: "critical",
+      summary: "In short",
+      serving: { state: "warning", summary: "Region eu is drained.", details: ["Second fact."] },
+      funding: { state: "unknown", summary: "No wallets.", details: [] },
+      backups: { state: "critical", summary: "Overdue.", details: [] },
+      jobs: { state: "ok", summary: "None is failing.", details: [] },
+    };
+    await visitPage("/", { getStatus: () => ({ health }) as never });
+    const panel = within(await screen.findByRole("region", { name: "Health" }));
+    expect(getPageStatusText()).toBe("In short");
+    expect(panel.getAllByRole("term").map((term) => term.parentElement?.textContent)).toEqual([
+      "ServingWarningRegion eu is drained. Second fact.",
+      "FundingUnknownNo wallets. ",
+      "BackupsCriticalOverdue. ",
+      "JobsOKNone is failing. ",
+    ]);
+    expect(panel.getByText("Unknown").className).toContain("text-warn");
+  });
+
+  it("says that the health is unknown if the status cannot be read", async () => {
+    const getStatus = () => {
+      throw new MockApiError(403, "SCOPE_MISSING", "rejected");
+    };
+    await visitPage("/", { getStatus });
+    await screen.findByText("Health unknown");
   });
 
   it("offers a new tenant a first step instead of empty charts", async () => {
@@ -61,9 +80,7 @@ describe("the Overview page", () => {
   it("has its name as the heading, and the status below", async () => {
     await visitPage("/");
     expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("Overview");
-    await expect
-      .poll(getPageStatusText, { timeout: 15_000 })
-      .toContain("1 of 14 edges unreachable");
+    await expect.poll(getPageStatusText, { timeout: 15_000 }).toContain("Serving with warnings");
   });
 
   it("shows request counts, and versions only for a repeated file name", async () => {

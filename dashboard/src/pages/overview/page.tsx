@@ -18,9 +18,10 @@ import { LoadErrorNotice, SkeletonRows } from "@/ui/state-view";
 import { SitesPanel, UsagePanel, VaultsPanel } from "./content";
 import { useContentData, useOverviewData } from "./data";
 import { GetStartedPanel } from "./get-started";
+import { HealthPanel } from "./health";
 import { lazyPanel } from "./lazy-panel";
 import { NeedsAttentionPanel } from "./needs-attention";
-import { type OverviewStatus, tenantStatus } from "./status";
+import { tenantStatus } from "./status";
 import { words } from "./words";
 
 // These are below the fold on a phone, or open on demand, so they are not part of the initial page load.
@@ -62,11 +63,10 @@ export function OverviewPage() {
         tone={status.tone}
         isDetailWarning={!canReadNodes && network.status.tone !== "bad"}
         summary={canReadNodes || sites || usage ? status.summary : words.statusText.noAccess}
-        detail={status.detail && <StatusDetail status={status} />}
+        detail={status.detail}
         actions={
           <>
             {canReadNodes && <KioskLink />}
-            {status.detailsLink && <StatusLink detailsLink={status.detailsLink} />}
             {canUpload && !isNew && (
               <Link to="/uploads" className={buttonVariants()}>
                 <Upload /> {words.upload}
@@ -76,6 +76,7 @@ export function OverviewPage() {
           </>
         }
       />
+      {network.health && <HealthPanel report={network.health} />}
       {isNew && <GetStartedPanel deployButton={deployButton} />}
       {sites && !isNew && <SitesPanel query={sites} />}
       {!traffic.data && traffic.error ? (
@@ -91,7 +92,7 @@ export function OverviewPage() {
         aside={
           <>
             {canReadNodes && <NeedsAttentionPanel nodes={nodes ?? EMPTY_ARRAY} origins={origins} />}
-            {usage && !isNew && <UsagePanel query={usage} showProblems={canReadNodes} />}
+            {usage && !isNew && <UsagePanel query={usage} />}
             <Suspense fallback={<SkeletonRows />}>{canAudit && <RecentEvents />}</Suspense>
           </>
         }
@@ -118,37 +119,6 @@ function KioskLink() {
       className={buttonVariants({ kind: "ghost", size: "icon", className: "max-sm:hidden" })}
     >
       <Monitor />
-    </Link>
-  );
-}
-
-function StatusDetail({ status: { detail, detailsLink } }: { status: OverviewStatus }) {
-  if (!detailsLink?.node) return detail;
-  return (
-    <>
-      <Link to="/nodes" search={{ node: detailsLink.node }} className="link underline">
-        {detailsLink.node}
-      </Link>{" "}
-      {detail}
-    </>
-  );
-}
-
-function StatusLink({
-  detailsLink: { page, node },
-}: {
-  detailsLink: NonNullable<OverviewStatus["detailsLink"]>;
-}) {
-  if (page === "origins") {
-    return (
-      <Link to="/origins" className={buttonVariants()}>
-        {words.openOrigins}
-      </Link>
-    );
-  }
-  return (
-    <Link to="/nodes" search={node ? { node } : {}} className={buttonVariants()}>
-      {node ? words.openNode : words.openNodes}
     </Link>
   );
 }

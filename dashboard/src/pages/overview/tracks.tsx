@@ -3,6 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Node, OriginHealth, Traffic } from "@wcdn/client";
 import { memo } from "react";
+import { useApiQuery } from "@/api/calls";
 import { TIME_RANGES_MS, type TimeRange } from "@/api/view";
 import { metricTimeSeries } from "@/format/change";
 import { isServing } from "@/format/nodes";
@@ -130,6 +131,9 @@ const INCIDENT_MARKER_CLASS = "absolute inset-y-0 border-l border-dashed border-
 function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] }) {
   const regionNodes = nodes.filter((node) => node.region === region);
   const serving = regionNodes.filter(isServing).length;
+  const statuses = useApiQuery("listRegions", {}, { pollSeconds: 10 }).data?.items;
+  const isDrained = statuses?.find((status) => status.region === region)?.state === "drained";
+  const isHealthy = serving === regionNodes.length && !isDrained;
   return (
     <th
       scope="row"
@@ -139,13 +143,10 @@ function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] 
         {region}
       </Link>
       <Badge
-        tone={serving < regionNodes.length ? "warn" : "ok"}
-        className={cn(
-          "flex text-xs",
-          serving === regionNodes.length && "font-normal text-muted-foreground",
-        )}
+        tone={isHealthy ? "ok" : "warn"}
+        className={cn("flex text-xs", isHealthy && "font-normal text-muted-foreground")}
       >
-        {words.nodesOf(serving, regionNodes.length)}
+        {isDrained ? words.drained : words.nodesOf(serving, regionNodes.length)}
       </Badge>
     </th>
   );

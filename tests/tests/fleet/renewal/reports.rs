@@ -102,7 +102,9 @@ async fn tenants_see_only_their_own_renewals_and_budget() {
     for account in [&ann, &bob] {
         assert_eq!(renewals(account).await["yearFrost"], year_frost);
         assert_eq!(funding(account).await, Value::Null);
-        for (method, path) in [(Method::POST, "/doctor"), (Method::GET, "/alerts")] {
+        for (method, path) in
+            [(Method::POST, "/doctor"), (Method::GET, "/alerts"), (Method::GET, "/status")]
+        {
             assert_eq!(account.send(method, path, Value::Null).await.status, StatusCode::FORBIDDEN);
         }
     }
@@ -138,6 +140,15 @@ async fn a_wallet_that_runs_out_within_60_days_raises_an_alert_with_the_amount_t
     for expected in [amount, "funded   until 2", "5.0000 WAL unspendable"] {
         assert_contains(&usage, expected);
     }
+    let health = operator.get("/status").await["health"].take();
+    assert!(
+        health["funding"]["state"] == "critical" && health["fundedUntil"].is_string(),
+        "{health}"
+    );
+    assert_contains(&health["funding"].to_string(), amount);
+    let key = operator.post("/keys", json!({"name": "monitor", "scopes": ["nodes:read"]})).await;
+    let health = Account::new(&fleet, &text(&key["key"])).get("/status").await["health"].take();
+    assert!(health["funding"]["state"] == "unknown" && health["fundedUntil"].is_null(), "{health}");
     let warnings = checks_with_status(&operator, "warn").await;
     assert_eq!(warnings.iter().filter(|name| *name == "wallet").count(), 2, "{warnings:?}");
 }

@@ -1,6 +1,5 @@
 //! The usage summary: spending, limits, the next expiries, and the forecast and funding of renewals.
 
-mod funding;
 mod renewals;
 
 use std::sync::Arc;
@@ -21,7 +20,7 @@ use crate::{
     price::PriceModel,
     records::Records,
     refusal::Refusal,
-    renewal::{Outlook, RenewalPlanner},
+    renewal::{Outlook, RenewalPlanner, funding},
     vaults,
 };
 

@@ -1171,6 +1171,36 @@ class Health(TypedDict):
     version: str
 
 
+class HealthAnswer(TypedDict):
+    """Answer to one question about the health of the deployment."""
+
+    details: list[str]
+    """Sentence about each other finding, the most serious first."""
+    state: str
+    """From best to worst: "ok", "unknown", "warning" or "critical"."""
+    summary: str
+    """Sentence about the most serious finding."""
+
+
+class HealthReport(TypedDict):
+    """Whether the deployment is serving, funded and backed up, and whether any background job is failing."""
+
+    backups: HealthAnswer
+    """Whether the database is backed up."""
+    fundedUntil: NotRequired[str | None]
+    """Time until which renewals are funded. Null if unknown."""
+    funding: HealthAnswer
+    """Whether the wallets and budgets pay for uploads and renewals. Unknown without the scope `analytics:read`."""
+    jobs: HealthAnswer
+    """Whether any background job is failing."""
+    serving: HealthAnswer
+    """Whether viewers are served: edges, drains, origins, errors and traffic caps."""
+    state: str
+    """Worst state of the four answers."""
+    summary: str
+    """The four answers in one line."""
+
+
 class Holding(TypedDict):
     """The cache status of a blob on one edge."""
 
@@ -2839,6 +2869,7 @@ class Status(TypedDict):
     """Sequence number of the oldest event that can still be read from the event log."""
     head: NotRequired[str | None]
     """Latest position in the event log."""
+    health: NotRequired[HealthReport | None]
     jobs: list[JobStatus]
     """Background jobs of all control planes, sorted by name."""
     nodesLive: int

@@ -1,12 +1,16 @@
-//! The part of the usage summary that only operators see: the wallets, and how long they last.
+//! The wallets, and how long they last, as the usage summary and the status show them to operators.
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_walrus::Balance;
 
-use crate::renewal::{FundedUntil, Outlook, Wallet, Wallets, text};
+use super::{
+    outlook::{FundedUntil, Outlook},
+    text,
+    wallets::{Wallet, Wallets},
+};
 
 /// Describes the funding of the whole deployment. `outlook` is `None` while the epoch is unknown.
-pub(super) fn funding(wallets: &Wallets, outlook: Option<&Outlook>) -> admin::Funding {
+pub(crate) fn funding(wallets: &Wallets, outlook: Option<&Outlook>) -> admin::Funding {
     let listed = Vec::from_iter(wallets.list().into_iter().map(wallet_to_wire));
     let funding = match (wallets.total(), outlook) {
         (None, _) if listed.is_empty() => {

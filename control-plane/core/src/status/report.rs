@@ -1,0 +1,88 @@
+//! Builds the health report from facts. Performs no I/O.
+
+use std::time::Duration;
+
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::{
+    answer::{Answer, Level, Unreadable},
+    funding::{self, FundingFacts},
+    serving::{self, ServingFacts},
+};
+use crate::{backups::format_age, doctor::jobs::is_lasting, jobs::JobStatus, renewal::text::count};
+
+/// Everything that the report depends on.
+#[derive(Debug)]
+pub(super) struct Facts {
+    pub(super) serving: ServingFacts,
+    /// `None` if the caller may not see it.
+    pub(super) funding: Option<Result<FundingFacts, Unreadable>>,
+    pub(super) backups: admin::BackupStatus,
+    pub(super) jobs: Vec<JobStatus>,
+}
+
+/// The words for each question in the report's summary, at the levels ok, unknown, warning and critical.
+const LABELS: [[&str; 4]; 4] = [
+    ["Serving", "Serving state unknown", "Serving with warnings", "Not fully serving"],
+    ["funded", "funding unknown", "funding needs attention", "funding at risk"],
+    ["backed up", "not backed up yet", "not backed up", "backups failing"],
+    ["no job failing", "jobs unknown", "a job retrying", "a job failing"],
+];
+
+pub(super) fn build(facts: &Facts) -> admin::HealthReport {
+    let answers = [
+        serving::assess(&facts.serving),
+        funding::assess(facts.funding.as_ref()),
+        assess_backups(&facts.backups),
+        assess_jobs(&facts.jobs),
+    ];
+    let levels = answers.each_ref().map(Answer::level);
+    let labels = LABELS.iter().zip(levels).map(|(labels, level)| labels[level as usize]);
+    let [serving, funding, backups, jobs] = answers.map(|answer| Some(answer.into_wire()));
+    admin::HealthReport {
+        state: levels.into_iter().fold(Level::Ok, Level::max).as_str().to_owned(),
+        summary: Vec::from_iter(labels).join(", "),
+        serving,
+        funding,
+        backups,
+        jobs,
+        funded_until_ms: match &facts.funding {
+            Some(Ok(facts)) => facts.funding.funded_until_ms,
+            _ => 0,
+        },
+    }
+}
+
+fn assess_backups(admin::BackupStatus { state, summary, .. }: &admin::BackupStatus) -> Answer {
+    let (level, message) = match state.as_str() {
+        "ok" => (Level::Ok, format!("backups are current: {summary}")),
+        "pending" => (Level::Unknown, format!("the first backup is not complete: {summary}")),
+        "off" => (Level::Warning, format!("backups are {summary}")),
+        _ => (Level::Critical, format!("backups are failing: {summary}")),
+    };
+    let mut answer = Answer::default();
+    answer.add(level, message);
+    answer
+}
+
+fn assess_jobs(jobs: &[JobStatus]) -> Answer {
+    let mut answer = Answer::default();
+    for JobStatus { name, control_plane, failure, .. } in jobs {
+        let Some(failure) = failure else { continue };
+        let level = if is_lasting(failure) { Level::Critical } else { Level::Warning };
+        let age = format_age(Duration::from_millis(failure.duration_ms));
+        let error = &failure.error;
+        let message = format!("job {name} has been failing on {control_plane} for {age}: {error}");
+        answer.add(level, message);
+    }
+    if jobs.is_empty() {
+        answer.add(Level::Unknown, "no background job is running");
+    } else if jobs.iter().all(|job| job.failure.is_none()) {
+        let jobs = count(jobs.len() as u64, "background job");
+        answer.add(Level::Ok, format!("none of {jobs} is failing"));
+    }
+    answer
+}
+
+#[cfg(test)]
+mod tests;

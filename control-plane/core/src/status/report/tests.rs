@@ -1,0 +1,147 @@
+use std::collections::BTreeSet;
+
+use super::*;
+use crate::{
+    jobs::JobFailure,
+    status::serving::{Aggregators, Edge, EdgeState},
+};
+
+/// 2027-01-15.
+const FUNDED_UNTIL_MS: u64 = 1_800_000_000_000;
+
+/// A change to a healthy deployment, and the state and the start of the summary that it must cause.
+type Case = (fn(&mut Facts), &'static str, &'static str);
+
+fn healthy() -> Facts {
+    let edge = |region: &str, name: &str| Edge {
+        name: name.to_owned(),
+        region: region.to_owned(),
+        state: EdgeState::Serving,
+    };
+    let funding = admin::Funding { funded_until_ms: FUNDED_UNTIL_MS, ..Default::default() };
+    Facts {
+        serving: ServingFacts {
+            edges: vec![edge("eu", "eu-1"), edge("eu", "eu-2"), edge("us", "us-1")],
+            drained_regions: Ok(BTreeSet::new()),
+            aggregators: Ok(Aggregators { total: 2, unavailable: 0 }),
+            reached_caps: Ok(Vec::new()),
+            names_caps: true,
+            requests: 100,
+            failed_requests: 4,
+        },
+        funding: Some(Ok(FundingFacts { funding, ..FundingFacts::default() })),
+        backups: admin::BackupStatus {
+            state: "ok".into(),
+            summary: "catalog 5 s old".into(),
+            ..Default::default()
+        },
+        jobs: vec![JobStatus { name: "a".into(), control_plane: "b".into(), ..Default::default() }],
+    }
+}
+
+fn funds(facts: &mut Facts) -> &mut FundingFacts {
+    facts.funding.as_mut().unwrap().as_mut().unwrap()
+}
+
+fn drain(facts: &mut Facts, regions: &[&str]) {
+    facts.serving.drained_regions = Ok(regions.iter().map(ToString::to_string).collect());
+}
+
+fn fail_job(facts: &mut Facts, duration_ms: u64) {
+    let error = "disk full".to_owned();
+    facts.jobs[0].failure = Some(JobFailure { error, duration_ms, is_persistent: true });
+}
+
+fn check(question: fn(admin::HealthReport) -> Option<admin::HealthAnswer>, cases: &[Case]) {
+    for (change, state, start) in cases {
+        let mut facts = healthy();
+        change(&mut facts);
+        let report = build(&facts);
+        assert_eq!(report.state, *state, "{report:?}");
+        assert_eq!(report.summary == build(&healthy()).summary, *state == "ok", "{report:?}");
+        let answer = question(report).unwrap();
+        assert!(answer.state == *state && answer.summary.starts_with(start), "{answer:?}");
+    }
+}
+
+#[test]
+fn serving_covers_edges_drains_origins_errors_and_caps() {
+    const LOST: EdgeState = EdgeState::Unreachable(Duration::from_secs(480));
+    #[rustfmt::skip]
+    let cases: &[Case] = &[
+        (|_| {}, "ok", "3 edges in 2 regions are serving."),
+        (|it| it.serving.edges[0].state = EdgeState::Stopped, "ok", "2 edges in 2 regions"),
+        (|it| it.serving.edges[0].state = EdgeState::Cordoned, "warning", "Edge eu-1 is cordoned."),
+        (|it| it.serving.edges[0].state = LOST, "warning", "Edge eu-1 has been unreachable for 8 min"),
+        (|it| it.serving.edges[2].state = LOST, "critical", "No edge in region us is live"),
+        (|it| it.serving.edges[2].state = EdgeState::Stopped, "critical", "No edge in region us"),
+        (|it| it.serving.edges.clear(), "critical", "No edge is connected."),
+        (|it| drain(it, &["us"]), "warning", "Region us is drained."),
+        (|it| { drain(it, &["us"]); it.serving.edges[2].state = LOST }, "warning", "Region us is drained."),
+        (|it| drain(it, &["eu", "us"]), "critical", "Every region is drained."),
+        (|it| it.serving.drained_regions = Err(Unreadable), "unknown", "The region drains cannot be read"),
+        (|it| it.serving.failed_requests = 5, "critical", "5% of requests failed"),
+        (|it| it.serving.requests = 19, "ok", "3 edges"),
+        (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 1 }), "warning", "1 of 2 aggregators is"),
+        (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 2 }), "critical", "2 of 2 aggregators are"),
+        (|it| it.serving.reached_caps = Ok(vec!["vault a".into()]), "warning", "Vault a has reached its traffic cap."),
+        (|it| { it.serving.reached_caps = Ok(vec!["vault a".into()]); it.serving.names_caps = false }, "warning", "A traffic cap is reached;"),
+        (|it| it.serving.reached_caps = Err(Unreadable), "unknown", "The traffic caps cannot be read"),
+    ];
+    check(|report| report.serving, cases);
+}
+
+#[test]
+fn funding_is_ok_only_with_a_date_and_without_problems() {
+    #[rustfmt::skip]
+    let cases: &[Case] = &[
+        (|_| {}, "ok", "Renewals are funded until 2027-01-15."),
+        (|it| funds(it).funding.outlasts_forecast = true, "ok", "Renewals are funded until at least"),
+        (|it| funds(it).funding.funded_until_ms = 0, "unknown", "The funding date is unknown"),
+        (|it| it.funding = None, "unknown", "Funding is visible only with"),
+        (|it| it.funding = Some(Err(Unreadable)), "unknown", "The renewal plan cannot be read"),
+        (|it| funds(it).is_wallet_empty = true, "critical", "The publishers' wallets are out of"),
+        (|it| funds(it).funding.add_mist = Some(1), "critical", "The publishers' wallets cannot pay"),
+        (|it| funds(it).budget_shortfalls.push("too small".into()), "critical", "Too small."),
+        (|it| funds(it).files_expired = 1, "critical", "1 file expired"),
+        (|it| funds(it).files_at_risk = 2, "critical", "2 files may expire"),
+        (|it| funds(it).files_failing = 2, "warning", "2 files failed to renew."),
+        (|it| funds(it).files_expiring = 2, "warning", "2 files will expire within 14 days"),
+        (|it| funds(it).is_nothing_renewed = true, "ok", "No stored file is set to renew"),
+        (|it| funds(it).is_budget_spent = true, "warning", "The deployment's daily budget"),
+        (|it| funds(it).blocked_uploads = Some("blocked".into()), "warning", "Blocked."),
+        (|it| funds(it).stale_epoch = Some("stale".into()), "warning", "Stale."),
+    ];
+    check(|report| report.funding, cases);
+}
+
+#[test]
+fn backups_and_jobs_are_ok_only_when_they_work() {
+    let backups: &[Case] = &[
+        (|_| {}, "ok", "Backups are current: catalog 5 s old."),
+        (|it| it.backups.state = "pending".into(), "unknown", "The first backup"),
+        (|it| it.backups.state = "off".into(), "warning", "Backups are"),
+        (|it| it.backups.state = "failing".into(), "critical", "Backups are failing"),
+    ];
+    check(|report| report.backups, backups);
+    let jobs: &[Case] = &[
+        (|_| {}, "ok", "None of 1 background job is failing."),
+        (|it| it.jobs.clear(), "unknown", "No background job"),
+        (|it| fail_job(it, 5_000), "warning", "Job a has been failing on b for 5 s: disk full."),
+        (|it| fail_job(it, 60_000), "critical", "Job a has been failing"),
+    ];
+    check(|report| report.jobs, jobs);
+}
+
+#[test]
+fn a_long_list_of_problems_is_cut_and_keeps_the_closing_fact() {
+    let mut facts = healthy();
+    facts.serving.reached_caps = Ok((0..100).map(|index| format!("vault {index}")).collect());
+    let report = build(&facts);
+    assert_eq!(report.summary, "Serving with warnings, funded, backed up, no job failing");
+    assert_eq!(report.funded_until_ms, FUNDED_UNTIL_MS);
+    assert_eq!(
+        report.serving.unwrap().details[7..],
+        ["There are 92 more problems.", "3 edges in 2 regions are serving."]
+    );
+}

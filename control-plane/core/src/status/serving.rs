@@ -1,0 +1,129 @@
+//! Judges whether viewers are served.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use super::answer::{Answer, Level, Unreadable};
+use crate::{backups::format_age, renewal::text::count};
+
+/// Share of failed requests, in percent, from which the deployment counts as failing. The alert `errors` uses the same.
+const MAX_ERROR_PERCENT: u64 = 5;
+
+/// Minimum number of requests for the error rate to be meaningful.
+const MIN_REQUESTS: u64 = 20;
+
+#[derive(Debug)]
+pub(super) struct ServingFacts {
+    pub(super) edges: Vec<Edge>,
+    pub(super) drained_regions: Result<BTreeSet<String>, Unreadable>,
+    pub(super) aggregators: Result<Aggregators, Unreadable>,
+    /// The reached traffic caps, each named like "vault photos".
+    pub(super) reached_caps: Result<Vec<String>, Unreadable>,
+    /// Whether the caller may see the names of those caps.
+    pub(super) names_caps: bool,
+    /// Requests in the last minute.
+    pub(super) requests: u64,
+    pub(super) failed_requests: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct Edge {
+    pub(super) name: String,
+    pub(super) region: String,
+    pub(super) state: EdgeState,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum EdgeState {
+    Serving,
+    Cordoned,
+    /// The edge has not confirmed the event log for this long.
+    Unreachable(Duration),
+    /// The edge shut down cleanly, which matters only if its region has no other.
+    Stopped,
+}
+
+/// The aggregators in the origin pool.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Aggregators {
+    pub(super) total: u64,
+    /// Unhealthy or ejected.
+    pub(super) unavailable: u64,
+}
+
+pub(super) fn assess(facts: &ServingFacts) -> Answer {
+    let mut answer = Answer::default();
+    let ServingFacts { requests, failed_requests, .. } = *facts;
+    // A transfer can fail in a later minute than the one that counted its request.
+    let percent = failed_requests.min(requests).saturating_mul(100) / requests.max(1);
+    if requests >= MIN_REQUESTS && percent >= MAX_ERROR_PERCENT {
+        answer.add(Level::Critical, format!("{percent}% of requests failed in the last minute"));
+    }
+    assess_regions(facts, &mut answer);
+    for Edge { name, state, .. } in &facts.edges {
+        match state {
+            EdgeState::Serving | EdgeState::Stopped => {}
+            EdgeState::Cordoned => answer.add(Level::Warning, format!("edge {name} is cordoned")),
+            EdgeState::Unreachable(age) => {
+                let age = format_age(*age);
+                let message = format!(
+                    "edge {name} has been unreachable for {age}, and may still serve purged content"
+                );
+                answer.add(Level::Warning, message);
+            }
+        }
+    }
+    if let Some(&Aggregators { total, unavailable }) = answer.known("origins", &facts.aggregators)
+        && unavailable > 0
+    {
+        let level = if unavailable == total { Level::Critical } else { Level::Warning };
+        let verb = if unavailable == 1 { "is" } else { "are" };
+        let total = count(total, "aggregator");
+        answer.add(level, format!("{unavailable} of {total} {verb} unhealthy or ejected"));
+    }
+    assess_caps(facts, &mut answer);
+    answer
+}
+
+fn assess_regions(facts: &ServingFacts, answer: &mut Answer) {
+    let none = BTreeSet::new();
+    let drained = answer.known("region drains", &facts.drained_regions).unwrap_or(&none);
+    let mut serving = BTreeMap::<&str, u64>::new();
+    for edge in facts.edges.iter().filter(|edge| !drained.contains(&edge.region)) {
+        *serving.entry(&edge.region).or_default() += u64::from(edge.state == EdgeState::Serving);
+    }
+    let edges: u64 = serving.values().sum();
+    let regions = serving.values().filter(|edges| **edges > 0).count() as u64;
+    if facts.edges.is_empty() {
+        answer.add(Level::Critical, "no edge is connected");
+    } else if serving.is_empty() {
+        answer.add(Level::Critical, "every region is drained");
+    } else if edges > 0 {
+        let verb = if edges == 1 { "is" } else { "are" };
+        let edges = count(edges, "edge");
+        answer.add(Level::Ok, format!("{edges} in {} {verb} serving", count(regions, "region")));
+    }
+    for (region, _) in serving.iter().filter(|(_, edges)| **edges == 0) {
+        let message = format!("no edge in region {region} is live and receiving traffic");
+        answer.add(Level::Critical, message);
+    }
+    for region in drained {
+        answer.add(Level::Warning, format!("region {region} is drained"));
+    }
+}
+
+fn assess_caps(facts: &ServingFacts, answer: &mut Answer) {
+    let Some(caps) = answer.known("traffic caps", &facts.reached_caps) else { return };
+    if facts.names_caps {
+        for cap in caps {
+            answer.add(Level::Warning, format!("{cap} has reached its traffic cap"));
+        }
+    } else if !caps.is_empty() {
+        answer.add(
+            Level::Warning,
+            "a traffic cap is reached; its name is visible only with the scope analytics:read",
+        );
+    }
+}
