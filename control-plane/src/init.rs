@@ -192,14 +192,10 @@ impl InitArgs {
     }
 
     fn print_next_steps(&self, config: &Config, is_replacement: bool) {
-        let Self { network, host, dir, .. } = self;
-        let (funding, exchange) = if network == "testnet" {
-            (
-                "Request 8 SUI at https://faucet.sui.io for",
-                "   Then exchange half of it for WAL:\n     wcdn-publisher get-wal\n",
-            )
-        } else {
-            ("Send at least 20 WAL and 15 SUI to", "")
+        let Self { host, dir, .. } = self;
+        let last_steps = match is_replacement {
+            true => replacement_steps(config),
+            false => new_server_steps(config, &self.network),
         };
         println!(
             "\nNext steps:\n\
@@ -208,13 +204,8 @@ impl InitArgs {
              Sites cannot use this name or its subdomains.\n\
              3. With walrus installed in /usr/local/bin, start the services:\n     \
              systemctl enable --now wcdn-publisher wcdn-control-plane wcdn-node\n\
-             4. {funding} the first address that this command prints:\n     \
-             wcdn-publisher wallets\n{exchange}\
-             5. Log in:\n     \
-             wcdn login http://{} --api-key-file {}",
+             {last_steps}",
             self.backups.next_step(dir, is_replacement),
-            config.listen.http,
-            config.store.path.with_file_name("first.key").display(),
         );
         if self.public_api {
             public_api::print_next_step(host);
@@ -225,6 +216,39 @@ impl InitArgs {
             );
         }
     }
+}
+
+/// Returns the steps after the first start of a new server.
+fn new_server_steps(config: &Config, network: &str) -> String {
+    let (funding, exchange) = if network == "testnet" {
+        (
+            "Request 8 SUI at https://faucet.sui.io for",
+            "   Then exchange half of it for WAL:\n     wcdn-publisher get-wal\n",
+        )
+    } else {
+        ("Send at least 20 WAL and 15 SUI to", "")
+    };
+    format!(
+        "4. {funding} the first address that this command prints:\n     \
+         wcdn-publisher wallets\n{exchange}\
+         5. Log in:\n     \
+         wcdn login http://{} --api-key-file {}",
+        config.listen.http,
+        config.store.path.with_file_name("first.key").display(),
+    )
+}
+
+/// Returns the steps after the first start of a replacement, which has the wallets and API keys of the lost server.
+fn replacement_steps(config: &Config) -> String {
+    format!(
+        "4. Log in with one of your existing API keys, and check the server:\n     \
+         wcdn login http://{} --api-key-file FILE\n     \
+         wcdn doctor\n\
+         5. Only if you could not restore the wallets, fund the first address that this \
+         command prints:\n     \
+         wcdn-publisher wallets",
+        config.listen.http,
+    )
 }
 
 /// Returns whether `existing` has the settings of `text` as a release before keep-warm or split files wrote them.

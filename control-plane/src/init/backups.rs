@@ -126,8 +126,12 @@ impl BackupArgs {
         }));
         lines.push(match self.recovery_path() {
             Some(path) if is_replacement => format!(
-                "Recover the database:\n     wcdn-control-plane --config {}/control-plane.toml \
-                 recover --recovery-file {}",
+                "Restore your saved configuration, the database and the wallets:\n     \
+                 tar -C {0} -xf config.tar\n     \
+                 wcdn-control-plane --config {0}/control-plane.toml recover --recovery-file {1}\n     \
+                 tar -C / -xf wallets.tar\n   \
+                 Without config.tar, repeat your changes to the configuration, including the \
+                 daily budget.",
                 dir.display(),
                 path.display()
             ),

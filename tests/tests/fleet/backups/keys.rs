@@ -127,10 +127,14 @@ async fn init_gives_a_replacement_server_the_keys_of_the_recovery_file() {
     assert!(!output.status.success() && contains(&output.stderr, "--recovery-file"), "{output:?}");
 
     let output = init(home, "second", &["--recovery-file", "wcdn-recovery.txt"]).await;
-    assert!(
-        output.status.success() && contains(&output.stdout, "recover --recovery-file"),
-        "{output:?}"
-    );
+    assert!(output.status.success(), "{output:?}");
+    for step in ["-xf config.tar", "recover --recovery-file", "-xf wallets.tar", "existing API key"]
+    {
+        assert!(contains(&output.stdout, step), "{step}: {output:?}");
+    }
+    for step in ["first.key", "faucet"] {
+        assert!(!contains(&output.stdout, step), "{step}: {output:?}");
+    }
     assert_eq!(read("wcdn-recovery.txt"), recovery_file);
     for key in ["cluster.key", "signing.key", "master.key"] {
         assert_eq!(read(&format!("second/{key}")), read(&format!("first/{key}")), "{key}");
