@@ -14,7 +14,7 @@ use futures_util::{
     stream::{self, BoxStream},
 };
 use wcdn_crypto::content::Decryptor;
-use wcdn_proto::pb::edge::v1::Restriction;
+use wcdn_proto::pb::{admin::v1::VersionState, edge::v1::Restriction};
 use wcdn_store::{
     s3::model::{
         ListQuery, Object, ObjectContent, ObjectKey, ObjectPage, ObjectRefused, ObjectWrite,
@@ -36,17 +36,21 @@ use crate::{auth::Caller, refusal::Refusal};
 /// Looks up an object's metadata.
 ///
 /// # Errors
-/// `NoSuchKey`, also for an expired object, so that clients upload it again.
+/// `NoSuchKey`, also for an expired or lost object, so that clients upload it again.
 #[wcdn_boxed::boxed]
 pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
     let object = find_for_read(s3, vault, key).await?;
     if object.is_absent() {
-        return Err(S3Code::NoSuchKey.error("the object has expired on Walrus; upload it again"));
+        let state = object.content.map(|content| content.version.stored.state);
+        return Err(S3Code::NoSuchKey.error(match state {
+            Some(VersionState::Expired) => "the object has expired on Walrus; upload it again",
+            _ => "the object's data was lost before it reached Walrus; upload it again",
+        }));
     }
     Ok(object)
 }
 
-/// Looks up an object whose bytes are going to be read. For an expired one, the read reports the error.
+/// Looks up an object whose bytes are going to be read. For an expired or lost one, the read reports the error.
 ///
 /// # Errors
 /// `NoSuchKey`, also for a key that a vault cannot hold.
