@@ -21,6 +21,7 @@ mod publishers;
 mod quilts;
 mod renewals;
 mod self_tests;
+mod site_renewal;
 mod storage_nodes;
 mod wallets;
 mod warm_vaults;
@@ -154,6 +155,7 @@ impl Doctor {
         );
         checks.extend(publishers);
         checks.extend(renewals);
+        checks.extend(Box::pin(site_renewal::check(store)).await);
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));

@@ -8,6 +8,7 @@
 //! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
 //! - `last_modified`: the date that edges send
+//! - `renewal`: sites whose vault does not renew
 //! - `reserved`: names without a site
 //! - `retention`: removing old deploys and their content
 
@@ -19,6 +20,7 @@ pub mod manifests;
 pub mod model;
 pub(crate) mod protection;
 mod publish;
+mod renewal;
 mod reserved;
 mod retention;
 pub(crate) mod routes;
