@@ -78,7 +78,7 @@ pub(crate) enum FilesCommand {
         file: String,
         /// Version number, from `wcdn files versions`
         version: u32,
-        /// Proceed even if a site's live deploy uses a file; this can break the site
+        /// Proceed even if this can break a site's live deploy, or gives up the file's last stored copy
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -97,7 +97,7 @@ pub(crate) enum FilesCommand {
         /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
         #[arg(long, short)]
         yes: bool,
-        /// Proceed even if a site's live deploy uses the version; this can break the site
+        /// Proceed even if this can break a site's live deploy, or gives up the file's last stored copy
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -108,6 +108,9 @@ pub(crate) enum FilesCommand {
     /// The output is an identity file, with which `age --decrypt --identity` decrypts the file's blob from any Walrus
     /// aggregator. An exported key cannot be revoked, and still works after the file is deleted. Each export is
     /// recorded in the audit log.
+    ///
+    /// The output also has the blob's path, and the date until which that path is valid. A renewal can change the path, so export
+    /// the key again after each renewal and before that date.
     #[command(after_long_help = examples(&["wcdn files export-key invoices/2026.pdf > key.txt"]))]
     ExportKey {
         /// File ID or VAULT/NAME
@@ -125,7 +128,7 @@ pub(crate) enum FilesCommand {
         /// Destination vault and file name. Use VAULT/ to keep the current name
         #[arg(value_name = "VAULT/NAME", value_parser = parse_destination)]
         to: Destination,
-        /// Proceed even if a site's live deploy uses a file; this can break the site
+        /// Proceed even if this can break a site's live deploy, or gives up the file's last stored copy
         #[arg(long)]
         force: bool,
         #[command(flatten)]

@@ -209,6 +209,8 @@ refusals! {
     NoVersion { number: u32 } => NotFound, "VERSION_UNKNOWN",
     /// The version to delete is the file's current one.
     CurrentVersion { number: u32 } => FailedPrecondition, "VERSION_CURRENT",
+    /// The change would give up the last stored copy of a file, and was not forced.
+    LastStoredCopy { problem: String } => FailedPrecondition, "LAST_STORED_COPY",
     /// The version that a rollback or a restore would serve has expired.
     FileExpired { number: u32 } => FailedPrecondition, "FILE_EXPIRED",
     /// No file is as those should be whose content is to be removed.

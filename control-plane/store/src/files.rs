@@ -8,6 +8,7 @@ pub mod deployed;
 mod encryption;
 pub(crate) mod etag;
 pub(crate) mod expired;
+pub(crate) mod last_copy;
 pub(crate) mod last_modified;
 mod list;
 pub mod log_change;

@@ -7,6 +7,7 @@
 mod admission;
 pub(crate) mod changes;
 mod feed;
+mod holds;
 mod last_copies;
 mod maintenance;
 pub mod model;

@@ -66,8 +66,8 @@ async fn check_vault(
     if listed.is_reduction_deferred {
         return Ok(Some(subject.warn(
             "the vault stays warm despite its setting, allowance or suspension, because edges may \
-             hold the last copies of its expired files",
-            "Fix their renewal. To give the files up, delete them or set `--renew=false` on the vault.",
+             hold the last copies of files that expired in it",
+            "Fix their renewal. To give the files up, delete them or set `--renew=false` on their vault.",
         )));
     }
     let status = Box::pin(vault_status(store, nodes, &vault)).await?;

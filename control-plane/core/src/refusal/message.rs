@@ -368,6 +368,7 @@ impl Refusal {
                 "version {number} is the file's current version; roll back to another version \
                  first, or delete the whole file"
             ),
+            Self::LastStoredCopy { problem } => problem.clone(),
             Self::FileExpired { number } => {
                 format!(
                     "version {number} of the file has expired on Walrus, so nothing was changed; upload its content again"

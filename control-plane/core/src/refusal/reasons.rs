@@ -115,6 +115,7 @@ impl From<FileRefused> for Refusal {
             FileRefused::Expired { number } => Self::FileExpired { number },
             FileRefused::VaultQuotaExceeded { max_bytes: most } => Self::VaultFull { most },
             FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
+            FileRefused::LastCopy(problem) => Self::LastStoredCopy { problem },
             FileRefused::QuiltShared => Self::QuiltShared,
             FileRefused::Deployed(problem) => Self::FileDeployed { problem },
             FileRefused::TooMany { field, limit: most } => {

@@ -52,6 +52,11 @@ impl Author {
         self
     }
 
+    /// Returns whether [`Self::with_force`] took effect.
+    pub(crate) fn is_forced(&self) -> bool {
+        self.deploy_access == DeployAccess::Live
+    }
+
     /// Creates the author for an internal component.
     pub fn internal(name: &str) -> Self {
         debug_assert!(

@@ -9,6 +9,7 @@ use super::{
     deployed::{self, SiteFile},
     etag,
     expired::{has_version_expired, is_recoverable, may_version_have_expired},
+    last_copy::{self, Change},
     last_modified, load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
@@ -66,15 +67,7 @@ impl Store {
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
             if vault != before.vault
-                && brings_unverified_digest_to_site(&mut tx, id, &vault).await?
-            {
-                return Ok(Rollback(Err(FileRefused::Deployed(
-                    UNVERIFIED_FILE_IN_SITE.to_owned(),
-                ))));
-            }
-            if vault != before.vault
-                && let Err(refused) =
-                    transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
+                && let Err(refused) = prepare_move(&mut tx, &before, &vault, author).await?
             {
                 return Ok(Rollback(Err(refused)));
             }
@@ -152,6 +145,10 @@ impl Store {
             }
             if may_version_have_expired(&mut tx, id, number).await? {
                 return Ok(Rollback(Err(FileRefused::Expired { number })));
+            }
+            let rollback = Change::RollBackTo(number);
+            if let Err(refused) = last_copy::check(&mut tx, &before, rollback, author).await? {
+                return Ok(Rollback(Err(refused)));
             }
             sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
                 .bind(i64::from(number))
@@ -300,6 +297,22 @@ async fn is_name_taken(
     .fetch_optional(&mut **tx)
     .await?;
     Ok(other.is_some())
+}
+
+/// Checks that a file may move to another vault, and transfers its usage.
+async fn prepare_move(
+    tx: &mut Tx,
+    file: &File,
+    to: &VaultId,
+    author: &Author,
+) -> Result<Result<(), FileRefused>, StoreError> {
+    if brings_unverified_digest_to_site(tx, &file.id, to).await? {
+        return Ok(Err(FileRefused::Deployed(UNVERIFIED_FILE_IN_SITE.to_owned())));
+    }
+    if let Err(refused) = last_copy::check(tx, file, Change::MoveTo(to), author).await? {
+        return Ok(Err(refused));
+    }
+    transfer_usage_to_vault(tx, &file.id, &file.vault, to).await
 }
 
 /// Checks whether a move would let a deploy, which finds its files by digest, use a digest that an importer only claimed.

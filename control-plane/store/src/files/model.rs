@@ -257,6 +257,8 @@ pub enum FileRefused {
     QuiltShared,
     /// A deploy uses the file. The message names the site and the path.
     Deployed(String),
+    /// The change would give up the last stored copy of the file. The message gives the cause and the next step.
+    LastCopy(String),
     /// The upload would add tags or metadata fields beyond the limit.
     TooMany { field: &'static str, limit: usize },
     /// Server-side encryption was turned on while the unencrypted upload was running.

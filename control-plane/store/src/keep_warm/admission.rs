@@ -122,6 +122,24 @@ impl Ledger {
         FileEntry { state, blob: file.blob.clone(), parts, length: file.length, seq: old.seq }
     }
 
+    /// Keeps a warm blob and its charge until [`Self::end_protection`], even if all of its files are released.
+    pub(super) fn protect(&mut self, id: &[u8]) {
+        if let Some(blob) = self.blobs.get_mut(id) {
+            blob.files += 1;
+        }
+    }
+
+    /// Ends a blob's protection. If no file keeps the blob warm any more, returns the entry of a hold that does.
+    pub(super) fn end_protection(&mut self, id: &[u8]) -> Option<FileEntry> {
+        let blob = self.blobs.get_mut(id)?;
+        if blob.files > 1 {
+            blob.files -= 1;
+            return None;
+        }
+        self.totals.used_bytes += NAME_BYTES;
+        Some(FileEntry { state: FileState::Admitted, blob: id.to_vec(), ..FileEntry::default() })
+    }
+
     fn release(&mut self, old: &FileEntry) {
         match old.state {
             FileState::Removed | FileState::RejectedFallback { .. } => {}

@@ -1,11 +1,13 @@
 //! Applying changed names and vaults to the warm set. Callers hold the log head.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::BoxFuture;
 
 use super::{
     admission::{FileEntry, FileState, Ledger, ServedFile},
+    holds,
+    model::KeepWarm,
     rows,
     vault::{DEFERRED_OFFSET, WarmVault, effective_setting},
 };
@@ -88,11 +90,18 @@ pub(super) async fn refresh(
         blobs: old_blobs.clone(),
     };
     let mut seq = vault.head_seq;
+    let last_copies = match vault.regions {
+        KeepWarm::Off => BTreeSet::new(),
+        _ => Box::pin(holds::find_last_copies(tx, &vault.owner, &old_files)).await?,
+    };
+    for id in &last_copies {
+        ledger.protect(id);
+    }
 
     // A renamed file needs the allowance that its old name frees.
     let mut names = Vec::from_iter(names);
     names.sort_by_key(|name| served.contains_key(*name));
-    let mut files = Vec::new();
+    let mut files = BTreeMap::new();
     for name in names {
         let old = old_files.remove(name).unwrap_or_default();
         let mut new = ledger.replace(&old, served.get(name));
@@ -104,7 +113,14 @@ pub(super) async fn refresh(
             new.seq = seq;
         }
         if new != old {
-            files.push((name.clone(), new));
+            files.insert(name.clone(), new);
+        }
+    }
+    let mut has_new_holds = false;
+    for id in &last_copies {
+        if let Some(hold) = ledger.end_protection(id) {
+            files.insert(holds::name_of(id), hold);
+            has_new_holds = true;
         }
     }
 
@@ -124,7 +140,13 @@ pub(super) async fn refresh(
         }
     }
 
-    rows::save_files(tx, &vault.id, files).await?;
+    for files in Vec::from_iter(files).chunks(ROWS) {
+        rows::save_files(tx, &vault.id, files.to_vec()).await?;
+    }
+    if has_new_holds {
+        // Background steps release them.
+        queue(tx, Some(std::slice::from_ref(&vault.id))).await?;
+    }
     for blobs in blobs.chunks(ROWS) {
         rows::save_blobs(tx, &vault.id, blobs.to_vec()).await?;
     }

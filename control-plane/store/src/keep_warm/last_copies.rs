@@ -1,22 +1,24 @@
 //! Vaults whose warm copies may be the last ones. Such a vault keeps its regions and its charge, whatever its settings become.
 
+use super::holds;
 use crate::{
     StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    now_ms,
-    publishing::epoch::saved_clock,
+    purge::at_risk::assumed_epoch,
 };
 
-/// Returns whether a vault renews, and has a warm file that has expired and that an edge may still hold.
+/// Returns whether a vault has a hold, or renews and has a warm file that has expired and that an edge may still have.
 ///
 /// As for purges, the estimated epoch counts, because no row is marked as expired while the epoch cannot be confirmed.
 pub(super) async fn has_last_copies(tx: &mut Tx, vault: &str) -> Result<bool, StoreError> {
+    if holds::exist(tx, vault).await? {
+        return Ok(true);
+    }
     let renews = sqlx::query("SELECT id FROM vaults WHERE id = $1 AND renews <> 0").bind(vault);
     if renews.fetch_optional(&mut **tx).await?.is_none() {
         return Ok(false);
     }
-    let clock = saved_clock(tx).await?;
-    let epoch = clock.map_or(0, |clock| clock.epoch_at(now_ms()).max(clock.epoch));
+    let epoch = assumed_epoch(tx).await?;
     let mut recoverable = select_warm_rows(tx, vault);
     recoverable.push(with_states!(
         " AND b.state = {blob.expired} AND b.recoverable = 1 AND b.missing = 0"

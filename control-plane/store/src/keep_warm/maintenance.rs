@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     changes::{self, Resend},
+    holds,
     model::{KeepWarm, WarmDefaults},
     vault::{DEFERRED_OFFSET, Scan, WarmVault},
 };
@@ -19,7 +20,7 @@ const STEP_FILES: u16 = 250;
 /// How long removals stay in the feed. An edge that is away for longer lists the whole set again.
 const REMOVAL_RETENTION_MS: u64 = 24 * 3_600_000;
 
-/// Interval between checks of a vault whose reduction is deferred.
+/// Interval between checks of a vault that has holds, or whose reduction is deferred.
 pub(super) const RECHECK_INTERVAL_MS: u64 = 5 * 60_000;
 
 /// When a vault needs its next step.
@@ -85,7 +86,7 @@ impl Store {
             let select = select.bind(DEFERRED_OFFSET + sql(now_ms));
             let next: Option<String> = select.fetch_optional(&mut *tx).await?;
             if let Some(id) = next {
-                let due_ms = match Box::pin(advance_vault(&mut tx, &id)).await? {
+                let due_ms = match Box::pin(advance_vault(&mut tx, &id, now_ms)).await? {
                     NextStep::Now => sql(now_ms),
                     NextStep::AfterRecheckInterval => {
                         DEFERRED_OFFSET + sql(now_ms + RECHECK_INTERVAL_MS)
@@ -124,7 +125,7 @@ async fn restart_feed_after_gap(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 /// Runs one step for a vault.
-async fn advance_vault(tx: &mut Tx, id: &str) -> Result<NextStep, StoreError> {
+async fn advance_vault(tx: &mut Tx, id: &str, now_ms: u64) -> Result<NextStep, StoreError> {
     let vault = WarmVault::load(tx, id).await?;
     let vault = vault.adopt_settings(tx).await?;
     if vault.scan != Scan::Idle {
@@ -135,12 +136,18 @@ async fn advance_vault(tx: &mut Tx, id: &str) -> Result<NextStep, StoreError> {
         sqlx::query("DELETE FROM warm_vaults WHERE vault = $1").bind(id).execute(&mut **tx).await?;
         return Ok(NextStep::WhenQueued);
     }
+    let due_holds = holds::list_due(tx, id, now_ms, STEP_FILES).await?;
+    if !due_holds.is_empty() {
+        changes::refresh(tx, &vault, &due_holds, Resend::Nothing).await?;
+        holds::mark_checked(tx, id, &due_holds, now_ms).await?;
+        return Ok(NextStep::Now);
+    }
     let names = names_to_rebalance(tx, &vault).await?;
     changes::refresh(tx, &vault, &names, Resend::Nothing).await?;
     if !names.is_empty() {
         return Ok(NextStep::Now);
     }
-    Ok(if vault.is_reduction_deferred {
+    Ok(if vault.is_reduction_deferred || holds::exist(tx, id).await? {
         NextStep::AfterRecheckInterval
     } else {
         NextStep::WhenQueued

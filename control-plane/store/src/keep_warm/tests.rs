@@ -1,3 +1,5 @@
+mod last_copies;
+
 use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;

@@ -59,6 +59,23 @@ impl AtRiskContent {
         Ok(spared.len() as u64)
     }
 
+    /// Returns those of `ids` that are at risk, and that renewal may still recover from an edge. With `owner`, only that owner's
+    /// files count.
+    pub(crate) async fn filter_recoverable(
+        &mut self,
+        tx: &mut Tx,
+        ids: &[BlobId],
+        owner: Option<&str>,
+    ) -> Result<BTreeSet<Vec<u8>>, StoreError> {
+        let mut found = BTreeSet::new();
+        for ids in ids.chunks(BLOBS_PER_STATEMENT) {
+            let Some(epoch) = self.epoch_if_possible(tx).await? else { break };
+            let select = recoverable_statement(tx, ids, epoch, owner).build_scalar::<Vec<u8>>();
+            found.extend(select.fetch_all(&mut **tx).await?);
+        }
+        Ok(found)
+    }
+
     /// Returns the name of a vault that has content at risk, unless all such content is known to be missing from every edge.
     pub(crate) async fn find_vault(&mut self, tx: &mut Tx) -> Result<Option<String>, StoreError> {
         let Some(epoch) = self.epoch_if_possible(tx).await? else { return Ok(None) };
@@ -91,9 +108,7 @@ impl AtRiskContent {
     }
 
     async fn check(tx: &mut Tx) -> Result<Self, StoreError> {
-        // `EpochClock::estimate` allows for a late epoch change. Here it is safer to assume a punctual one.
-        let clock = saved_clock(tx).await?;
-        let epoch = clock.map_or(0, |clock| clock.epoch_at(now_ms()).max(clock.epoch));
+        let epoch = assumed_epoch(tx).await?;
         let select = sqlx::query_scalar(with_states!(
             "SELECT CAST(CASE WHEN (SELECT end_epoch FROM blobs WHERE state = {blob.expired} \
              AND recoverable = 1 ORDER BY end_epoch LIMIT 1) IS NOT NULL \
@@ -109,8 +124,40 @@ impl AtRiskContent {
     }
 }
 
+/// Returns the epoch by which content counts as expired here, or 0 if it is unknown.
+pub(crate) async fn assumed_epoch(tx: &mut Tx) -> Result<u32, StoreError> {
+    // `EpochClock::estimate` allows for a late epoch change. Here it is safer to assume a punctual one.
+    let clock = saved_clock(tx).await?;
+    Ok(clock.map_or(0, |clock| clock.epoch_at(now_ms()).max(clock.epoch)))
+}
+
 /// Selects those of `ids` that have a row at risk.
 pub(crate) fn at_risk_statement(tx: &Tx, ids: &[BlobId], epoch: u32) -> Statement {
+    let mut select = select_expired_rows(tx, ids, epoch);
+    select.push(HAS_FILE_OPEN_SQL).push(IS_RENEWING_FILE_SQL).push(HAS_FILE_CLOSE_SQL);
+    select.push(BLOB_ROWS_CLOSE_SQL).push(" IS NOT NULL");
+    select
+}
+
+/// The statement of [`AtRiskContent::filter_recoverable`].
+pub(crate) fn recoverable_statement(
+    tx: &Tx,
+    ids: &[BlobId],
+    epoch: u32,
+    owner: Option<&str>,
+) -> Statement {
+    let mut select = select_expired_rows(tx, ids, epoch);
+    select.push(" AND b.missing = 0 AND ").push(IS_USEFUL_SQL);
+    select.push(HAS_FILE_OPEN_SQL).push(IS_RENEWING_FILE_SQL);
+    if let Some(owner) = owner {
+        select.push(" AND v.owner = ").bind(owner);
+    }
+    select.push(HAS_FILE_CLOSE_SQL).push(BLOB_ROWS_CLOSE_SQL).push(" IS NOT NULL");
+    select
+}
+
+/// Starts a statement on `ids`, and opens the subquery for their rows `b` that are recoverable or past their end.
+fn select_expired_rows(tx: &Tx, ids: &[BlobId], epoch: u32) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind) AS (VALUES ");
     select.rows(ids, |row, id| {
         row.bind(id.as_bytes().to_vec()).bind(content_id_upper_bound(id));
@@ -122,8 +169,6 @@ pub(crate) fn at_risk_statement(tx: &Tx, ids: &[BlobId], epoch: u32) -> Statemen
          ELSE b.state = {blob.certified} AND b.end_epoch BETWEEN 1 AND "
     ));
     select.bind(i64::from(epoch)).push(" END");
-    select.push(HAS_FILE_OPEN_SQL).push(IS_RENEWING_FILE_SQL).push(HAS_FILE_CLOSE_SQL);
-    select.push(BLOB_ROWS_CLOSE_SQL).push(" IS NOT NULL");
     select
 }
 

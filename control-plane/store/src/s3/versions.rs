@@ -17,6 +17,7 @@ use crate::{
     db::{row::from_row, statement::Statement, states::with_states},
     files::{
         delete::delete_unreferenced_blob_rows,
+        last_copy::is_stored,
         model::{FileId, FileName},
         names::enqueue_files,
     },
@@ -49,6 +50,7 @@ from_row! {
         received_at_ms: i64,
         in_sent_quilt: i64,
         in_spool: i64,
+        is_stored: i64,
         problem: String,
         digest: Vec<u8>,
         tags: String,
@@ -90,6 +92,8 @@ pub(super) struct StoredVersion {
     pub(super) received_at_ms: u64,
     /// Whether the bytes are in a pending quilt that may have been paid for. Without them, a retry would pay for another quilt.
     pub(super) is_in_sent_quilt: bool,
+    /// Whether the bytes are on Walrus, or may still be recovered from an edge.
+    is_stored: bool,
     is_absent: bool,
     etag: String,
     created_by: String,
@@ -108,7 +112,8 @@ impl LiveFile {
 
     /// Returns the versions to prune when `current` is the current one.
     ///
-    /// These are the ones that S3 created, except the one that edges serve, those that they will serve next, and members of sent quilts.
+    /// These are the ones that S3 created, except the newest certified and stored ones, those that edges will serve next, and members
+    /// of sent quilts.
     pub(super) fn superseded_versions(&self, current: i64, vault: &Vault) -> Vec<&StoredVersion> {
         let certified = self.versions.iter().filter(|it| it.state == VersionState::Certified);
         let served = certified.map(|it| it.number).filter(|number| *number <= current).max();
@@ -123,8 +128,12 @@ impl LiveFile {
             });
             next.extend(overdue.map(|it| it.number).min());
         }
-        let is_kept =
-            |number| number == current || Some(number) == served || next.contains(&number);
+        // An expired version that awaits recovery is the last copy until its successor is certified.
+        let stored = self.versions.iter().filter(|it| it.is_stored).map(|it| it.number);
+        let newest_stored = stored.filter(|number| *number <= current).max();
+        let is_kept = |number| {
+            [Some(current), served, newest_stored].contains(&Some(number)) || next.contains(&number)
+        };
         let prunable = self.versions.iter().filter(|it| it.is_from_s3 && !it.is_in_sent_quilt);
         prunable.filter(|it| !is_kept(it.number)).collect()
     }
@@ -149,7 +158,9 @@ const SELECT_VERSIONS: &str = with_states!(concat!(
      r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, r.key_id, \
      COALESCE(r.plain_size, b.length) AS length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
-    " AS in_sent_quilt, \
+    " AS in_sent_quilt, CAST(CASE WHEN ",
+    is_stored!(),
+    " THEN 1 ELSE 0 END AS BIGINT) AS is_stored, \
      CAST(CASE WHEN b.spool = '' AND b.retained = '' THEN 0 ELSE 1 END AS BIGINT) AS in_spool, \
      b.problem, b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
      CASE WHEN r.number = f.current THEN f.metadata ELSE '' END AS metadata, \
@@ -225,6 +236,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             state,
             received_at_ms: number(row.received_at_ms),
             is_in_sent_quilt: row.in_sent_quilt != 0,
+            is_stored: row.is_stored != 0,
             is_absent: is_absent(state, row.in_spool != 0, &row.problem),
             etag: etag_of_version(row.etag, &row.blob),
             created_by: row.created_by,

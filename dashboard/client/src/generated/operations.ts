@@ -539,7 +539,10 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   trashFiles: { takes: {
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
     body: Api.FileList;
   }; gives: Api.FileResults };
@@ -554,7 +557,10 @@ export interface Operations {
   deleteFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
     /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
@@ -587,7 +593,10 @@ export interface Operations {
   updateFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
     /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
@@ -603,7 +612,10 @@ export interface Operations {
   useVersion: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
     body: Api.VersionChoice;
   }; gives: Api.ChangedFile };
@@ -656,7 +668,10 @@ export interface Operations {
   trashFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
   }; gives: Api.ChangedFile };
   /**
@@ -688,7 +703,10 @@ export interface Operations {
     id: string;
     /** Version number. */
     version: number;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
   }; gives: Api.Purged };
   /**
@@ -1674,7 +1692,10 @@ export interface Operations {
   emptyVault: { takes: {
     /** Vault ID or name. */
     id: string;
-    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    /**
+     * Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+     * rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
+     */
     force?: boolean;
   }; gives: Api.Emptied };
   /**

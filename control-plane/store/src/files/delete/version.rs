@@ -11,6 +11,7 @@ use crate::{
     db::{row::from_row, transaction::lock_vaults_of_files},
     files::{
         deployed, find_file_by_id,
+        last_copy::{self, Change},
         model::{FileId, FileRefused},
         names,
         selected::sharing,
@@ -59,6 +60,10 @@ pub(crate) async fn delete(
     // A deploy selects its version by digest, so it can use one that is not current.
     let site_file = deployed::find_one(tx, &file).await?.filter(|it| it.uses(&version.digest));
     if let Err(refused) = deployed::check(site_file.as_ref(), author) {
+        return Ok(Err(refused));
+    }
+    if let Err(refused) = last_copy::check(tx, &file, Change::DeleteVersion(number), author).await?
+    {
         return Ok(Err(refused));
     }
 

@@ -127,6 +127,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
         delete::page_statement(&tx, &FileDeletion::LongTrashed(9), None, b"", 48),
         sharing::unused_blobs_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
         at_risk::at_risk_statement(&tx, &[id, seeded(2)], 9),
+        at_risk::recoverable_statement(&tx, &[id, seeded(2)], 9, Some("ann")),
     ];
     for (case, statement) in writes.into_iter().enumerate() {
         assert_bounded(&query_plan::explain(&mut tx, statement).await, case);

@@ -22,6 +22,7 @@ use crate::{
 
 on_both!(
     a_key_that_is_overwritten_constantly_is_still_stored,
+    an_expired_version_stays_until_its_successor_is_stored,
     members_of_a_sent_quilt_stay_until_it_is_settled,
     the_outcome_of_an_attempt_skips_another_tenants_row,
     s3_keeps_versions_that_another_api_chose,
@@ -62,6 +63,20 @@ async fn a_key_that_is_overwritten_constantly_is_still_stored(on: Backend) {
     prune(&bucket, &[4]).await;
     assert_eq!(bucket.usage().await, (1, 10));
     assert_eq!(bucket.find("a").await.unwrap().details.etag, "e4");
+}
+
+async fn an_expired_version_stays_until_its_successor_is_stored(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    bucket.put("a", 1).await;
+    bucket.certify().await;
+    bucket.store.run("UPDATE blobs SET state = 5, recoverable = 1").await;
+    bucket.put("a", 2).await;
+    prune(&bucket, &[2]).await;
+    assert_eq!(bucket.usage().await, (1, 20));
+
+    bucket.store.run("UPDATE blobs SET state = 3, content = id, spool = '' WHERE state = 1").await;
+    prune(&bucket, &[2]).await;
+    assert_eq!(bucket.usage().await, (1, 10));
 }
 
 async fn members_of_a_sent_quilt_stay_until_it_is_settled(on: Backend) {

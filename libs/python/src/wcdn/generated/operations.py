@@ -766,7 +766,8 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         """
         result: api.FileResults = self._call(
             "POST",
@@ -791,7 +792,8 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         result: api.Purged = self._call(
@@ -833,7 +835,8 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         result: api.ChangedFile = self._call(
@@ -859,7 +862,8 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         """
         result: api.ChangedFile = self._call(
             "PUT",
@@ -922,7 +926,8 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         """
         result: api.ChangedFile = self._call(
             "POST",
@@ -965,7 +970,8 @@ class Operations(BaseClient):
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
         - `version`: Version number.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         """
         result: api.Purged = self._call(
             "DELETE",
@@ -2169,7 +2175,8 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
-        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site. For a move, a
+        rollback or the deletion of a version, it also overrides `LAST_STORED_COPY`.
         """
         result: api.Emptied = self._call(
             "POST",
