@@ -152,7 +152,7 @@ List columns:
   fileId, encryption, parts
 
 JSON output with --catalog:
-  {files, incompleteFiles}";
+  {files, incompleteFiles, endEpoch, validUntil, filesWithoutExpiry}";
 
 pub(super) const IMPORT_CATALOG: &str = "\
 JSON output:

@@ -6,6 +6,7 @@ mod export_key;
 pub(super) mod print;
 mod retry;
 pub(super) mod signed;
+pub(super) mod validity;
 
 use wcdn_proto::pb::admin::v1::{
     Change, DeleteVersionRequest, File, GetFileRequest, ListFilesRequest, ListVersionsRequest,

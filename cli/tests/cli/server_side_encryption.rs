@@ -53,7 +53,10 @@ async fn exported_key_is_an_age_identity_file() {
     assert_eq!(
         shell.run("files export-key docs/a.txt --version 2").await.done(),
         format!(
-            "# file: docs/a.txt, version 2\n# blob ID: {0}\n# aggregator path: /v1/blobs/{0}\nAGE-SECRET-KEY-1X\n",
+            "# file: docs/a.txt, version 2\n# blob ID: {0}\n# aggregator path: /v1/blobs/{0}\n\
+             # valid until an unknown date, when this copy on Walrus expires\n\
+             # a renewal can change the path; export the key again after each one\n\
+             AGE-SECRET-KEY-1X\n",
             id(1)
         )
     );

@@ -1,5 +1,7 @@
 //! `wcdn vaults export --catalog`: encrypts the pages of a catalog into an age file as they arrive.
 
+mod expiry;
+
 use std::{
     fs,
     io::{self, Write as _},
@@ -11,9 +13,11 @@ use serde::Serialize;
 use tempfile::NamedTempFile;
 use wcdn_proto::pb::admin::v1::ExportCatalogRequest;
 
+use self::expiry::EarliestExpiry;
 use crate::{
     args::ExportArgs,
     client::{Admin, Client},
+    commands::files::validity::Validity,
     encryption::{EncryptedVaultRecord, Identity, PublicKey, unlock_with_identity},
     failure::{CatalogError, Failure},
     files,
@@ -31,6 +35,10 @@ struct ExportSummary {
     files: u64,
     /// Files whose current version is not in the catalog.
     incomplete_files: u64,
+    #[serde(flatten)]
+    validity: Validity,
+    /// Files whose current version is in the catalog, but may expire before `validity` ends.
+    files_without_expiry: u64,
 }
 
 pub(super) async fn export(
@@ -62,6 +70,9 @@ pub(super) async fn export(
             path.display()
         ))?;
     }
+    if summary.files > 0 && !output.is_quiet() {
+        print_validity(&summary);
+    }
     if summary.incomplete_files == 0 {
         return Ok(CommandOutcome::Done);
     }
@@ -71,6 +82,18 @@ pub(super) async fn export(
             count(summary.incomplete_files, "file")
         ),
     })
+}
+
+fn print_validity(summary: &ExportSummary) {
+    complain(&format!(
+        "the catalog is {}, when its first file expires; a renewal can repack files under new \
+         IDs, so export it again after each renewal and before that date",
+        summary.validity
+    ));
+    if summary.files_without_expiry > 0 {
+        let files = count(summary.files_without_expiry, "file");
+        print_warning(&format!("the expiry of {files} is not known, and may be earlier"));
+    }
 }
 
 fn parse_recipients(output: &Output, recipients: &[String]) -> Result<Vec<PublicKey>, Failure> {
@@ -107,6 +130,7 @@ async fn write_catalog(
     let mut writer = new_encryptor(recipients)?.wrap_output(file)?;
     let mut request = ExportCatalogRequest { vault, ..ExportCatalogRequest::default() };
     let mut summary = ExportSummary::default();
+    let mut expiry = EarliestExpiry::default();
     loop {
         let rpc = async |admin: &mut Admin, request| admin.vaults.export_catalog(request).await;
         let mut page = client.call(CALL_LABEL, request.clone(), rpc).await?;
@@ -117,6 +141,7 @@ async fn write_catalog(
             page.catalog = page.catalog.replacen(line, &record.seal(&keys, recipients), 1);
         }
         writer.write_all(page.catalog.as_bytes())?;
+        expiry.add_lines(&page.catalog);
         for warning in &page.warnings {
             print_warning(warning);
         }
@@ -128,6 +153,8 @@ async fn write_catalog(
         }
         request.page_token = page.next_page_token;
     }
+    summary.files_without_expiry = expiry.unknown_files;
+    summary.validity = expiry.fetch_validity(client, &request.vault).await;
     let file = writer.finish()?;
     file.as_file().sync_all()?;
     progress.clear();

@@ -2,13 +2,14 @@
 
 use std::io;
 
+use serde::Serialize;
 use wcdn_json::file_keys::FileKey;
 use wcdn_proto::{
     ContentId,
     pb::admin::v1::{ExportFileKeyRequest, Version},
 };
 
-use super::{fetch_versions, print::has_complete_part_list};
+use super::{fetch_versions, print::has_complete_part_list, validity::Validity};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -16,6 +17,14 @@ use crate::{
     output::{Output, print_warning},
     text::plain,
 };
+
+#[derive(Serialize)]
+struct ExportedKey<'a> {
+    #[serde(flatten)]
+    key: &'a FileKey,
+    #[serde(flatten)]
+    validity: &'a Validity,
+}
 
 /// Prints a version's key as an age identity file.
 pub(super) async fn run(
@@ -27,8 +36,15 @@ pub(super) async fn run(
     let request = ExportFileKeyRequest { file: file.clone(), version: version.unwrap_or(0) };
     let rpc = async |admin: &mut Admin, request| admin.files.export_file_key(request).await;
     let key = FileKey::from(client.call("the file's key", request, rpc).await?);
+    // The key is useful without the paths and the date, so a failed lookup does not fail the export.
+    let versions = fetch_versions(client, &file).await;
+    let found = versions.map(|all| all.into_iter().find(|it| it.number == key.version));
+    let validity = match &found {
+        Ok(Some(version)) => Validity::new(version.end_epoch, std::slice::from_ref(version)),
+        Ok(None) | Err(_) => Validity::default(),
+    };
     if output.is_json() {
-        output.document(&key)?;
+        output.document(&ExportedKey { key: &key, validity: &validity })?;
         return Ok(CommandOutcome::Done);
     }
     output.remark(&format!("# file: {file}, version {}", key.version))?;
@@ -38,14 +54,14 @@ pub(super) async fn run(
         let route = if is_patch { "by-quilt-patch-id/" } else { "" };
         output.remark(&format!("# aggregator path: /v1/blobs/{route}{id}"))?;
     } else {
-        // The key is useful without the paths, so a failed lookup does not fail the export.
-        let versions = fetch_versions(client, &file).await;
-        match versions.map(|all| all.into_iter().find(|it| it.number == key.version)) {
+        match found {
             Ok(Some(version)) => print_part_paths(output, &version)?,
             Ok(None) => output.remark("# no aggregator path: the version was deleted")?,
             Err(failure) => print_warning(&format!("no aggregator path: {}", failure.line())),
         }
     }
+    output.remark(&format!("# {validity}, when this copy on Walrus expires"))?;
+    output.remark("# a renewal can change the path; export the key again after each one")?;
     output.line(&plain(&key.identity))?;
     Ok(CommandOutcome::Done)
 }
