@@ -82,9 +82,13 @@ enum Command {
     ///
     /// Stop the control plane first. With PostgreSQL, run it after pg_restore. An existing SQLite database or key file
     /// is set aside, not deleted. If the command is interrupted, run it again.
+    ///
+    /// With --vault, the command restores one vault beside the live data, and the control plane can keep running.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --dry-run\n  \
-        wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --from /mnt/backups"
+        wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --from /mnt/backups\n  \
+        wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --vault photos \
+        --at 2027-01-31T09:30:00Z --output photos.catalog"
     )]
     Recover(recovery::RecoverArgs),
     /// Make edges follow this database, although they hold the sites and names of another.

@@ -6,7 +6,10 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, ensure};
-use wcdn_backup::{recover, recovery_file::RecoveryFile};
+use wcdn_backup::{
+    recover::{self, vault::VaultRequest},
+    recovery_file::RecoveryFile,
+};
 use wcdn_config::{BackupDestination, Config};
 use wcdn_control_plane::commands::CommandError;
 use wcdn_daemon::{Signals, secret::Key, with_causes};
@@ -44,6 +47,21 @@ pub(crate) struct RecoverArgs {
     /// Exits with status 1 if a part is missing or damaged.
     #[arg(long)]
     dry_run: bool,
+    /// Restore only this vault, given by its ID or the name that it had at --at. The command writes a catalog, and prints the command
+    /// that imports it into a new vault. The control plane may be running. Exits with status 1 if a file cannot be restored.
+    #[arg(long, value_name = "VAULT", requires_all = ["at", "output"], conflicts_with = "dry_run")]
+    vault: Option<String>,
+    /// With --vault, the catalog to create, or - for standard output. An existing file is never overwritten.
+    #[arg(long, value_name = "FILE", requires = "vault", conflicts_with = "dry_run")]
+    output: Option<PathBuf>,
+    /// With --vault, a public age key (age1…) that can decrypt the catalog; can be repeated. Default: the recovery file's key.
+    #[arg(long = "recipient", value_name = "KEY", requires = "vault", conflicts_with = "dry_run")]
+    recipients: Vec<String>,
+    /// With --vault and PostgreSQL, the URL of a spare database into which you restored a dump from before --at. If the URL has no
+    /// password, store.password_file is used.
+    // Not a `StoreUrl`, for the same reason as `from`.
+    #[arg(long, value_name = "URL", requires = "vault", conflicts_with = "dry_run")]
+    dump_url: Option<String>,
 }
 
 pub(crate) async fn write_recovery_file(args: RecoveryFileArgs, config: &Config) -> Result<()> {
@@ -82,8 +100,8 @@ pub(crate) async fn write_recovery_file(args: RecoveryFileArgs, config: &Config)
 }
 
 pub(crate) async fn recover(args: RecoverArgs, config: &Config, signals: &Signals) -> Result<()> {
-    let destination = match args.from {
-        Some(text) if Path::new(&text).is_dir() => {
+    let destination = match &args.from {
+        Some(text) if Path::new(text).is_dir() => {
             BackupDestination::Directory(std::path::absolute(text)?)
         }
         Some(text) => text.parse().map_err(anyhow::Error::msg).context("--from is invalid")?,
@@ -95,19 +113,68 @@ pub(crate) async fn recover(args: RecoverArgs, config: &Config, signals: &Signal
     let request = recover::Request {
         destination,
         recovery_file: RecoveryFile::read(&args.recovery_file)?,
-        lineage: args.lineage,
+        lineage: args.lineage.clone(),
         until_ms: args.at,
         is_dry_run: args.dry_run,
     };
-    let result =
-        signals.shutdown.run_until_cancelled(Box::pin(recover::run(config, &request))).await;
-    // The S3 client repeats each cause in the message above it.
-    let report = result
-        .context("interrupted; run the command again")?
-        .map_err(|error| anyhow::Error::msg(with_causes(&*error)))?;
+    if let (Some(vault), Some(output)) = (&args.vault, &args.output) {
+        return interruptible(restore_vault(&args, config, &request, vault, output), signals).await;
+    }
+    let report = interruptible(recover::run(config, &request), signals).await?;
     println!("{report}");
     ensure!(!args.dry_run || !report.has_problems(), "the backup has problems; see the report");
     Ok(())
+}
+
+async fn restore_vault(
+    args: &RecoverArgs,
+    config: &Config,
+    request: &recover::Request,
+    vault: &str,
+    output: &Path,
+) -> Result<()> {
+    let output = as_file(output);
+    ensure!(
+        output.is_some() || !io::stdout().is_terminal(),
+        "standard output is a terminal; redirect the catalog to a new file, and do not pass -t to \
+         kubectl or docker"
+    );
+    let dump_url = args.dump_url.as_deref().map(str::parse).transpose();
+    let target = VaultRequest {
+        vault: vault.to_owned(),
+        output: output.map(Path::to_owned),
+        recipients: args.recipients.clone(),
+        dump_url: dump_url.context("--dump-url is invalid")?,
+    };
+    let report = recover::vault::restore(config, request, &target).await?;
+
+    // The names of redirected files are not known here.
+    let catalog = output.map_or("CATALOG".into(), Path::to_string_lossy);
+    let recovery_file =
+        as_file(&args.recovery_file).map_or("RECOVERY_FILE".into(), Path::to_string_lossy);
+    let identity = args.recipients.is_empty().then_some(&*recovery_file);
+    let command = report.import_command(&catalog, identity);
+    let text =
+        format!("{report}\nNothing else was changed. To import the files, run:\n  {command}");
+    match output {
+        Some(_) => println!("{text}"),
+        None => eprintln!("{text}"),
+    }
+    ensure!(report.is_complete(), "the catalog was written, but may lack files; see the report");
+    Ok(())
+}
+
+/// Returns the path, unless it stands for standard input or output.
+fn as_file(path: &Path) -> Option<&Path> {
+    Some(path).filter(|path| *path != Path::new("-"))
+}
+
+async fn interruptible<T>(work: impl Future<Output = Result<T>>, signals: &Signals) -> Result<T> {
+    let result = signals.shutdown.run_until_cancelled(Box::pin(work)).await;
+    // The S3 client repeats each cause in the message above it.
+    result
+        .context("interrupted; run the command again")?
+        .map_err(|error| anyhow::Error::msg(with_causes(&*error)))
 }
 
 pub(crate) async fn adopt_edges(config: &Config) -> Result<()> {

@@ -14,7 +14,6 @@ use wcdn_config::Config;
 use wcdn_store::{
     Store,
     catalog::{
-        apply::CatalogApplier,
         record::{FORMAT, Header, Record},
         segment::SegmentId,
     },
@@ -69,18 +68,17 @@ pub(crate) async fn load(
     Ok(result.map(|()| file))
 }
 
-/// Applies a downloaded segment.
-pub(crate) async fn apply(segment: File, applier: &mut CatalogApplier) -> Result<()> {
+/// Parses a downloaded segment.
+pub(crate) fn records(segment: File) -> impl Iterator<Item = Result<Record>> {
     const TOO_NEW: &str =
         "the catalog was written by a newer version of WCDN; recover with that version";
-    for line in BufReader::new(segment).lines() {
+    BufReader::new(segment).lines().map(|line| {
         let record = serde_json::from_str(&line?).context(TOO_NEW)?;
         if let Record::Catalog(header) = &record {
             ensure!(header.format <= FORMAT, TOO_NEW);
         }
-        Box::pin(applier.apply(record)).await?;
-    }
-    Ok(())
+        Ok(record)
+    })
 }
 
 /// Creates an unlinked file. With SQLite, the database's directory may be the only writable one.

@@ -159,11 +159,7 @@ impl Importer {
 
     /// Returns the name that catalogs use for this deployment's Walrus network.
     pub(crate) fn network(&self) -> &'static str {
-        match self.0.network {
-            WalrusNetwork::Mainnet => "mainnet",
-            WalrusNetwork::Testnet => "testnet",
-            WalrusNetwork::Local => "local",
-        }
+        catalog_network_name(self.0.network)
     }
 
     /// Wakes the worker because a new import is waiting.
@@ -289,5 +285,14 @@ fn error_chain(error: &TuskyError) -> String {
 impl fmt::Debug for ImporterInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Shared").field("accounts", &self.accounts).finish_non_exhaustive()
+    }
+}
+
+/// Returns the name that catalogs use for a Walrus network.
+pub fn catalog_network_name(network: WalrusNetwork) -> &'static str {
+    match network {
+        WalrusNetwork::Mainnet => "mainnet",
+        WalrusNetwork::Testnet => "testnet",
+        WalrusNetwork::Local => "local",
     }
 }

@@ -39,6 +39,16 @@ pub struct KeyFingerprint {
     pub id: String,
 }
 
+/// A key that a control plane has used while backups were on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RecordedKey {
+    pub fingerprint: KeyFingerprint,
+    /// Whether the latest recovery file was written with it.
+    pub is_saved: bool,
+    /// Whether a retained backup needed it when this database was last backed up.
+    pub is_needed: bool,
+}
+
 from_row! {
     struct Row {
         recipient: String,
@@ -185,6 +195,22 @@ impl Store {
             Ok(Commit(tx, ()))
         })
         .await
+    }
+
+    /// Returns the keys that backups have used. The result does not depend on the age of this copy of the database.
+    pub async fn recorded_keys(&self) -> Result<Vec<RecordedKey>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT k.name, k.id, k.is_saved, k.needed_until_ms - s.attempted_at_ms \
+             FROM backup_keys k CROSS JOIN backup_state s WHERE k.needed_until_ms > 0 \
+             ORDER BY k.name, k.id",
+        );
+        let rows: Vec<(String, String, i64, i64)> = select.fetch_all(&self.readers).await?;
+        let keys = rows.into_iter().map(|(name, id, is_saved, needed_for_ms)| RecordedKey {
+            fingerprint: KeyFingerprint { name, id },
+            is_saved: is_saved != 0,
+            is_needed: needed_for_ms > 0,
+        });
+        Ok(keys.collect())
     }
 
     /// Returns the keys that a retained backup needs, but that the recovery file lacks.

@@ -8,6 +8,8 @@ mod faults;
 mod formats;
 #[path = "backups/keys.rs"]
 mod keys;
+#[path = "backups/one_vault.rs"]
+mod one_vault;
 #[path = "backups/selection.rs"]
 mod selection;
 

@@ -13,7 +13,7 @@ use wcdn_store::{
     db::backup::Restoration,
 };
 
-use super::Recovery;
+use super::context::Recovery;
 use crate::{
     catalog::temporary_file,
     repository::{SPOOL, spool_name},

@@ -20,6 +20,8 @@ pub struct Report {
     pub(super) catalog: AppliedCatalog,
     pub(super) restored_pending: usize,
     pub(super) unwrapped_keys: usize,
+    /// Number of key fingerprints that the recovery file was compared with.
+    pub(super) compared_keys: usize,
     pub(super) key_files: Vec<PathBuf>,
     pub(super) replaced_keys: Vec<PathBuf>,
     pub(super) replaced: Option<PathBuf>,
@@ -43,10 +45,11 @@ impl Report {
                 "Verified catalog segments of lineage {}: {}.",
                 self.lineage, self.segments
             )?;
-            return writeln!(
+            writeln!(
                 f,
                 "They were not applied and no file key was tested, because the database {reason}."
-            );
+            )?;
+            return writeln!(f, "Recovery file: {}.", self.describe_key_check());
         }
         let verb = if self.is_dry_run { "Would recover" } else { "Recovered" };
         writeln!(f, "{verb} lineage {}, up to {}.", self.lineage, time(self.complete_until_ms))?;
@@ -65,6 +68,7 @@ impl Report {
                 &format!("unwrapped a file key for {} of {used} master keys", self.unwrapped_keys),
             )?,
         }
+        row("recovery file", &self.describe_key_check())?;
         for path in &self.key_files {
             row(if self.is_dry_run { "key to restore" } else { "restored key" }, &path.display())?;
         }
@@ -72,6 +76,13 @@ impl Report {
             row("set aside", &path.display())?;
         }
         Ok(())
+    }
+
+    fn describe_key_check(&self) -> String {
+        match self.compared_keys {
+            0 => "no key was compared, because the database has no fingerprints of it".to_owned(),
+            count => format!("compared with the fingerprints of {count} keys"),
+        }
     }
 
     fn restrictions(&self) -> Vec<String> {

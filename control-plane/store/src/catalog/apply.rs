@@ -2,6 +2,7 @@
 
 mod ciphertext;
 mod files;
+mod later;
 mod vaults;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -24,6 +24,8 @@ const UNCHANGED: [&str; 7] = [
     "secret/old.txt",
 ];
 
+const DAMAGED_DRILL: &str = "recover --recovery-file damaged.txt --dry-run";
+
 /// The IDs of the files that change after the snapshot or the dump.
 struct OldFiles {
     renamed: String,
@@ -123,6 +125,15 @@ async fn assert_drill_changes_nothing(deployment: &Deployment) {
     );
 }
 
+/// Writes the file for [`DAMAGED_DRILL`], and runs that.
+async fn assert_drill_names_a_damaged_key(deployment: &Deployment) {
+    let [cluster_key, ..] = read_keys(deployment);
+    let intact = fs::read_to_string(deployment.path("recovery.txt")).unwrap();
+    let damaged = intact.replace(&cluster_key, &"0".repeat(64));
+    fs::write(deployment.path("damaged.txt"), damaged).unwrap();
+    assert_mentions(&deployment.run(DAMAGED_DRILL, 1).await, &["lacks the cluster.key"]);
+}
+
 #[tokio::test]
 async fn sqlite_is_recovered_into_an_empty_directory_with_the_changes_after_its_snapshot() {
     let mut deployment = start(|_| {}).await;
@@ -180,12 +191,17 @@ async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
         start(|topology| topology.control.store.url = Some(url.parse().unwrap())).await;
     let old = store_old_files(&deployment).await;
     deployment.enable_backups().await;
+    let store = deployment.open_store().await;
+    eventually("the keys are recorded", async || !store.recorded_keys().await.unwrap().is_empty())
+        .await;
+    store.close().await;
     let dump = postgres.write("wcdn.dump", b"").unwrap();
     let dump = dump.to_str().unwrap();
     postgres.program("pg_dump", &["-Fc", "-f", dump, "wcdn"].map(OsStr::new)).await.unwrap();
     encrypt_pending_vault(&deployment).await;
     change_files(&deployment, &old).await;
     assert_drill_changes_nothing(&deployment).await;
+    assert_drill_names_a_damaged_key(&deployment).await;
 
     let keys = read_keys(&deployment);
     let epoch = deployment.operator().head().await.epoch;
@@ -202,6 +218,10 @@ async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
     postgres.program("pg_restore", &restore).await.unwrap();
     // A drill that committed the catalog would leave nothing for the recovery to report.
     assert_mentions(&deployment.run(DRILL, 0).await, &["Vault \"later\""]);
+    // The dump is now older than the retention period.
+    postgres.execute("wcdn", "UPDATE backup_state SET attempted_at_ms = 1").await.unwrap();
+    postgres.execute("wcdn", "UPDATE backup_keys SET needed_until_ms = 2").await.unwrap();
+    assert_mentions(&deployment.run(DAMAGED_DRILL, 1).await, &["lacks the cluster.key"]);
     assert_recovers(&mut deployment, &old).await;
     assert_eq!(read_keys(&deployment), keys);
     assert!(deployment.operator().head().await.epoch > epoch);

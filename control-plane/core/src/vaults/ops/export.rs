@@ -36,19 +36,25 @@ const MAX_PAGE_FILES: u32 = 500;
 /// A page ends after the file that brings it to this size.
 const PAGE_BYTES: usize = 1 << 20;
 
+/// The single-use key that wraps the file keys of one export.
+pub struct ExportKey([u8; 32]);
+
 /// The state of an export. The client holds it, so any control plane can return the next page.
 struct Cursor {
-    export_key: [u8; 32],
+    export_key: ExportKey,
     /// The name of the last file that was read.
     after: Vec<u8>,
 }
 
+/// Consecutive lines of an export.
 #[derive(Default)]
-struct Page {
-    lines: Vec<u8>,
-    files: u32,
-    incomplete_files: u32,
-    warnings: Vec<String>,
+pub struct Page {
+    pub lines: Vec<u8>,
+    pub files: u32,
+    /// Number of files whose current version is omitted.
+    pub incomplete_files: u32,
+    /// Descriptions of everything that is omitted.
+    pub warnings: Vec<String>,
 }
 
 /// Returns one page of the catalog, after its audit entry is committed. Every page is audited, because a client can start anywhere.
@@ -65,10 +71,9 @@ pub async fn catalog(
     let vault = find(records, caller, &request.vault).await?;
     let mut cursor = Cursor::parse(&request.page_token).ok_or_else(invalid_page_token_error)?;
     let mut page = match request.page_token.is_empty() {
-        true => Page::first(store, &vault, importer.network(), &cursor).await?,
+        true => Page::first(store, &vault, importer.network(), &cursor.export_key).await?,
         false => Page::default(),
     };
-    let sealer = export_sealer(&cursor.export_key);
     let mut files_left = match request.page_size {
         0 => MAX_PAGE_FILES,
         size => size.min(MAX_PAGE_FILES),
@@ -79,11 +84,7 @@ pub async fn catalog(
             break String::new();
         };
         cursor.after = file.record.entry.name.0.clone().into_bytes();
-        if let Some(mut record) = page.select_versions(file) {
-            rewrap_keys(&records.master_key, &sealer, &mut record)?;
-            Record::File(Box::new(record)).write_line(&mut page.lines);
-            page.files += 1;
-        }
+        page.add_file(file, &records.master_key, &cursor.export_key)?;
         files_left -= 1;
         if files_left == 0 || page.size() >= PAGE_BYTES {
             break cursor.to_token();
@@ -105,28 +106,36 @@ pub async fn catalog(
     })
 }
 
+impl ExportKey {
+    pub fn random() -> Self {
+        Self(rand::random())
+    }
+}
+
 impl Cursor {
     /// Parses a page token. An empty one starts a new export.
     fn parse(token: &str) -> Option<Self> {
         if token.is_empty() {
-            return Some(Self { export_key: rand::random(), after: Vec::new() });
+            return Some(Self { export_key: ExportKey::random(), after: Vec::new() });
         }
         let bytes = URL_SAFE_NO_PAD.decode(token).ok()?;
         let (export_key, after) = bytes.split_first_chunk::<32>()?;
-        Some(Self { export_key: *export_key, after: after.to_vec() })
+        Some(Self { export_key: ExportKey(*export_key), after: after.to_vec() })
     }
 
     fn to_token(&self) -> String {
-        URL_SAFE_NO_PAD.encode([&self.export_key[..], &self.after[..]].concat())
+        URL_SAFE_NO_PAD.encode([&self.export_key.0[..], &self.after[..]].concat())
     }
 }
 
+#[wcdn_boxed::boxed]
 impl Page {
-    async fn first(
+    /// Starts an export with its header and the vault.
+    pub async fn first(
         store: &Store,
         vault: &Vault,
         network: &str,
-        cursor: &Cursor,
+        export_key: &ExportKey,
     ) -> Result<Self, Refusal> {
         let count = store.in_time(store.count_unexported(&vault.id));
         let counts = store.in_turn(vault.owner_key(), count).await?;
@@ -143,12 +152,30 @@ impl Page {
             format: if vault.settings.is_encrypted { END_TO_END_FORMAT } else { FORMAT },
             created_at_ms: now_ms(),
             network: Some(network.to_owned()),
-            export_key: Some(Binary(cursor.export_key.to_vec())),
+            export_key: Some(Binary(export_key.0.to_vec())),
         };
         Record::Catalog(header).write_line(&mut page.lines);
         let record = store.in_time(store.vault_to_export(vault)).await?;
         Record::Vault(Box::new(record)).write_line(&mut page.lines);
         Ok(page)
+    }
+
+    /// Adds the versions of a file that are on Walrus, and reports the others.
+    ///
+    /// # Errors
+    /// The master key does not unwrap one of the file's keys.
+    pub fn add_file(
+        &mut self,
+        file: ExportedFile,
+        master_key: &MasterKey,
+        export_key: &ExportKey,
+    ) -> Result<(), Refusal> {
+        if let Some(mut record) = self.select_versions(file) {
+            rewrap_keys(master_key, &export_sealer(&export_key.0), &mut record)?;
+            Record::File(Box::new(record)).write_line(&mut self.lines);
+            self.files += 1;
+        }
+        Ok(())
     }
 
     fn size(&self) -> usize {
