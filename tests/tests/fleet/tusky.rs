@@ -7,7 +7,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
-use wcdn_proto::Span;
+use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{Fleet, bytes};
 use wcdn_tusky::{Dialect, Endpoint, Key, NewFile, Tusky, Upload};
 use wcdn_walrus::{HttpClient, HttpOptions, StreamingBody};
@@ -81,6 +81,20 @@ async fn files_stored_through_tusky_are_served_from_walrus_in_every_region() {
     let is_there =
         |name: &str| pool["items"].as_array().unwrap().iter().any(|it| it["name"] == name);
     assert!(is_there("tusky-v1") && is_there("tusky-v2"), "{pool}");
+}
+
+#[tokio::test]
+async fn a_quilt_is_verified_although_it_does_not_fit_beside_its_file_in_the_spool() {
+    let (_fleet, uploader) = fleet(|topology| {
+        let uploads = &mut topology.control.uploads;
+        uploads.max_spool = ByteSize::mib(1);
+        uploads.max_file = uploads.max_spool;
+        uploads.part_size = uploads.max_spool;
+    })
+    .await;
+    has_papers(&uploader).await;
+    let file = uploader.upload_to("papers", "a.bin", &bytes(1, 600_000)).await;
+    uploader.sees(&file, "certified", 1).await;
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
 mod lost;
+mod postpone;
 pub(super) mod reserved;
 pub(super) mod search;
 
@@ -17,7 +18,7 @@ use crate::{
     uploads::spool::{Spool, SpoolError},
 };
 
-/// A downloaded blob. It stays in the spool until it is explicitly removed.
+/// A downloaded blob, and the name of its entry in the spool's reserve.
 #[derive(Debug)]
 pub(super) struct FetchedBlob {
     pub(super) spool_name: String,
@@ -58,16 +59,6 @@ const MAX_BYTES_WITHOUT_DIGEST: u64 = 6 << 30;
 pub(super) const MAX_QUILT_PADDING: u64 = 32 << 20;
 
 impl PublishingLeader {
-    /// Downloads a blob so that a publisher can extend it for an upload.
-    pub(super) async fn fetch_for_renewal(
-        &self,
-        blob: &BlobId,
-        digest: Option<[u8; 32]>,
-    ) -> Option<(CertifiedBlob, PublishContent)> {
-        let fetched = self.fetch_blob(blob, digest).await?;
-        Some(self.prepare_for_publisher(fetched, digest).await)
-    }
-
     /// Converts a download to the form in which it is sent to a publisher.
     ///
     /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
@@ -103,49 +94,12 @@ impl PublishingLeader {
         task.await.ok()?.ok()?
     }
 
-    /// Downloads a blob into the space for uploads, and verifies it against its BLAKE3 digest if that is known, or else against
-    /// its ID. Renewals use [`Self::fetch_reserved`].
-    pub(super) async fn fetch_blob(
-        &self,
-        blob: &BlobId,
-        digest: Option<[u8; 32]>,
-    ) -> Option<FetchedBlob> {
-        for source in self.sources_of(blob).await {
-            if let Ok(fetched) = self.fetch_from(&source, blob, digest).await {
-                return Some(fetched);
-            }
-        }
-        None
-    }
-
     /// Returns the edges and aggregators to download a blob from, in order.
     async fn sources_of(&self, blob: &BlobId) -> Vec<Aggregator> {
         let store = self.store();
         // The settings only order the sources, so a database error does not stop the download.
         let warm = store.in_time(store.warm_settings_of_blob(blob)).await.unwrap_or_default();
         self.shared.publishers.download_sources(&self.shared.nodes, &warm)
-    }
-
-    /// Downloads a blob from one source. A failure leaves nothing in the spool.
-    async fn fetch_from(
-        &self,
-        source: &Aggregator,
-        blob: &BlobId,
-        digest: Option<[u8; 32]>,
-    ) -> Result<FetchedBlob, FetchError> {
-        let spool_name = Spool::new_entry_name();
-        let fetch = async {
-            let response = request_verifiable(source, blob, digest).await?;
-            self.save_verified(response, &spool_name, blob, digest).await
-        };
-        match Box::pin(fetch).await {
-            Ok(info) => Ok(FetchedBlob { spool_name, info }),
-            Err(error) => {
-                tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
-                self.remove_from_spool(&spool_name).await;
-                Err(error)
-            }
-        }
     }
 
     /// Writes a response to a spool entry, and verifies it.

@@ -38,7 +38,10 @@ use super::{
     request::PublishConfirmation,
     worker::MIN_PUBLISH_ATTEMPTS,
 };
-use crate::{jobs::RetryForever as _, uploads::spool::SpoolError};
+use crate::{
+    jobs::RetryForever as _,
+    uploads::spool::{ReserveFailure, SpoolError},
+};
 
 /// Cached state of the Tusky endpoints, kept for one lease term.
 #[derive(Debug, Default)]
@@ -55,6 +58,8 @@ pub(super) struct TuskyEndpointState {
 enum TuskyUploadStage {
     /// The endpoint has the data, but it is not confirmed on Walrus yet.
     Received(&'static str),
+    /// The endpoint reports the file as stored, but the control plane could not hold its quilt to verify that.
+    Unverified(ReserveFailure),
     /// Another upload is running a lookup that this one also needs.
     Busy(&'static str),
     OnWalrus {
@@ -119,6 +124,10 @@ impl PublishingLeader {
         }
         match progress {
             TuskyUploadStage::Received(reason) => self.schedule_poll(account, &blob, reason).await,
+            TuskyUploadStage::Unverified(cause) => {
+                let reason = format!("stored the file, but it cannot be verified yet: {cause}");
+                self.schedule_poll(account, &blob, &reason).await;
+            }
             TuskyUploadStage::Busy(reason) => {
                 // Thousands of files may be in this state; sleeping here limits the rate of database writes.
                 sleep(LOOKUP_RETRY_DELAY).await;
@@ -197,6 +206,7 @@ impl PublishingLeader {
                 QuiltPatchVerdict::Unavailable => {
                     return Ok(TuskyUploadStage::Received(NOT_VERIFIED_MESSAGE));
                 }
+                QuiltPatchVerdict::Local(cause) => return Ok(TuskyUploadStage::Unverified(cause)),
                 QuiltPatchVerdict::InFlight => {
                     return Ok(TuskyUploadStage::Busy(NOT_VERIFIED_MESSAGE));
                 }

@@ -2,6 +2,7 @@
 
 use std::{future::pending, time::Duration};
 
+use futures_util::FutureExt as _;
 use wcdn_proto::{
     Backoff, BlobId, CertifiedBlob, ContentId, Jitter, chunks::CHUNK_BYTES,
     pb::edge::v1::PendingLease,
@@ -22,13 +23,14 @@ use wcdn_store::{
 };
 
 use super::{
-    AUDIT_AUTHOR, PublishingLeader,
+    AUDIT_AUTHOR, BLOB_TIME_LIMIT, PublishingLeader,
+    fetching::reserved::ReservedBlob,
     plan::{PublishJob, covers_requested_epochs},
     publish::{PublishFailure, RetrySchedule},
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
 use crate::{
-    jobs::{Retries, RetryForever as _, record_item},
+    jobs::{Retries, RetryForever as _, expect_within, record_item},
     log::LogError,
     uploads::spool::RELEASE_GRACE_MS,
 };
@@ -64,17 +66,19 @@ impl PublishingLeader {
     /// Waits for a job for one kind of backend, and runs it.
     pub(super) async fn run_next_job(&self, kind: BackendKind) {
         let (job, slot, _claim) = self.next_job(kind).await;
-        match job {
+        let work = match job {
+            // Its duration depends on the number of parts.
             PublishJob::Single(blob) if blob.is_split() => {
-                Box::pin(self.store_split_file(blob, slot)).await;
+                return Box::pin(self.store_split_file(blob, slot)).await;
             }
-            PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
-            PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
-            PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
-            PublishJob::Empty(blob) => Box::pin(self.certify_empty_file(blob)).await,
-            PublishJob::Encrypt(blob) => Box::pin(self.encrypt_unsent(blob)).await,
-            PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
-        }
+            PublishJob::Single(blob) => self.store_single_blob(blob).boxed(),
+            PublishJob::NewQuilt(files) => self.build_and_store_quilt(files).boxed(),
+            PublishJob::PlannedQuilt(quilt) => self.store_planned_quilt(quilt).boxed(),
+            PublishJob::Empty(blob) => self.certify_empty_file(blob).boxed(),
+            PublishJob::Encrypt(blob) => self.encrypt_unsent(blob).boxed(),
+            PublishJob::Tusky(blob) => self.store_at_tusky(blob).boxed(),
+        };
+        expect_within(BLOB_TIME_LIMIT, "an upload", work).await;
     }
 
     /// Claims exclusive access to these blobs. Returns `None` if any of them is already claimed.
@@ -105,16 +109,17 @@ impl PublishingLeader {
             return;
         }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
-        let (info, content, fetched) = match &blob.quilt {
+        let (info, content, reserved) = match &blob.quilt {
             None if self.recover_if_lost(&blob).await => return,
             None => (info, PublishContent::Spooled(blob.spool.clone()), None),
             // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
-            Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
-                Some((info, content)) => {
-                    let fetched = content.spool_name();
-                    (info, content, fetched)
+            Some(quilt) => match self.fetch_reserved(quilt, None).await {
+                Ok(Some(ReservedBlob { fetched, entry })) => {
+                    let (info, content) = self.prepare_for_publisher(fetched, None).await;
+                    (info, content, Some(entry))
                 }
-                None => return self.postpone_without_quilt(quilt, &blob).await,
+                Ok(None) => return self.postpone_without_quilt(quilt, &blob).await,
+                Err(cause) => return self.postpone_for_local_cause(quilt, &blob, &cause).await,
             },
         };
         let upload = PublishRequest {
@@ -128,8 +133,8 @@ impl PublishingLeader {
             last_publisher: blob.last_publisher.clone(),
         };
         let result = self.publish(&upload).await;
-        if let Some(spool_name) = fetched {
-            self.remove_from_spool(&spool_name).await;
+        if let Some(entry) = reserved {
+            self.remove_from_spool(entry.name()).await;
         }
         match result {
             Ok(certificate) => {
@@ -149,29 +154,6 @@ impl PublishingLeader {
         }
         // Also after a failure: the file may have been deleted during the attempt.
         self.release_spooled_uploads(&[&blob]).await;
-    }
-
-    /// Postpones an upload whose quilt could not be downloaded. If the quilt has expired, queues the upload as a new one instead.
-    pub(super) async fn postpone_without_quilt(&self, quilt: &BlobId, upload: &PendingBlob) {
-        if let Some(epoch) = self.shared.committees.confirmed_epoch()
-            && upload.end_epoch.is_some_and(|end| (1..=epoch).contains(&end))
-        {
-            let leave = || self.store().leave_expired_quilt(self.fence, upload, epoch);
-            // Without its spool entry, the file must stay in the quilt, which edges may have cached.
-            if self.recover_if_lost(upload).await
-                || self.store().retry_forever("leave expired quilt", leave).await
-            {
-                return;
-            }
-        }
-        let failure = PublishFailure {
-            problem: "no source returned the quilt that contains the file".to_owned(),
-            retry: RetrySchedule::LongBackoff,
-            needs_operator: true,
-            // Count this as if the attempts had been made, so that the upload is eventually given up.
-            attempts_made: u32::MAX,
-        };
-        self.retry_or_give_up(quilt, &[upload], &failure).await;
     }
 
     /// Records that Walrus has stored an upload, and submits it for preloading.

@@ -13,6 +13,8 @@ use crate::support::account::{Account, text};
 /// The term of every vault, in epochs. A renewal starts in the last one.
 const TERM: u32 = 4;
 
+const SPOOL_BYTES: usize = 2 << 20;
+
 async fn start(change: impl FnOnce(&mut Uploads)) -> (Fleet, Account) {
     let fleet = Box::pin(Fleet::single(|topology| {
         uploader::quick_retries(topology);
@@ -51,15 +53,57 @@ async fn end_epoch(operator: &Account, id: &str) -> u64 {
     operator.rest.sees(id, "certified", 0).await["endEpoch"].as_u64().unwrap()
 }
 
-#[tokio::test]
-async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
-    const SPOOL_BYTES: usize = 2 << 20;
-    let (fleet, operator) = start(|uploads| {
-        uploads.max_spool = ByteSize::new(SPOOL_BYTES as u64);
-        uploads.max_file = uploads.max_spool;
-        uploads.part_size = ByteSize::mib(1);
+fn limit_spool(uploads: &mut Uploads) {
+    uploads.max_spool = ByteSize::new(SPOOL_BYTES as u64);
+    uploads.max_file = uploads.max_spool;
+    uploads.part_size = ByteSize::mib(1);
+}
+
+/// Occupies `length` bytes of the spool for the rest of the test.
+async fn fill_spool(fleet: &Fleet, operator: &Account, length: usize) {
+    // A file that is trashed before it is stored stays in the spool.
+    operator.post("/vaults", json!({"name": "filler", "batch": false})).await;
+    set_wallet(fleet, Some(0));
+    let filler = bytes(5, length);
+    eventually("the spool has space for the filler", async || {
+        operator.rest.send_file("filler", "a", &filler).await.status == StatusCode::CREATED
     })
     .await;
+    operator.run("files trash filler/a").await;
+    // An attempt that is still running would store the filler once the wallet has funds.
+    let metrics = format!("http://{}/metrics", fleet.cluster.control_plane().unwrap().admin);
+    let sample = format!("wcdn_storing_trashed_bytes {length}\n");
+    eventually("the filler is suspended", async || {
+        String::from_utf8_lossy(&fleet.client.get(&metrics).await.body).contains(&sample)
+    })
+    .await;
+    set_wallet(fleet, None);
+}
+
+#[tokio::test]
+async fn an_upload_that_fills_the_spool_can_still_extend_its_quilt() {
+    let (fleet, operator) = start(limit_spool).await;
+    // The filler uses up its owner's share of the spool.
+    let vault = json!({
+        "name": "builds", "owner": "ci", "epochs": TERM, "renew": false, "batch": true, "repack": false,
+    });
+    operator.post("/vaults", vault).await;
+    let content = bytes(1, 100);
+    let id = operator.rest.upload_to("builds", "a.bin", &content).await;
+    let end = end_epoch(&operator, &id).await;
+    fill_spool(&fleet, &operator, SPOOL_BYTES - content.len()).await;
+
+    operator.run("vaults update builds --epochs 20").await;
+    eventually("the spool has space for the upload", async || {
+        operator.rest.send_file("builds", "a.bin", &content).await.status.is_success()
+    })
+    .await;
+    eventually("the quilt is extended", async || end_epoch(&operator, &id).await > end).await;
+}
+
+#[tokio::test]
+async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
+    let (fleet, operator) = start(limit_spool).await;
     let cached = store_cached(&fleet, &operator).await;
     let mut files = vec![(cached.clone(), end_epoch(&operator, &cached).await)];
     for (seed, vault, size) in [
@@ -73,23 +117,7 @@ async fn files_are_renewed_and_recovered_while_uploads_fill_the_spool() {
         files.push((id, end));
     }
 
-    // A file that is trashed before it is stored stays in the spool.
-    operator.post("/vaults", json!({"name": "filler", "batch": false})).await;
-    set_wallet(&fleet, Some(0));
-    let filler = bytes(5, SPOOL_BYTES);
-    eventually("the spool has space for the filler", async || {
-        operator.rest.send_file("filler", "a", &filler).await.status == StatusCode::CREATED
-    })
-    .await;
-    operator.run("files trash filler/a").await;
-    // An attempt that is still running would store the filler once the wallet has funds.
-    let metrics = format!("http://{}/metrics", fleet.cluster.control_plane().unwrap().admin);
-    let sample = format!("wcdn_storing_trashed_bytes {SPOOL_BYTES}\n");
-    eventually("the filler is suspended", async || {
-        String::from_utf8_lossy(&fleet.client.get(&metrics).await.body).contains(&sample)
-    })
-    .await;
-    set_wallet(&fleet, None);
+    fill_spool(&fleet, &operator, SPOOL_BYTES).await;
 
     skip_epochs(&fleet, TERM - 1);
     for (id, end) in &files {

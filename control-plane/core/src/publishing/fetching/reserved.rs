@@ -18,7 +18,11 @@ pub(in crate::publishing) struct ReservedBlob {
 }
 
 impl PublishingLeader {
-    /// Like [`Self::fetch_blob`], but writes to the renewal reserve. Returns `None` if no source has the blob.
+    /// Downloads a blob, and verifies it against its BLAKE3 digest if that is known, or else against its ID. Returns `None` if no
+    /// source has the blob.
+    ///
+    /// Uploads use the reserve too. One that needs its quilt frees its own spool entry only afterwards, so it must not wait for
+    /// space in the spool.
     ///
     /// # Errors
     /// A source responded, but the control plane could not hold the blob.

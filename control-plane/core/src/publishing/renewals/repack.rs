@@ -28,7 +28,6 @@ use crate::{
         PublishingLeader,
         columns::SpooledQuilt,
         fetching::{FetchedBlob, MAX_QUILT_PADDING, reserved::ReservedBlob},
-        publish::{PublishFailure, RetrySchedule},
         quilts::to_quilt_part,
         request::{PublishConfirmation, PublishContent, PublishRequest},
     },
@@ -115,14 +114,7 @@ impl PublishingLeader {
                 return true;
             }
             Err(RenewalError::Local(_, cause)) => {
-                let failure = PublishFailure {
-                    problem: cause.to_string(),
-                    retry: RetrySchedule::LongBackoff,
-                    needs_operator: true,
-                    // As in `postpone_without_quilt`, so that the upload is eventually given up.
-                    attempts_made: u32::MAX,
-                };
-                self.retry_or_give_up(&quilt, &[upload], &failure).await;
+                self.postpone_for_local_cause(&quilt, upload, &cause).await;
                 return true;
             }
             Err(_) => return false,

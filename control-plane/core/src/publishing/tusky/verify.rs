@@ -9,10 +9,13 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob, QuiltPatchId};
 
 use super::lookup_cache::CacheEntryState;
-use crate::publishing::{
-    PublishingLeader,
-    columns::{PatchDigests, SpooledQuilt},
-    fetching::FetchedBlob,
+use crate::{
+    publishing::{
+        PublishingLeader,
+        columns::{PatchDigests, SpooledQuilt},
+        fetching::reserved::ReservedBlob,
+    },
+    uploads::spool::ReserveFailure,
 };
 
 /// The result of verifying a file in a quilt.
@@ -20,6 +23,8 @@ use crate::publishing::{
 pub(super) enum QuiltPatchVerdict {
     /// No source returned the quilt.
     Unavailable,
+    /// The control plane could not hold the quilt.
+    Local(ReserveFailure),
     /// Another task is inspecting the quilt.
     InFlight,
     /// The quilt has different data at that position, or none.
@@ -47,8 +52,10 @@ impl PublishingLeader {
             CacheEntryState::Hit(quilt) => quilt,
             CacheEntryState::InFlight => return QuiltPatchVerdict::InFlight,
             CacheEntryState::Miss(guard) => {
-                let Some(quilt) = self.fetch_verified_quilt(&id).await.map(Arc::new) else {
-                    return QuiltPatchVerdict::Unavailable;
+                let quilt = match self.fetch_verified_quilt(&id).await {
+                    Ok(Some(quilt)) => Arc::new(quilt),
+                    Ok(None) => return QuiltPatchVerdict::Unavailable,
+                    Err(cause) => return QuiltPatchVerdict::Local(cause),
                 };
                 guard.complete(Arc::clone(&quilt));
                 quilt
@@ -57,11 +64,16 @@ impl PublishingLeader {
         quilt.check_patch(patch, digest)
     }
 
-    async fn fetch_verified_quilt(&self, quilt: &BlobId) -> Option<VerifiedQuilt> {
-        let FetchedBlob { spool_name, info } = self.fetch_blob(quilt, None).await?;
-        let files = self.hash_quilt_files(&spool_name, info.length).await;
-        self.remove_from_spool(&spool_name).await;
-        Some(VerifiedQuilt { info, files: files? })
+    async fn fetch_verified_quilt(
+        &self,
+        quilt: &BlobId,
+    ) -> Result<Option<VerifiedQuilt>, ReserveFailure> {
+        let Some(ReservedBlob { fetched, entry }) = self.fetch_reserved(quilt, None).await? else {
+            return Ok(None);
+        };
+        let files = self.hash_quilt_files(entry.name(), fetched.info.length).await;
+        self.remove_from_spool(entry.name()).await;
+        Ok(files.map(|files| VerifiedQuilt { info: fetched.info, files }))
     }
 
     /// Hashes the files of a quilt. The result is empty if the blob is not a quilt.

@@ -1,4 +1,5 @@
-//! The renewal reserve: space for the blobs that renewal downloads, in addition to `uploads.max_spool`.
+//! The renewal reserve: space for downloaded blobs, in addition to `uploads.max_spool`. Renewals use it, and so do uploads that
+//! must extend or verify a quilt.
 //!
 //! A reserved entry is an unlinked file, so no control plane counts it as an upload, and a crash leaves nothing behind. Only
 //! the control plane that renews reads these entries, so the reserve needs no coordination.
