@@ -55,7 +55,7 @@ impl Reading<'_> {
                 self.count("visited Walrus Site", WILL, "expire within 14 days")
             }
             TrafficCapsNearlyReached if self.group_by == GroupBy::Cap => {
-                self.count("", HAS, "used 80% of its traffic cap")
+                self.count("", HAS, "used at least 80% of its traffic cap")
             }
             TrafficCapsNearlyReached => self.count("traffic cap", IS, "at least 80% used"),
             TrafficCapsReached if self.group_by == GroupBy::Cap => {

@@ -115,7 +115,7 @@ mod tests {
         #[rustfmt::skip]
         let cases = [
             ("traffic-cap-reached", "vault acme-media", 1.0, "Vault acme-media has reached its traffic cap."),
-            ("traffic-cap-near", "site shop", 1.0, "Site shop has used 80% of its traffic cap."),
+            ("traffic-cap-near", "site shop", 1.0, "Site shop has used at least 80% of its traffic cap."),
             ("region-dark", "eu", 0.0, "No edge in region eu is live and receiving traffic."),
             ("node-lost", "eu", 1.0, "1 edge in region eu has stopped responding."),
             ("node-lost", "eu", 2.0, "2 edges in region eu have stopped responding."),
