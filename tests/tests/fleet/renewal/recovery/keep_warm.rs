@@ -38,6 +38,23 @@ async fn store_warm_files(operator: &Account, vault: &str, batches: bool) -> Vec
     files
 }
 
+/// Moves an expired file to a vault that is not warm, and checks that the region still holds its copy.
+async fn move_expired_file(operator: &Account) {
+    let warm_bytes =
+        async || operator.get("/vaults/blobs/keep-warm").await["progress"][0]["warmBytes"].take();
+    operator.run("vaults create temporary --access private --renew=false").await;
+    operator.assert_fails("files move blobs/a.txt temporary/", "edges have its last copy").await;
+
+    operator.run("vaults create cold --access private --renew").await;
+    operator.run("files move blobs/a.txt cold/ --wait").await;
+    eventually("the doctor reports the held copy", async || {
+        operator.post("/doctor", json!({})).await.to_string().contains("files that expired in it")
+    })
+    .await;
+    let both_files = 2 * "blobs/a.txt".len();
+    eventually("both copies are warm", async || warm_bytes().await == both_files).await;
+}
+
 fn end_epoch(file: &Value) -> u64 {
     file["endEpoch"].as_u64().unwrap()
 }
@@ -71,6 +88,7 @@ async fn warm_files_are_renewed_without_aggregators_and_after_a_lapse() {
     }
 
     expire(&fleet, &operator, &ids).await;
+    Box::pin(move_expired_file(&operator)).await;
     recover(&fleet, &operator, &ids).await;
     for (id, before) in ids.iter().zip(&files) {
         // A new ID would mean that the files were salvaged one by one.
