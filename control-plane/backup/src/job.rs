@@ -58,6 +58,14 @@ struct BackupJob {
     findings: Findings,
 }
 
+/// The last attempt to delete old backups.
+#[derive(Default)]
+struct LastPrune {
+    at_ms: u64,
+    /// The job keeps failing with this until the next attempt.
+    problem: Option<String>,
+}
+
 /// The result of a catalog round.
 enum Round {
     Complete,
@@ -105,10 +113,11 @@ pub async fn add_jobs(
         });
         leased.add(catalog.every(interval).retry(Backoff::new(interval, interval)));
         leased.add(verify::job(Arc::clone(&job), fence));
-        let snapshots =
-            Job::new("back-up-database", (Arc::clone(&job), 0), move |(job, pruned)| {
-                job.write_snapshot(fence, pruned).boxed()
-            });
+        let snapshots = Job::new(
+            "back-up-database",
+            (Arc::clone(&job), LastPrune::default()),
+            move |(job, pruned)| job.write_snapshot(fence, pruned).boxed(),
+        );
         leased.add(
             snapshots
                 .delayed()
@@ -238,10 +247,10 @@ impl BackupJob {
     async fn write_snapshot(
         &self,
         fence: FencingToken,
-        pruned_at_ms: &mut u64,
+        pruned: &mut LastPrune,
     ) -> Result<(), String> {
-        let Err(error) = Box::pin(self.run_snapshot_round(fence, pruned_at_ms)).await else {
-            return Ok(());
+        let Err(error) = Box::pin(self.run_snapshot_round(fence, pruned)).await else {
+            return pruned.problem.clone().map_or(Ok(()), Err);
         };
         let problem = describe(&error);
         let record = || self.store.record_snapshot_problem(fence, &problem);
@@ -249,13 +258,13 @@ impl BackupJob {
         Err(problem)
     }
 
-    async fn run_snapshot_round(&self, fence: FencingToken, pruned_at_ms: &mut u64) -> Result<()> {
+    async fn run_snapshot_round(&self, fence: FencingToken, pruned: &mut LastPrune) -> Result<()> {
         let store = &self.store;
         let state = self.state().await?;
         let Some(recipient) = &state.recipient else { return Ok(()) };
         let is_due = !store.is_shared() && self.is_snapshot_due(&state).await?;
         // Nothing is deleted while new backups cannot be written.
-        let may_prune = state.catalog_problem.is_empty() && self.is_interval_over(*pruned_at_ms);
+        let may_prune = state.catalog_problem.is_empty() && self.is_interval_over(pruned.at_ms);
         if !is_due && !may_prune {
             return Ok(());
         }
@@ -269,8 +278,10 @@ impl BackupJob {
                 "a snapshot was stored and verified"
             );
         }
-        *pruned_at_ms = now_ms();
-        self.prune(&repository).await.context("cannot delete old backups")?;
+        pruned.at_ms = now_ms();
+        let result = self.prune(&repository).await.context("cannot delete old backups");
+        pruned.problem = result.as_ref().err().map(describe);
+        result?;
         Ok(store.record_snapshot_problem(fence, "").await?)
     }
 

@@ -28,7 +28,11 @@ pub use self::{
     job::{Job, JobError, Next},
     status::{JobFailure, JobStatus},
 };
-pub(crate) use self::{current::Retries, items::ItemTasks, job::on_change};
+pub(crate) use self::{
+    current::{Retries, expect_within},
+    items::ItemTasks,
+    job::on_change,
+};
 use self::{lease::Timing, run::Runnable, status::StatusBoard};
 
 /// The job runner of one control plane. Clones share its state.

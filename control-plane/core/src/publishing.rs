@@ -82,6 +82,9 @@ const AUDIT_AUTHOR: &str = "storing";
 /// Interval between updates of the gauge of pending blobs.
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Time after which storing or renewing one blob is reported as stuck. Each request has a timeout, which for 1 GiB is 86 minutes.
+const BLOB_TIME_LIMIT: Duration = Duration::from_secs(6 * 3_600);
+
 /// Maximum interval at which waiting jobs check the wall clock and their other conditions.
 const MAX_TICK: Duration = Duration::from_secs(1);
 

@@ -96,6 +96,18 @@ pub fn record_item<T>(item: impl Display, result: Result<T, impl Into<JobError>>
     }
 }
 
+/// Runs `work`, and reports the current job as stuck while that takes longer than `limit`. The work is not cancelled.
+///
+/// Use it for each item of a job whose passes have no time limit.
+pub(crate) async fn expect_within<F: Future>(
+    limit: Duration,
+    what: &'static str,
+    work: F,
+) -> F::Output {
+    let _time_limit = current().map(|job| job.limit_time(what, limit));
+    work.await
+}
+
 /// Reports how many items wait for the current job. This is optional: the runner knows how long a job has been behind.
 pub fn report_backlog(items: u64) {
     current().inspect(|job| job.set_backlog(items));

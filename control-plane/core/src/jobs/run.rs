@@ -104,12 +104,14 @@ impl JobLoop {
         let mut failed_passes = 0;
         while shutdown.run_until_cancelled(self.wait(wait)).await.is_some() {
             let started = self.status.clock().now();
-            self.status.start_pass(self.schedule.time_limit);
+            let time_limit =
+                self.schedule.time_limit.map(|it| self.status.limit_time("a pass", it));
             let pass = self.work.pass();
             let result = match self.has_last_pass {
                 true => Some(pass.await),
                 false => shutdown.run_until_cancelled(pass).await,
             };
+            drop(time_limit);
             let Some(result) = result else { return };
             let delay = match &result {
                 Err(_) => Some(self.retry_delay(failed_passes)),

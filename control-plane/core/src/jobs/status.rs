@@ -31,7 +31,7 @@ const MAX_PROBLEMS: usize = 1_000;
 /// Maximum length of an error. A response from another server can be part of it.
 const MAX_ERROR_CHARS: usize = 600;
 
-/// Minimum interval between log lines about one failing job.
+/// Minimum interval between log lines about a job that keeps failing in the same way.
 const LOG_INTERVAL_MS: u64 = 60_000;
 
 /// The status of one job on one control plane. Control planes of different versions exchange it as JSON.
@@ -80,6 +80,12 @@ pub(super) struct StatusHandle {
 /// A guard that removes a job from the board.
 pub(super) struct RemoveOnDrop(StatusHandle);
 
+/// A guard for work that counts as stuck once it exceeds its time limit.
+pub(super) struct TimeLimit {
+    record: Arc<Mutex<Record>>,
+    id: u64,
+}
+
 /// The part of a job that failed. Each part recovers by itself, so that a success cannot hide another part's failure.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
@@ -95,11 +101,18 @@ struct Record {
     last_success_at_ms: Option<u64>,
     last_error: Option<(String, u64)>,
     problems: BTreeMap<Cause, Problem>,
-    /// The start and the time limit of each worker's running pass.
-    passes: BTreeMap<u64, (u64, Duration)>,
+    /// The running work that has a time limit.
+    running: BTreeMap<u64, Running>,
     behind_since_ms: Option<u64>,
     backlog_items: Option<u64>,
     logged_at_ms: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Running {
+    what: &'static str,
+    started_ms: u64,
+    limit: Duration,
 }
 
 #[derive(Debug)]
@@ -192,14 +205,14 @@ impl StatusHandle {
         RemoveOnDrop(self.clone())
     }
 
-    pub(super) fn start_pass(&self, time_limit: Option<Duration>) {
-        if let Some(limit) = time_limit {
-            self.record.lock().passes.insert(self.worker, (self.clock().now_ms(), limit));
-        }
+    pub(super) fn limit_time(&self, what: &'static str, limit: Duration) -> TimeLimit {
+        let id = unique_id();
+        let running = Running { what, started_ms: self.clock().now_ms(), limit };
+        self.record.lock().running.insert(id, running);
+        TimeLimit { record: Arc::clone(&self.record), id }
     }
 
     pub(super) fn finish_pass(&self, result: &PassResult) {
-        self.record.lock().passes.remove(&self.worker);
         let cause = Cause::Pass(self.worker);
         let next = match result {
             Ok(next) => next,
@@ -224,9 +237,8 @@ impl StatusHandle {
         let now_ms = self.clock().now_ms();
         self.board.counters.count(self.name);
         let mut record = self.record.lock();
+        let is_log_due = record.is_log_due(&cause, &error, now_ms);
         record.add_problem(cause, &error, now_ms);
-        let is_log_due =
-            record.logged_at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) >= LOG_INTERVAL_MS);
         if is_log_due {
             record.logged_at_ms = Some(now_ms);
             drop(record);
@@ -262,6 +274,12 @@ impl Drop for RemoveOnDrop {
     }
 }
 
+impl Drop for TimeLimit {
+    fn drop(&mut self) {
+        self.record.lock().running.remove(&self.id);
+    }
+}
+
 impl Cause {
     pub(super) fn unique_operation() -> Self {
         Self::Operation(unique_id())
@@ -269,6 +287,16 @@ impl Cause {
 }
 
 impl Record {
+    /// Returns whether to log a failure. A new kind of failure of a pass is logged at once; items can be too many for that.
+    fn is_log_due(&self, cause: &Cause, error: &str, now_ms: u64) -> bool {
+        // The causes after the first colon can differ on every attempt.
+        let is_same =
+            |earlier: &Problem| earlier.error.split(':').next() == error.split(':').next();
+        let is_new =
+            matches!(cause, Cause::Pass(_)) && !self.problems.get(cause).is_some_and(is_same);
+        is_new || self.logged_at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) >= LOG_INTERVAL_MS)
+    }
+
     fn add_problem(&mut self, cause: Cause, error: &str, now_ms: u64) {
         self.last_error = Some((error.to_owned(), now_ms));
         self.forget_old_items(now_ms);
@@ -307,15 +335,15 @@ impl Record {
         let worst = errors.max_by_key(|failure| (failure.is_persistent, failure.duration_ms));
         match worst {
             Some(failure) if failure.is_persistent => Some(failure),
-            single_failure => self.stuck_pass(now_ms).or(single_failure),
+            single_failure => self.stuck_work(now_ms).or(single_failure),
         }
     }
 
-    fn stuck_pass(&self, now_ms: u64) -> Option<JobFailure> {
-        self.passes.values().find_map(|(started_ms, limit)| {
+    fn stuck_work(&self, now_ms: u64) -> Option<JobFailure> {
+        self.running.values().find_map(|Running { what, started_ms, limit }| {
             let running_ms = now_ms.saturating_sub(*started_ms);
             let overdue_ms = running_ms.checked_sub(millis(*limit))?;
-            let error = format!("a pass has not finished after {} minutes", running_ms / 60_000);
+            let error = format!("{what} has not finished after {} minutes", running_ms / 60_000);
             Some(JobFailure { error, duration_ms: overdue_ms, is_persistent: true })
         })
     }
@@ -324,4 +352,21 @@ impl Record {
 fn unique_id() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     NEXT.fetch_add(1, Relaxed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_earlier_failure_does_not_keep_a_new_one_out_of_the_log() {
+        let mut record = Record { logged_at_ms: Some(0), ..Record::default() };
+        let pass = Cause::Pass(1);
+        assert!(record.is_log_due(&pass, "cannot list: attempt 1", 1));
+        record.add_problem(pass.clone(), "cannot list: attempt 1", 1);
+        assert!(!record.is_log_due(&pass, "cannot list: attempt 2", 2));
+        assert!(record.is_log_due(&pass, "cannot list: attempt 2", LOG_INTERVAL_MS));
+        assert!(record.is_log_due(&pass, "the backup is incomplete: a file is missing", 2));
+        assert!(!record.is_log_due(&Cause::Item("a".to_owned()), "a: lost", 2));
+    }
 }

@@ -160,6 +160,28 @@ async fn one_workers_success_does_not_hide_anothers_failure_or_a_stuck_pass() {
 }
 
 #[tokio::test]
+async fn a_job_without_a_time_limit_is_stuck_while_one_item_exceeds_its_own() {
+    let runner = Runner::start().await;
+    let finish = Arc::new(Notify::new());
+    let job = Job::new("a", Arc::clone(&finish), |finish| {
+        expect_within(2 * HOUR, "an upload", finish.notified()).boxed()
+    });
+    runner.jobs.add(job.continuous());
+    settle().await;
+    runner.skip(HOUR).await;
+    assert_eq!(runner.status("a").failure, None);
+
+    runner.skip(2 * HOUR).await;
+    let failure = runner.status("a").failure.unwrap();
+    assert_eq!(failure.error, "an upload has not finished after 180 minutes");
+    assert!(failure.is_persistent);
+
+    finish.notify_one();
+    settle().await;
+    assert_eq!(runner.status("a").failure, None);
+}
+
+#[tokio::test]
 async fn a_failing_item_shows_until_it_succeeds_or_is_gone() {
     let runner = Runner::start().await;
     let passes =

@@ -120,9 +120,8 @@ impl ExpiryJob {
             ids.into_iter().map(|id| (id, BlobFacts::default())).collect();
 
         let owned = self.read_owned_blobs(site.owner, &mut blobs).await;
-        if let Err(error) = &owned {
-            tracing::warn!(site = %site.id, %error, "cannot list the blobs of a Walrus Site's owner");
-        }
+        // Any success ends the failure, so one site whose owner cannot be listed is no outage.
+        record_item("latest list of an owner's blobs", owned.clone());
         let has_statuses = self.read_statuses(&mut blobs).await;
         // An estimated epoch must not make a blob count as expired.
         let Some(epoch) = self.committees.confirmed_epoch() else { return Ok(false) };

@@ -23,7 +23,7 @@ use wcdn_proto::{
 
 use super::{WalrusSites, error::SiteError, full_nodes::Priority, plan::Snapshot, poller};
 use crate::{
-    jobs::{Job, Jobs},
+    jobs::{Job, Jobs, record_item},
     refusal::Refusal,
 };
 
@@ -83,13 +83,15 @@ pub(super) fn add_job(sites: &WalrusSites, jobs: &Jobs) {
     jobs.add(job);
 }
 
-async fn run_batch(sites: &WalrusSites) -> Result<(), SiteError> {
+async fn run_batch(sites: &WalrusSites) {
     let batch = mem::take(&mut *sites.checks.next.lock());
-    if !batch.sites.is_empty() {
-        let snapshot = check(sites, batch.sites).await?;
+    if batch.sites.is_empty() {
+        return;
+    }
+    // Edges repeat their checks. A failed pass would be retried with an empty batch, and look like a recovery.
+    if let Some(snapshot) = record_item("latest check", check(sites, batch.sites).await) {
         batch.result.send_replace(Some(Arc::new(snapshot)));
     }
-    Ok(())
 }
 
 async fn check(sites: &WalrusSites, ids: BTreeSet<ObjectId>) -> Result<Snapshot, SiteError> {

@@ -10,7 +10,6 @@ use std::{
 use futures_util::FutureExt as _;
 use tokio::{
     sync::{Semaphore, watch},
-    task::{self, JoinSet},
     time::Instant,
 };
 use wcdn_proto::{Backoff, ObjectId, pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
@@ -24,7 +23,7 @@ use super::{
     load::Load,
     plan::{Planner, Reason, Snapshot},
 };
-use crate::jobs::{Job, LeasedJobs, Next, on_change, record_item};
+use crate::jobs::{ItemTasks, Job, LeasedJobs, Next, on_change, record_item};
 
 /// Maximum number of concurrent loads for each reason.
 const CONCURRENCY: [(Reason, usize); 5] = [
@@ -46,8 +45,7 @@ type Key = (Reason, WalrusSiteName);
 struct Loads {
     sites: WalrusSites,
     fence: FencingToken,
-    tasks: JoinSet<Result<Saved, SiteError>>,
-    running: HashMap<task::Id, Key>,
+    tasks: ItemTasks<Key, Result<Saved, SiteError>>,
     slots: HashMap<Reason, Arc<Semaphore>>,
     /// The number of consecutive failures, and the time of the next attempt.
     failures: HashMap<Key, (u32, Instant)>,
@@ -188,8 +186,8 @@ impl Poller {
 impl Loads {
     fn new(sites: WalrusSites, fence: FencingToken) -> Self {
         let slots = CONCURRENCY.map(|(reason, limit)| (reason, Arc::new(Semaphore::new(limit))));
-        let (tasks, running, failures) = Default::default();
-        Self { sites, fence, tasks, running, slots: slots.into(), failures }
+        let tasks = ItemTasks::default();
+        Self { sites, fence, tasks, slots: slots.into(), failures: HashMap::new() }
     }
 
     fn forget_failures_except(&mut self, due: &[(Reason, Load)]) {
@@ -200,29 +198,23 @@ impl Loads {
 
     /// Starts the due loads that are neither running nor backing off. Each waits for a slot, in order.
     fn start(&mut self, due: Vec<(Reason, Load)>, now: Instant) {
-        let mut running: HashSet<Key> = self.running.values().cloned().collect();
         for (reason, load) in due {
             let key = (reason, load.name.clone());
             let is_backing_off = self.failures.get(&key).is_some_and(|(_, next)| now < *next);
-            if is_backing_off || !running.insert(key.clone()) {
+            if is_backing_off || self.tasks.is_running(&key) {
                 continue;
             }
             let (sites, slots) = (self.sites.clone(), Arc::clone(&self.slots[&reason]));
             let load = Load { fence: Some(self.fence), ..load };
-            let task = self.tasks.spawn(async move {
+            self.tasks.start(key, async move {
                 let _slot = slots.acquire().await;
                 sites.load(&load).await
             });
-            self.running.insert(task.id(), key);
         }
     }
 
     fn collect_finished(&mut self) {
-        while let Some(finished) = self.tasks.try_join_next_with_id() {
-            let (task, result) = finished.unwrap_or_else(|error| {
-                (error.id(), Err(SiteError::unavailable("the load was aborted")))
-            });
-            let Some(key) = self.running.remove(&task) else { continue };
+        for (key, result) in self.tasks.collect_finished() {
             let previous_failures = self.failures.remove(&key).map_or(0, |(count, _)| count);
             let (reason, name) = &key;
             // Anyone can create a site that fails to load, so only a database error counts for the job.

@@ -4,7 +4,7 @@ mod parts;
 
 use std::collections::BTreeSet;
 
-use futures_util::{StreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::Mutex as AsyncMutex;
 use wcdn_proto::BlobId;
@@ -25,8 +25,8 @@ use super::{
     task::{DueBlob, Task},
 };
 use crate::{
-    jobs::RetryForever as _,
-    publishing::PublishingLeader,
+    jobs::{RetryForever as _, expect_within},
+    publishing::{BLOB_TIME_LIMIT, PublishingLeader},
     renewal::{Outlook, Urgency, renewal_epochs},
 };
 
@@ -243,10 +243,11 @@ impl<'a> Round<'a> {
         } else {
             Some(gate)
         };
-        let result = match &task {
-            Task::Renew(due) => Box::pin(leader.renew_blob(&due.blob, due.cohort, payer)).await,
-            Task::Repack(_) | Task::Salvage(_) => Box::pin(leader.repack(&task, payer)).await,
+        let renewal = match &task {
+            Task::Renew(due) => leader.renew_blob(&due.blob, due.cohort, payer).boxed(),
+            Task::Repack(_) | Task::Salvage(_) => leader.repack(&task, payer).boxed(),
         };
+        let result = expect_within(BLOB_TIME_LIMIT, "a renewal", renewal).await;
         let Err(error) = result else {
             self.progress.lock().record_success();
             return Vec::new();
