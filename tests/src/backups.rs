@@ -75,6 +75,11 @@ impl Deployment {
         }
     }
 
+    /// Shuts the running control plane down gracefully.
+    pub async fn stop(&mut self) {
+        self.process.take().expect("the control plane is running").stop().await;
+    }
+
     /// Kills the control plane, and deletes its database, spool and keys.
     pub async fn destroy(&mut self) {
         self.kill().await;

@@ -6,8 +6,12 @@ pub(crate) mod account;
 pub(crate) mod frozen_clock;
 #[path = "support/network.rs"]
 pub(crate) mod network;
+#[path = "support/presigner.rs"]
+pub(crate) mod presigner;
 #[path = "support/scanner.rs"]
 pub(crate) mod scanner;
+#[path = "support/walrus_contents.rs"]
+pub(crate) mod walrus_contents;
 
 /// Runs each test on SQLite and on PostgreSQL.
 macro_rules! on_both_databases {

@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use aws_lc_rs::{digest, hmac};
 use bytes::Bytes;
 use http::Method;
 use serde_json::Value;
@@ -14,6 +13,7 @@ use wcdn_tests::{
     uploader::Uploader,
 };
 
+use super::presigner::Presigner;
 use crate::cli::transfers::User;
 
 pub(crate) struct Account {
@@ -109,33 +109,8 @@ impl Account {
         target: &str,
         header: Option<(&str, &str)>,
     ) -> String {
-        let mut headers = vec![("host", self.s3_host.to_string())];
-        headers.extend(header.map(|(name, value)| (name, value.to_owned())));
-        headers.sort();
-        let names = headers.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";");
-        let lines: String =
-            headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
-        let id = text(&self.get("/me").await["key"]["id"]);
-        let credentials = self.get(&format!("/keys/{id}/s3-credentials")).await;
-        let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-        let (host, now) = (&self.s3_host, jiff::Timestamp::now());
-        let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
-        let scope = now.strftime("%Y%m%d/auto/s3/aws4_request").to_string();
-        let (path, rest) = target.split_at(target.find('?').unwrap_or(target.len()));
-        let query = format!(
-            "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={id}/{scope}&X-Amz-Date={time}\
-             &X-Amz-Expires=3600&X-Amz-SignedHeaders={names}{rest}"
-        );
-        let query = query.replace('/', "%2F").replace(';', "%3B").replace('?', "&");
-        let canonical = format!("{method}\n{path}\n{query}\n{lines}\n{names}\nUNSIGNED-PAYLOAD");
-        let digest = hex(digest::digest(&digest::SHA256, canonical.as_bytes()).as_ref());
-        let message = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
-        let mut signature = format!("AWS4{}", text(&credentials["secretAccessKey"])).into_bytes();
-        for part in scope.split('/').chain([message.as_str()]) {
-            let key = hmac::Key::new(hmac::HMAC_SHA256, &signature);
-            signature = hmac::sign(&key, part.as_bytes()).as_ref().to_vec();
-        }
-        format!("http://{host}{path}?{query}&X-Amz-Signature={}", hex(&signature))
+        let presigner = Presigner::of(&self.rest, &self.s3_host).await;
+        presigner.url(method, target, header, jiff::Timestamp::now())
     }
 }
 

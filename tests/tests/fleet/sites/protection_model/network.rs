@@ -16,18 +16,14 @@ use wcdn_tests::{
     sites::{self, Deployer},
     uploader::{self, Uploader},
 };
-use wcdn_walrus::quilt::{self, QuiltIndex};
 
-use crate::names::changed;
+use crate::{names::changed, support::walrus_contents::WalrusContents};
 
 pub(super) struct Network {
     pub(super) fleet: Fleet,
     pub(super) api: Uploader,
     pub(super) deployer: Deployer,
-    /// IDs of the blobs whose content is in `on_walrus`.
-    scanned: HashSet<String>,
-    /// Every blob and quilt patch that the publisher has received.
-    on_walrus: Vec<Bytes>,
+    walrus: WalrusContents,
     /// Contents that must never reach Walrus in plain text.
     secrets: HashSet<String>,
     fillers: usize,
@@ -47,8 +43,7 @@ impl Network {
             fleet,
             api,
             deployer,
-            scanned: HashSet::new(),
-            on_walrus: Vec::new(),
+            walrus: WalrusContents::default(),
             secrets: HashSet::new(),
             fillers: 0,
         };
@@ -87,7 +82,7 @@ impl Network {
     /// Lets the publisher store everything that is pending, checks what it received, and holds it again.
     pub(super) async fn publish_pending(&mut self) {
         println!("release the publisher");
-        let in_flight = self.purchased_blobs().await.len() - self.scanned.len();
+        let in_flight = self.walrus.count_new_blobs(&self.fleet).await;
         assert_eq!(in_flight, 1, "only the filler reaches a held publisher");
         uploader::fault(&self.fleet.publisher(), json!({})).await;
         // This upload queues behind those of trashed files, which the list omits.
@@ -99,7 +94,7 @@ impl Network {
             page["items"].as_array().unwrap().iter().all(|file| file["status"] == "certified")
         })
         .await;
-        self.scan_walrus().await;
+        self.walrus.scan(&self.fleet).await;
         assert!(self.is_on_walrus(&filler), "the scan finds plain text");
         let leaked: Vec<_> = self.secrets.iter().filter(|it| self.is_on_walrus(it)).collect();
         assert!(leaked.is_empty(), "on Walrus in plain text: {leaked:?}");
@@ -110,7 +105,7 @@ impl Network {
         uploader::fault(&self.fleet.publisher(), json!({"hold_at": 1})).await;
         self.upload_filler().await;
         eventually("the filler is at the publisher", async || {
-            self.purchased_blobs().await.len() > self.scanned.len()
+            self.walrus.count_new_blobs(&self.fleet).await > 0
         })
         .await;
     }
@@ -123,35 +118,8 @@ impl Network {
         name
     }
 
-    /// Lists blob IDs from the publisher's own records, which include blobs that the control plane has discarded.
-    async fn purchased_blobs(&self) -> Vec<String> {
-        let stats = self.fleet.client.get(&format!("{}/_stats", self.fleet.publisher())).await;
-        stats.json()["purchases"].as_object().unwrap().keys().cloned().collect()
-    }
-
-    async fn scan_walrus(&mut self) {
-        for id in self.purchased_blobs().await {
-            let url = format!("{}/v1/blobs/{id}", self.fleet.aggregator(0));
-            if !self.scanned.insert(id) {
-                continue;
-            }
-            let reply = self.fleet.client.get(&url).await;
-            assert_eq!(reply.status, 200, "{url}");
-            let blob = [reply.body];
-            // A quilt interleaves its files, so a search of the whole blob would miss them.
-            let Ok(index) = QuiltIndex::read(self.fleet.encoding, &blob) else {
-                self.on_walrus.extend(blob);
-                continue;
-            };
-            for patch in index.patches() {
-                let file = quilt::read_patch(self.fleet.encoding, &blob, patch.start, patch.end);
-                self.on_walrus.push(file.unwrap().data);
-            }
-        }
-    }
-
     fn is_on_walrus(&self, content: &str) -> bool {
-        self.on_walrus.iter().any(|it| memchr::memmem::find(it, content.as_bytes()).is_some())
+        self.walrus.contains(content.as_bytes())
     }
 }
 
