@@ -2,7 +2,10 @@
 
 use serde_json::json;
 use tonic::Code;
-use wcdn_dev::standin::{chain::Prices, full_node::FullNodeFaults};
+use wcdn_dev::standin::{
+    chain::{FIRST_EPOCH, Prices},
+    full_node::FullNodeFaults,
+};
 use wcdn_tests::Fleet;
 
 /// Durations in seconds.
@@ -95,4 +98,15 @@ impl Conditions {
             });
         }
     }
+}
+
+/// Returns the time at which the epoch that contains `time` ends.
+pub(super) fn epoch_end(time: u64) -> u64 {
+    (time / EPOCH + 1) * EPOCH
+}
+
+/// Prints an event of the history that a failed test shows.
+pub(super) fn log(time: u64, event: &str) {
+    let epoch = u64::from(FIRST_EPOCH) + time / EPOCH;
+    println!("epoch {epoch}, day {:2}: {event}", time % EPOCH / DAY);
 }

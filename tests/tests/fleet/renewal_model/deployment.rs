@@ -1,5 +1,5 @@
-//! A control plane process and a Walrus simulator, whose clocks a test moves together. There is no edge, so no cache can
-//! save an expired file. Times are seconds since the start of the simulator's first epoch.
+//! A control plane process and a Walrus simulator, whose clocks a test moves together. By default there is no edge, so no
+//! cache can save an expired file. Times are seconds since the start of the simulator's first epoch.
 
 use std::time::Duration;
 
@@ -7,31 +7,30 @@ use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
 use tokio::time::timeout;
-use wcdn_dev::standin::{Standin, chain::FIRST_EPOCH};
+use wcdn_dev::{
+    Topology, ports,
+    standin::{Standin, chain::FIRST_EPOCH},
+};
 use wcdn_proto::{BlobId, ContentId, Span};
 use wcdn_tests::{
-    Fleet,
-    client::Client,
-    control_plane::{ControlPlaneProcess, Seat, wall_clock},
-    eventually,
-    signal::Signal,
+    backups, client::Client, control_plane::wall_clock, eventually, signal::Signal,
     uploader::Uploader,
 };
 
 use super::conditions::{AMPLE_BALANCE, Conditions, EPOCH};
 
-/// The name of the only site, and of its vault.
-const SITE: &str = "blog";
+/// The name of the first site, and of its vault.
+pub(super) const SITE: &str = "blog";
 pub(super) const SITE_VAULT: &str = "site-blog";
 
 /// Seconds after which the control plane starts another renewal round, and retries an upload that waits for budget.
 const ROUND_INTERVAL: u64 = 601;
 
 pub(super) struct Deployment {
-    /// Declared first, so that it is killed before its data directory is deleted.
-    process: Option<ControlPlaneProcess>,
-    pub(super) fleet: Fleet,
-    pub(super) seat: Seat,
+    /// The process, its disk and the simulator.
+    pub(super) servers: backups::Deployment,
+    /// The address of the S3 API.
+    pub(super) s3_host: String,
     pub(super) api: Uploader,
     pub(super) conditions: Conditions,
     /// The Unix time of time 0.
@@ -55,6 +54,8 @@ pub(super) struct File {
     pub(super) status: String,
     /// The blob or quilt that holds it now.
     pub(super) blob: Option<BlobId>,
+    /// The reason why it is not stored.
+    pub(super) problem: String,
     /// The Unix time at which a postponed upload is retried.
     next_try: Option<u64>,
 }
@@ -76,8 +77,23 @@ impl File {
             name: text("name"),
             status: text("status"),
             blob: content.map(|content| content.blob()),
+            problem: json["problem"].as_str().unwrap_or_default().to_owned(),
             next_try: next_try.map(|at| at.as_second().unsigned_abs()),
         }
+    }
+
+    /// Returns `VAULT/NAME`.
+    pub(super) fn path(&self) -> String {
+        format!("{}/{}", self.vault, self.name)
+    }
+
+    /// Returns the name of the site that it belongs to, if any.
+    pub(super) fn site(&self) -> Option<&str> {
+        self.vault.strip_prefix("site-")
+    }
+
+    pub(super) fn was_stored(&self) -> bool {
+        !self.is_pending() && self.status != "failed"
     }
 
     pub(super) fn is_pending(&self) -> bool {
@@ -87,10 +103,9 @@ impl File {
 
 impl Deployment {
     /// Starts a deployment without a budget. `default_epochs` is the term of the site, and of vaults that set none.
-    pub(super) async fn start(default_epochs: u32) -> Self {
-        let mut fleet = Fleet::with(|topology| {
+    pub(super) async fn start(default_epochs: u32, change: impl FnOnce(&mut Topology)) -> Self {
+        let mut servers = Box::pin(backups::Deployment::create(|topology| {
             topology.regions = 0;
-            topology.control_plane = true;
             topology.epoch_duration = Duration::from_secs(EPOCH);
             let control = &mut topology.control;
             // Each refresh makes several gRPC calls. A shorter interval takes CPU time from the model and from other tests.
@@ -102,25 +117,26 @@ impl Deployment {
             control.storing.quilt_delay = Span::secs(ROUND_INTERVAL / 2);
             control.storing.retry_after = Span::secs(ROUND_INTERVAL);
             control.storing.give_up_after = Span::secs(200 * EPOCH);
-        })
+            // Nothing is backed up until a recovery file exists.
+            control.backup.catalog_interval = Span::secs(60);
+            change(topology);
+        }))
         .await;
-        let mut seat = Seat::take_over(&mut fleet.cluster).await;
         let origin = wall_clock();
-        let simulator = fleet.cluster.standin().unwrap();
+        let simulator = servers.fleet.cluster.standin().unwrap();
         simulator.chain.set_epoch(FIRST_EPOCH, origin * 1_000);
         simulator.change_publisher_faults(|faults| {
             faults.wallet_frost = Some(AMPLE_BALANCE);
             faults.wallet_mist = Some(AMPLE_BALANCE);
         });
-        seat.set_clock(0);
-        let process = Some(seat.start().await);
-        let api =
-            Uploader { client: Client::default(), api: seat.api_url(), key: seat.key.clone() };
+        let s3_host = format!("127.0.0.1:{}", ports::quiet().unwrap());
+        servers.seat.set("WCDN_LISTEN__S3", &s3_host);
+        servers.seat.set_clock(0);
+        servers.start().await;
         Self {
-            process,
-            fleet,
-            seat,
-            api,
+            api: servers.api(),
+            servers,
+            s3_host,
             conditions: Conditions::HEALTHY,
             origin,
             offset: 0,
@@ -131,12 +147,22 @@ impl Deployment {
     }
 
     pub(super) fn simulator(&self) -> &Standin {
-        self.fleet.cluster.standin().unwrap()
+        self.servers.fleet.cluster.standin().unwrap()
     }
 
     /// Returns the time on the control plane's clock, which also advances in real time.
     pub(super) fn now(&self) -> u64 {
         wall_clock() + self.offset - self.origin
+    }
+
+    /// Converts a time to Unix milliseconds.
+    pub(super) fn unix_ms(&self, time: u64) -> u64 {
+        (self.origin + time) * 1_000
+    }
+
+    /// Returns the control plane's Unix time in milliseconds.
+    pub(super) fn now_ms(&self) -> u64 {
+        wcdn_store::now_ms() + self.offset * 1_000
     }
 
     /// Returns the epoch at whose start the simulator drops a file, or `None` if it does not have the file.
@@ -145,26 +171,31 @@ impl Deployment {
     }
 
     pub(super) async fn publisher_stats(&self) -> Value {
-        self.fleet.client.get(&format!("{}/_stats", self.fleet.publisher())).await.json()
+        self.servers
+            .fleet
+            .client
+            .get(&format!("{}/_stats", self.servers.fleet.publisher()))
+            .await
+            .json()
     }
 
     /// Jumps to a later time, which must not be in the first hour of an epoch: the control plane then allows for a late change.
     pub(super) async fn advance(&mut self, time: u64, conditions: Conditions) {
         // While the process is suspended, it cannot see the new time with the old chain, or the reverse.
-        self.process.as_ref().unwrap().suspend().await;
+        self.servers.process().suspend().await;
         // The jump can interrupt a round or its requests. The model skips an idle epoch, so it needs an undisturbed round.
         self.needs_round |= time / EPOCH != self.now() / EPOCH;
         if conditions != self.conditions {
-            conditions.apply(self.conditions, &self.fleet).await;
+            conditions.apply(self.conditions, &self.servers.fleet).await;
             self.conditions = conditions;
             self.needs_round = true;
         }
         let epochs = time / EPOCH;
-        let started_ms = (self.origin + epochs * EPOCH) * 1_000;
+        let started_ms = self.unix_ms(epochs * EPOCH);
         self.simulator().chain.set_epoch(FIRST_EPOCH + epochs as u32, started_ms);
         self.set_clock(time);
         self.jumped_to = time;
-        self.signal(Signal::Continue);
+        self.servers.process().signal(Signal::Continue);
     }
 
     /// Restarts the control plane. If the current round buys something, this interrupts the round.
@@ -172,12 +203,22 @@ impl Deployment {
         self.wait_for_round_or(async |this: &Self| this.paid().await != this.paid_before_round)
             .await;
         self.api.client = Client::default();
-        let process = self.process.take().unwrap();
         match shutdown {
-            Shutdown::Graceful => process.stop().await,
-            Shutdown::Kill => process.kill().await,
+            Shutdown::Graceful => self.servers.stop().await,
+            Shutdown::Kill => self.servers.kill().await,
         }
-        self.process = Some(self.seat.start().await);
+        self.start_process().await;
+    }
+
+    /// Starts the control plane after it has stopped.
+    pub(super) async fn start_process(&mut self) {
+        self.servers.start().await;
+        self.api = self.servers.api();
+        self.needs_round = true;
+    }
+
+    /// Makes the next [`Self::settle`] run a renewal round and close every batch.
+    pub(super) fn mark_changed(&mut self) {
         self.needs_round = true;
     }
 
@@ -204,15 +245,25 @@ impl Deployment {
 
     /// Restarts the control plane with a daily budget in FROST.
     pub(super) async fn set_budget(&mut self, frost: u64) {
-        self.seat.set("WCDN_STORING__MAX_FROST_PER_DAY", &frost.to_string());
+        self.servers.seat.set("WCDN_STORING__MAX_FROST_PER_DAY", &frost.to_string());
         self.restart(Shutdown::Graceful).await;
     }
 
-    /// Sends a JSON request that must succeed.
-    pub(super) async fn post(&mut self, path: &str, body: Value) -> Value {
-        let reply = self.api.ask(Method::POST, path, "application/json", body.to_string()).await;
-        assert!(reply.status.is_success(), "{path}: {reply:?}");
+    /// Sends a request that must succeed, and returns its JSON. `Value::Null` sends no body.
+    pub(super) async fn change(&mut self, method: Method, path: &str, body: Value) -> Value {
         self.needs_round = true;
+        self.call(method, path, body).await
+    }
+
+    pub(super) async fn post(&mut self, path: &str, body: Value) -> Value {
+        self.change(Method::POST, path, body).await
+    }
+
+    /// Like [`Self::change`], for a request that has no effect on renewal.
+    pub(super) async fn call(&self, method: Method, path: &str, body: Value) -> Value {
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        let reply = self.api.ask(method, path, "application/json", body).await;
+        assert!(reply.status.is_success(), "{path}: {reply:?}");
         reply.json()
     }
 
@@ -222,23 +273,25 @@ impl Deployment {
         self.api.upload_to(vault, name, content).await
     }
 
-    pub(super) async fn create_site(&mut self) {
-        self.post("/sites", json!({"name": SITE, "owner": "bob"})).await;
+    pub(super) async fn create_site(&mut self, site: &str) {
+        self.post("/sites", json!({"name": site, "owner": "bob"})).await;
     }
 
-    /// Deploys the site, and makes it live without waiting for Walrus.
-    pub(super) async fn deploy(&mut self, files: &[(&str, Bytes)]) {
+    /// Deploys a site, makes it live without waiting for Walrus, and returns the deploy's ID.
+    pub(super) async fn deploy(&mut self, site: &str, files: &[(&str, Bytes)]) -> String {
         let manifest = Vec::from_iter(files.iter().map(|(path, content)| {
             let digest = blake3::hash(content).to_string();
             json!({"path": path, "digest": digest, "size": content.len()})
         }));
-        let deploy = self.post(&format!("/sites/{SITE}/deploys"), json!({"files": manifest})).await;
+        let deploy = self.post(&format!("/sites/{site}/deploys"), json!({"files": manifest})).await;
         for missing in deploy["missing"].as_array().unwrap() {
             let (_, content) = files.iter().find(|(path, _)| missing["path"] == *path).unwrap();
-            self.upload(SITE_VAULT, missing["uploadName"].as_str().unwrap(), content).await;
+            let name = missing["uploadName"].as_str().unwrap();
+            self.upload(&format!("site-{site}"), name, content).await;
         }
         let id = deploy["id"].as_str().unwrap();
-        self.post(&format!("/sites/{SITE}/deploys/{id}/publish?instant=true"), json!({})).await;
+        self.post(&format!("/sites/{site}/deploys/{id}/publish?instant=true"), json!({})).await;
+        id.to_owned()
     }
 
     /// Checks whether an alert of one of these rules is firing.
@@ -252,7 +305,11 @@ impl Deployment {
         eventually(&condition, async || self.is_firing(rules).await).await;
     }
 
-    async fn list(&self, path: &str) -> Vec<Value> {
+    pub(super) async fn files(&self) -> Vec<File> {
+        self.list("/files").await.iter().map(File::parse).collect()
+    }
+
+    pub(super) async fn list(&self, path: &str) -> Vec<Value> {
         let path = format!("{path}?limit=1000");
         let reply = self.api.ask(Method::GET, &path, "text/plain", "").await;
         let page = reply.json();
@@ -264,13 +321,9 @@ impl Deployment {
         self.publisher_stats().await["paid_frost"].as_u64().unwrap()
     }
 
-    fn signal(&self, signal: Signal) {
-        self.process.as_ref().unwrap().signal(signal);
-    }
-
     fn set_clock(&mut self, time: u64) {
         self.offset = self.origin + time - wall_clock();
-        self.seat.set_clock(i32::try_from(self.offset).unwrap());
+        self.servers.seat.set_clock(i32::try_from(self.offset).unwrap());
     }
 
     async fn wait_for_round(&mut self) {
@@ -285,7 +338,7 @@ impl Deployment {
             let this = &*self;
             let waiting = eventually("a renewal round has finished", async || {
                 let name = "wcdn_storing_renewal_round_timestamp_seconds";
-                this.seat.metric(name, "").await >= since || is_done(this).await
+                this.servers.seat.metric(name, "").await >= since || is_done(this).await
             });
             if timeout(limit, Box::pin(waiting)).await.is_ok() {
                 return;
@@ -305,7 +358,7 @@ impl Deployment {
                     expected = faults.wallet_frost.unwrap() + faults.wallet_mist.unwrap();
                 });
             }
-            self.seat.metric("wcdn_wallet_balance", "").await == expected as f64
+            self.servers.seat.metric("wcdn_wallet_balance", "").await == expected as f64
         })
         .await;
     }
@@ -314,7 +367,7 @@ impl Deployment {
     async fn wait_for_uploads(&self) -> Vec<File> {
         let files = parking_lot::Mutex::new(Vec::new());
         eventually("every upload is stored or postponed", async || {
-            let listed = Vec::from_iter(self.list("/files").await.iter().map(File::parse));
+            let listed = self.files().await;
             let now = self.origin + self.now();
             let is_settled = |file: &File| !file.is_pending() || file.next_try > Some(now);
             let are_settled = listed.iter().all(is_settled);

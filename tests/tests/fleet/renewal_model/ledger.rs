@@ -6,7 +6,8 @@ use wcdn_proto::BlobId;
 
 use super::{
     deployment::{Deployment, File},
-    scenario::{BUDGET, LIMITED, OWNER_BUDGET, SCRATCH},
+    scenario::{BUDGET, OWNER_BUDGET},
+    vaults::{LIMITED, SCRATCH},
 };
 
 /// Totals since the start. Amounts are in FROST.
@@ -70,9 +71,17 @@ impl Ledger {
 impl Spending {
     /// Asserts that the day kept to both budgets. Only a purchase reveals a new price, so the deployment's budget may be
     /// exceeded by the rise from `known_percent`, the price of the previous purchase.
-    pub(super) fn assert_within_budgets(self, price_percent: u64, known_percent: u64) {
-        let limit = BUDGET * price_percent.max(known_percent) / known_percent;
+    ///
+    /// A recovery loses the day's spending records, so each of the day's `databases` has whole budgets.
+    pub(super) fn assert_within_budgets(
+        self,
+        price_percent: u64,
+        known_percent: u64,
+        databases: u64,
+    ) {
+        let limit = databases * BUDGET * price_percent.max(known_percent) / known_percent;
         assert!(self.total <= limit, "the deployment may spend {limit}: {self:?}");
-        assert!(self.owner <= OWNER_BUDGET, "the owner may spend {OWNER_BUDGET}: {self:?}");
+        let limit = databases * OWNER_BUDGET;
+        assert!(self.owner <= limit, "the owner may spend {limit}: {self:?}");
     }
 }

@@ -6,7 +6,7 @@ use wcdn_tests::{bytes, eventually};
 
 use super::{
     conditions::{ChainOutage, Conditions, DAY, EPOCH, HOUR, PurchaseOutage},
-    deployment::{Deployment, File, SITE_VAULT, Shutdown},
+    deployment::{Deployment, File, SITE, SITE_VAULT, Shutdown},
 };
 
 /// The first files expire at the start of [`END`].
@@ -23,7 +23,7 @@ fn at(epoch: u32, day: u64) -> u64 {
 
 /// Starts a deployment with `count` stored files in the renewing vault "photos".
 async fn with_photos(count: u64) -> Deployment {
-    let mut deployment = Box::pin(Deployment::start(TERM)).await;
+    let mut deployment = Box::pin(Deployment::start(TERM, |_| {})).await;
     deployment.post("/vaults", json!({"name": "photos", "renew": true})).await;
     for number in 1..=count {
         deployment.upload("photos", &format!("{number}.png"), &bytes(number, 200)).await;
@@ -71,8 +71,8 @@ async fn an_estimated_epoch_renews_files_but_marks_none_as_expired() {
 #[tokio::test]
 async fn a_live_site_is_renewed_first_under_a_tight_budget() {
     let mut deployment = Box::pin(with_photos(8)).await;
-    deployment.create_site().await;
-    deployment.deploy(&[("index.html", bytes(9, 200))]).await;
+    deployment.create_site(SITE).await;
+    deployment.deploy(SITE, &[("index.html", bytes(9, 200))]).await;
     deployment.settle().await;
     deployment.set_budget(BUDGET).await;
     deployment.settle().await;
@@ -91,7 +91,7 @@ async fn nothing_is_downloaded_once_the_budget_is_spent() {
 
     let mut downloads = Vec::new();
     for file in settle_at(&mut deployment, at(END - 1, 0), Conditions::HEALTHY).await {
-        let count = deployment.fleet.fetches(&file.blob.unwrap()).await;
+        let count = deployment.servers.fleet.fetches(&file.blob.unwrap()).await;
         downloads.push((deployment.end_epoch(&file).unwrap(), count));
     }
     downloads.sort_unstable();
@@ -107,10 +107,10 @@ async fn nothing_is_downloaded_while_the_wallet_is_known_to_be_empty() {
 
     let files = settle_at(&mut deployment, at(END - 1, 0), empty).await;
     eventually("the renewal is reported as failing", async || {
-        deployment.seat.metric("wcdn_storing_renewals_failing", "").await == 1.0
+        deployment.servers.seat.metric("wcdn_storing_renewals_failing", "").await == 1.0
     })
     .await;
-    assert_eq!(deployment.fleet.fetches(&files[0].blob.unwrap()).await, 0);
+    assert_eq!(deployment.servers.fleet.fetches(&files[0].blob.unwrap()).await, 0);
 
     let files = settle_at(&mut deployment, at(END - 1, 1), Conditions::HEALTHY).await;
     assert_eq!(deployment.end_epoch(&files[0]), Some(END - 1 + TERM));
@@ -123,12 +123,12 @@ async fn an_urgent_renewal_goes_before_a_new_upload() {
     deployment.settle().await;
 
     // The renewal cannot download its blob, so the upload finds the whole budget unspent.
-    deployment.fleet.fault_all(json!({"status": 500})).await;
+    deployment.servers.fleet.fault_all(json!({"status": 500})).await;
     settle_at(&mut deployment, at(END - 1, 5), Conditions::HEALTHY).await;
     let upload = deployment.upload("photos", "new.png", &bytes(9, 200)).await;
     deployment.api.is_told(&upload, "reserved for renewals").await;
 
-    deployment.fleet.fault_all(json!({})).await;
+    deployment.servers.fleet.fault_all(json!({})).await;
     let files = deployment.settle().await;
     assert_eq!(deployment.end_epoch(named(&files, "1.png")), Some(END - 1 + TERM));
     assert!(named(&files, "new.png").is_pending(), "{files:?}");

@@ -1,5 +1,8 @@
 //! The events of five years, generated from a seed. Times are seconds since the start.
 
+#[path = "scenario/mixed.rs"]
+mod mixed;
+
 use std::ops::{Range, RangeInclusive};
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
@@ -7,50 +10,17 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use super::{
     conditions::{ChainOutage, Conditions, DAY, EPOCH, PurchaseOutage},
     deployment::Shutdown,
+    vaults::{VAULTS, Vault},
 };
 
 const DURATION: u64 = 5 * 365 * DAY;
 
 /// The term of the site, and the daily budget in FROST, which pays for two blobs with that term.
-pub(super) const DEFAULT_EPOCHS: u32 = 26;
+const DEFAULT_EPOCHS: u32 = 26;
 pub(super) const BUDGET: u64 = 6_100_000;
 
-/// The daily budget of the owner of [`LIMITED`], which pays for one of its blobs.
+/// The daily budget of the owner of the vault `scans`, which pays for one of its blobs.
 pub(super) const OWNER_BUDGET: u64 = 3_500_000;
-
-/// A vault, and the number of files that it starts with.
-#[derive(Debug)]
-pub(super) struct Vault {
-    pub(super) name: &'static str,
-    pub(super) owner: &'static str,
-    pub(super) epochs: u32,
-    pub(super) renews: bool,
-    pub(super) batches: bool,
-    pub(super) first_files: usize,
-}
-
-/// The first files of these two vaults expire together, and need five weeks of their budgets.
-const PHOTOS: Vault = Vault {
-    name: "photos",
-    owner: "bob",
-    epochs: 26,
-    renews: true,
-    batches: false,
-    first_files: 36,
-};
-pub(super) const LIMITED: Vault = Vault { name: "scans", owner: "ann", first_files: 16, ..PHOTOS };
-
-/// The only vault that does not renew.
-pub(super) const SCRATCH: Vault =
-    Vault { name: "scratch", epochs: 3, renews: false, first_files: 2, ..PHOTOS };
-
-pub(super) const VAULTS: [Vault; 5] = [
-    PHOTOS,
-    LIMITED,
-    SCRATCH,
-    Vault { name: "logs", owner: "cy", epochs: 6, first_files: 2, ..PHOTOS },
-    Vault { name: "archive", owner: "cy", epochs: 39, batches: true, first_files: 8, ..PHOTOS },
-];
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Action {
@@ -61,8 +31,49 @@ pub(super) enum Action {
     /// The number selects one of the files that exist at that time.
     Overwrite(usize),
     Delete(usize),
-    Deploy,
+    /// The number selects one of the sites.
+    Deploy(usize),
+    /// Deletes a deploy that is not live.
+    DeleteDeploy(usize),
+    /// Creates a site, sets its password, and deploys it.
+    CreateProtectedSite,
+    /// Sets a password for the first site.
+    ProtectSite,
+    MakePrivate(&'static str),
+    /// Keeps the spool full of uploads that wait for budget, until `FreeSpool` deletes them.
+    FillSpool,
+    FreeSpool,
     Restart(Shutdown),
+    /// Loses the control plane's disk, and the snapshots of this epoch and of `lost_epochs` earlier ones.
+    Recover {
+        lost_epochs: u64,
+    },
+}
+
+impl Action {
+    pub(super) fn kind(self) -> &'static str {
+        match self {
+            Self::Upload { .. } => "upload",
+            Self::Overwrite(_) => "overwrite",
+            Self::Delete(_) => "delete",
+            Self::Deploy(_) => "deploy",
+            Self::DeleteDeploy(_) => "delete a deploy",
+            Self::CreateProtectedSite => "create a protected site",
+            Self::ProtectSite => "protect a site",
+            Self::MakePrivate(_) => "make a vault private",
+            Self::FillSpool => "fill the spool",
+            Self::FreeSpool => "free the spool",
+            Self::Restart(_) => "restart",
+            Self::Recover { .. } => "recover",
+        }
+    }
+
+    pub(super) fn needs_spool(self) -> bool {
+        matches!(
+            self,
+            Self::Upload { .. } | Self::Overwrite(_) | Self::Deploy(_) | Self::CreateProtectedSite
+        )
+    }
 }
 
 #[derive(Debug)]
@@ -71,6 +82,13 @@ pub(super) struct Scenario {
     /// The time at which the run ends.
     pub(super) duration: u64,
     pub(super) may_lose_files: bool,
+    /// Whether the deployment has an edge, backups and a small spool.
+    pub(super) is_mixed: bool,
+    pub(super) vaults: &'static [Vault],
+    /// The term of sites.
+    pub(super) default_epochs: u32,
+    /// The time after which some step must have no warning.
+    pub(super) quiet_after: u64,
     /// Sorted by time.
     actions: Vec<(u64, Action)>,
     chain_outages: Vec<(Range<u64>, ChainOutage)>,
@@ -189,6 +207,10 @@ impl Scenario {
             seed,
             duration: DURATION,
             may_lose_files: false,
+            is_mixed: false,
+            vaults: &VAULTS,
+            default_epochs: DEFAULT_EPOCHS,
+            quiet_after: 365 * DAY,
             actions,
             chain_outages,
             purchase_outages: purchase_outages(random),
@@ -209,7 +231,7 @@ fn user_actions(random: &mut StdRng) -> Vec<(u64, Action)> {
         actions.push(Action::Overwrite(random.random_range(0..10_000)));
         actions.push(Action::Delete(random.random_range(0..10_000)));
         actions.push(Action::Delete(random.random_range(0..10_000)));
-        actions.push(Action::Deploy);
+        actions.push(Action::Deploy(0));
     }
     actions.into_iter().map(|action| (random.random_range(0..DURATION), action)).collect()
 }
