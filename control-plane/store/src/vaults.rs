@@ -8,10 +8,8 @@ pub mod model;
 mod owner_budget;
 pub mod replica;
 mod reserved;
-mod settings;
+pub(crate) mod settings;
 mod size_limit;
-
-use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, FromRow, Row as _, any::AnyRow};
@@ -75,10 +73,6 @@ pub struct VaultQuery {
 pub(crate) const AND_HOSTS_NO_SITE: &str =
     " AND NOT EXISTS (SELECT 1 FROM sites s WHERE s.vault = v.id)";
 
-/// The columns of the vault `v` that hold its settings.
-pub(crate) static SETTINGS_COLUMNS: LazyLock<String> =
-    LazyLock::new(|| VaultSettings::column_list("v"));
-
 struct Row {
     id: String,
     name: String,
@@ -126,7 +120,7 @@ fn select_where(connection: &AnyConnection, condition: &'static str) -> Statemen
         connection,
         "SELECT v.id, v.name, v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, ",
     );
-    select.push(&SETTINGS_COLUMNS).push(" FROM vaults v WHERE ").push(condition);
+    select.push(&settings::SETTINGS_COLUMNS).push(" FROM vaults v WHERE ").push(condition);
     select
 }
 

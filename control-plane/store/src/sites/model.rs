@@ -2,6 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::SiteProtection;
 
+use super::settings::SiteSettings;
 use crate::{
     files::{
         FileRefused,
@@ -45,6 +46,17 @@ pub struct Site {
     pub password_hash: String,
     /// Whether only the host names of single deploys require the password.
     pub previews_only: bool,
+}
+
+impl Site {
+    pub(super) fn settings(&self) -> SiteSettings {
+        SiteSettings {
+            primary_domain: self.primary_domain.clone(),
+            force_https: self.force_https,
+            password_hash: self.password_hash.clone(),
+            previews_only: self.previews_only,
+        }
+    }
 }
 
 /// A validated update of a site. `None` keeps a setting.

@@ -21,8 +21,8 @@ use crate::{
     settings::Settings as _,
     tenants::restriction::{decode_restriction, restriction_of_vault},
     vaults::{
-        SETTINGS_COLUMNS,
         model::{VaultAccessPolicy, VaultId, VaultSettings},
+        settings::SETTINGS_COLUMNS,
     },
 };
 

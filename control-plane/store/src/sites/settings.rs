@@ -2,7 +2,6 @@
 
 use std::sync::LazyLock;
 
-use super::model::Site;
 use crate::{
     StoreError, Tx,
     db::statement::Statement,
@@ -18,7 +17,7 @@ use crate::{
 /// The columns of the site `s` that hold its settings.
 pub(super) static COLUMNS: LazyLock<String> = LazyLock::new(|| SiteSettings::column_list("s"));
 
-/// The settings of a [`Site`], which describes them.
+/// The settings of a `Site`, which describes them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SiteSettings {
     pub(super) primary_domain: String,
@@ -38,17 +37,6 @@ impl Settings for SiteSettings {
             setting("password_hash", "password", Text(password_hash), Writer, &[Catalog, Edges]),
             setting("previews_only", "protection", Flag(previews_only), Writer, &[Catalog, Edges]),
         ]
-    }
-}
-
-impl Site {
-    pub(super) fn settings(&self) -> SiteSettings {
-        SiteSettings {
-            primary_domain: self.primary_domain.clone(),
-            force_https: self.force_https,
-            password_hash: self.password_hash.clone(),
-            previews_only: self.previews_only,
-        }
     }
 }
 

@@ -3,6 +3,8 @@
 //! Each function here lists all settings without `..`, so the compiler points at every place that a new one needs. `CONTRIBUTING.md` lists
 //! the other files.
 
+use std::sync::LazyLock;
+
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::pb::{
     admin::v1::{self as admin, VaultAccess},
@@ -21,6 +23,10 @@ use crate::{
     },
     validate::InvalidField,
 };
+
+/// The columns of the vault `v` that hold its settings.
+pub(crate) static SETTINGS_COLUMNS: LazyLock<String> =
+    LazyLock::new(|| VaultSettings::column_list("v"));
 
 /// Settings that a caller with write access to the vault can change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
