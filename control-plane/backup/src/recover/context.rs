@@ -31,6 +31,8 @@ pub(super) struct Recovery<'a> {
     pub(super) listing: Listing,
     /// The segments of the lineage, including those after the requested time.
     pub(super) all_segments: Vec<SegmentId>,
+    /// The segments whose changes the recovered database discards, so that their version numbers must be reserved.
+    pub(super) undone_segments: Vec<SegmentId>,
     /// A log epoch above all that the backups have. Edges ignore a log whose epoch is lower than one that they have seen.
     pub(super) least_epoch: u64,
     pub(super) report: Report,
@@ -69,6 +71,9 @@ impl<'a> Recovery<'a> {
         let least_epoch = epochs.max().unwrap_or(0).saturating_add(1);
         let all_segments = listing.segments.clone();
         let listing = select::until(listing, request.until_ms.unwrap_or(u64::MAX))?;
+        let mut undone_segments = all_segments.clone();
+        let kept = listing.segments.iter().map(|id| id.number).max();
+        undone_segments.retain(|id| Some(id.number) > kept);
         let report = Report {
             is_dry_run: request.is_dry_run,
             lineage: repository.lineage.clone(),
@@ -81,6 +86,7 @@ impl<'a> Recovery<'a> {
             repository,
             listing,
             all_segments,
+            undone_segments,
             least_epoch,
             report,
             lost_keys,

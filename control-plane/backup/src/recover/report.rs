@@ -99,7 +99,13 @@ impl Report {
                  Check its live deploy before you remove it."
             )
         });
-        vaults.chain(sites).collect()
+        let offline = self.catalog.offline_sites.iter().map(|name| {
+            format!(
+                "Site {name:?} serves nothing, because its live deploy was deleted later. \
+                 Deploy it again."
+            )
+        });
+        vaults.chain(sites).chain(offline).collect()
     }
 }
 
@@ -129,10 +135,8 @@ impl fmt::Display for Report {
                     dropped.push(format!("Purge hook {name:?} was deleted, and may work again."))
                 }
                 NoticeKind::Suspended => dropped.push(format!("The suspension of {name:?}.")),
-                NoticeKind::DeployDeleted => dropped.push(format!(
-                    "Site {name:?} serves a deploy that was deleted later. \
-                     Deploy the site again, and then delete that deploy."
-                )),
+                // The recovery repeats these deletions.
+                NoticeKind::DeployDeleted => {}
                 NoticeKind::HookChanged => dropped
                     .push(format!("Purge hook {name:?} has its earlier owner and permissions.")),
                 NoticeKind::LimitsChanged => dropped.push(format!(

@@ -29,9 +29,40 @@ impl Recovery<'_> {
     ) -> Result<CatalogApplier> {
         let mut applier = store.apply_catalog().await?;
         self.read_chain(chain, SegmentUse::Apply(&mut applier)).await?;
+        self.reserve_undone_versions(&mut applier).await?;
         self.report.other_history_ms = chain.other_history_ms;
         self.report.catalog = applier.finish().await?;
         Ok(applier)
+    }
+
+    /// Reads the segments after `--at`, so that the numbers of their versions are not used again.
+    async fn reserve_undone_versions(&mut self, applier: &mut CatalogApplier) -> Result<()> {
+        let Self { config, request, repository, report, undone_segments, .. } = self;
+        if undone_segments.is_empty() {
+            return Ok(());
+        }
+        eprintln!("Reading version numbers from later catalog segments...");
+        applier.undo_later_records().await?;
+        let load = async |id| {
+            (id, catalog::load(config, id, repository, &request.recovery_file.identity).await)
+        };
+        let mut segments = stream::iter(undone_segments.clone())
+            .map(|id| Box::pin(load(id)))
+            .buffered(CONCURRENT_DOWNLOADS);
+        let mut unread = 0_usize;
+        while let Some((_, loaded)) = segments.next().await {
+            match loaded? {
+                Ok(segment) => SegmentUse::Apply(&mut *applier).process(segment).await?,
+                Err(_) => unread += 1,
+            }
+        }
+        if unread > 0 {
+            report.advice.push(format!(
+                "Later catalog segments that cannot be read: {unread}. \
+                 The numbers of their file versions may be used again."
+            ));
+        }
+        Ok(())
     }
 
     /// Downloads the segments in order, and reports those that are missing or damaged.

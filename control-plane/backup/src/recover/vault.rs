@@ -58,6 +58,8 @@ pub async fn restore(
         CatalogOutput::create(config, target.output.as_deref(), &recipients(request, target)?)?;
     let dump = Box::pin(rebuild::open_dump(config, target.dump_url.as_ref(), at_ms)).await?;
     let mut recovery = Box::pin(Recovery::begin(config, request, dump.as_ref())).await?;
+    // The live database keeps its later changes.
+    recovery.undone_segments.clear();
     let scratch = Box::pin(recovery.rebuild(dump)).await?;
     let store = &scratch.store;
     let backup_at_ms = recovery.report.complete_until_ms;

@@ -52,7 +52,7 @@ fn cli(deployment: &Deployment) -> User {
 }
 
 /// Returns a value for `--at` that includes every change so far, and none that follows.
-async fn mark_time(deployment: &Deployment) -> String {
+pub(super) async fn mark_time(deployment: &Deployment) -> String {
     deployment.wait_until_backed_up().await;
     let second = now_ms() / 1_000;
     deployment.wait_for("that second is backed up", |it| it.catalog_at_ms / 1_000 > second).await;

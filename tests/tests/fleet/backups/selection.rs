@@ -3,6 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use bytes::Bytes;
 use http::Method;
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -12,7 +13,9 @@ use wcdn_tests::{
     sites::{self, Deployer},
 };
 
-use super::{assert_mentions, file_names, objects, read_keys, snapshots, start};
+use super::{
+    assert_mentions, file_names, objects, one_vault::mark_time, read_keys, snapshots, start,
+};
 
 fn lineages(deployment: &Deployment) -> Vec<String> {
     let folders = fs::read_dir(deployment.path("backups")).unwrap();
@@ -94,6 +97,26 @@ async fn recovery_at_an_earlier_time_undoes_a_deletion() {
     deployment.start().await;
     assert_eq!(file_names(&deployment).await, ["secret/precious.txt"]);
     deployment.assert_served(&["secret/precious.txt"]).await;
+}
+
+#[tokio::test]
+async fn the_number_of_an_undone_version_is_not_used_again_on_a_new_server() {
+    let mut deployment = start(|topology| topology.regions = 0).await;
+    deployment.enable_backups().await;
+    let id = deployment.store("photos/a.txt").await;
+    let at = mark_time(&deployment).await;
+    deployment.api().upload_to("photos", "a.txt", &Bytes::from("undone")).await;
+    deployment.wait_until_backed_up().await;
+    deployment.destroy().await;
+
+    deployment.run(&format!("{RECOVER} --at {at}"), 0).await;
+    deployment.start().await;
+    deployment.api().upload_to("photos", "a.txt", &Bytes::from("new")).await;
+    let listed = deployment.call(Method::GET, &format!("/files/{id}/versions"), Value::Null).await;
+    let versions = listed["items"].as_array().unwrap_or_else(|| panic!("{listed}"));
+    let mut numbers = Vec::from_iter(versions.iter().map(|it| it["version"].as_u64()));
+    numbers.sort_unstable();
+    assert_eq!(numbers, [Some(1), Some(3)], "{listed}");
 }
 
 #[tokio::test]
