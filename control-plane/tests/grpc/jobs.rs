@@ -3,7 +3,11 @@
 use std::time::Duration;
 
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
-use tokio::time::{interval, timeout};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::{interval, timeout},
+};
 use wcdn_proto::pb::admin::v1::{
     AlertRule, CheckStatus, DiagnoseRequest, GetStatusRequest, JobStatus, ListAlertsRequest,
     RuleKind, SetRuleRequest, alert_service_client::AlertServiceClient,
@@ -21,6 +25,29 @@ const JOBS: [(&str, &str); 7] = [
     ("run-bulk-operations", "bulk_jobs"),
     ("run-imports", "imports"),
     ("sweep-uploads", "upload_urls"),
+];
+
+/// Jobs that do not use the database in a deployment without edges, origins or uploads.
+const WITHOUT_DATABASE: &[&str] = &[
+    // These have finished, or use only the table of leases.
+    "disable-backups",
+    "hold-leases",
+    "remove-walrus-sites",
+    "take-over-publishing",
+    // These have no work.
+    "check-corruption-reports",
+    "cordon-edges",
+    "free-spool",
+    "match-blocks",
+    "preload-uploads",
+    "probe-origins",
+    "recommend-scaling",
+    "save-custom-events",
+    "save-receipts",
+    "save-traffic",
+    "sweep-edges",
+    "warm-new-edges",
+    "warn-of-expiry",
 ];
 
 const REFERENCE: &str = include_str!("../../../docs/reference/jobs.md");
@@ -72,6 +99,52 @@ async fn each_failing_job_is_named_until_it_recovers() {
     for job in list(&stage).await {
         assert!(REFERENCE.contains(&format!("`{}`", job.name)), "{} is not documented", job.name);
     }
+}
+
+#[tokio::test]
+async fn no_job_hides_that_it_cannot_use_the_database() {
+    let stage = Stage::begin().await;
+    // This is among the last jobs to start, after its prerequisite.
+    let has_started = async || !find(&stage, "renew-files").await.name.is_empty();
+    skip_time_until(&stage, "renew-files", has_started).await;
+    let unaware = async || {
+        let mut names = jobs_without_failures(&stage).await;
+        names.retain(|name| !WITHOUT_DATABASE.contains(&name.as_str()));
+        names
+    };
+    assert!(unaware().await.len() > 30);
+    let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
+    let mut database =
+        SqliteConnection::connect_with(&options.busy_timeout(PATIENCE)).await.unwrap();
+    // Without the table of leases, most jobs would stop instead.
+    let tables = "SELECT name FROM sqlite_master WHERE type = 'table' \
+                  AND name <> 'jobs' AND name NOT LIKE 'sqlite_%'";
+    let tables: Vec<String> = sqlx::query_scalar(tables).fetch_all(&mut database).await.unwrap();
+    let drops = String::from_iter(tables.iter().map(|table| format!("DROP TABLE {table};")));
+    let script = format!("PRAGMA foreign_keys = OFF; BEGIN IMMEDIATE; {drops} COMMIT");
+    sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut database).await.unwrap();
+
+    let mut pace = interval(Duration::from_millis(50));
+    let skip = async {
+        while !unaware().await.is_empty() {
+            stage.plane.advance_job_clock(Duration::from_secs(600));
+            pace.tick().await;
+        }
+    };
+    assert!(timeout(PATIENCE, skip).await.is_ok(), "these look healthy: {:?}", unaware().await);
+}
+
+/// Reads the metrics, which need no database.
+async fn jobs_without_failures(stage: &Stage) -> Vec<String> {
+    let mut admin = TcpStream::connect(stage.plane.admin_addr()).await.unwrap();
+    admin.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").await.unwrap();
+    let mut metrics = String::new();
+    admin.read_to_string(&mut metrics).await.unwrap();
+    assert!(metrics.contains("wcdn_control_job_failures_total"), "{metrics}");
+    let series = metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("wcdn_control_job_failures_total{name=\""));
+    series.filter_map(|rest| rest.strip_suffix("\"} 0")).map(str::to_owned).collect()
 }
 
 async fn rename(database: &mut SqliteConnection, from: &str, to: &str) {
