@@ -264,7 +264,7 @@ pub struct ChangedVault {
     /// The notification sent to the edges about the vault update. Null if the update does not affect edges, or if the
     /// edges could not be notified yet (WCDN retries automatically).
     change: Option<Change>,
-    /// Present if the request restricts access to a site's vault, because the site stays public.
+    /// Present if the update has an effect that is easy to miss: for example, a site stays public, or files will expire.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     warning: Option<String>,

@@ -181,7 +181,7 @@ handlers! {
     CreateVault             => vaults::ops::create_with_defaults(records, tusky, storing, committees).await;
     GetVault                => vaults::ops::get(records).await;
     ListVaults              => vaults::ops::list(records).await;
-    UpdateVault             => vaults::ops::update_with_backend(records, tusky).await;
+    UpdateVault             => vaults::ops::update_with_backend(records, tusky, storing, committees).await;
     EmptyVault              => vaults::ops::empty_vault_contents(records).await;
     DeleteVault             => vaults::ops::delete(records).await;
     ExportCatalog           => vaults::ops::export::catalog(records, importer).await;

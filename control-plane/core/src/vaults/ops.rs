@@ -175,15 +175,27 @@ pub async fn list(
     Ok(admin::ListVaultsResponse { vaults, next_page_token })
 }
 
-/// Updates a vault after checking that any new backend is configured.
+/// Updates a vault after checking that any new backend is configured, and warns if the request turns renewal off.
 pub async fn update_with_backend(
     records: &Records,
     tusky: &TuskyEndpoints,
+    storing: &Storing,
+    committees: &CommitteeTracker,
     caller: &Caller,
     request: admin::UpdateVaultRequest,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     check_backend(tusky, request.backend.as_deref().unwrap_or_default())?;
-    update(records, caller, request).await
+    let disables_renewal = request.renew == Some(false);
+    let mut response = update(records, caller, request).await?;
+    // Tusky decides retention itself.
+    let vault = response.vault.as_ref().filter(|it| disables_renewal && it.backend.is_empty());
+    if let Some(vault) = vault {
+        if !response.warning.is_empty() {
+            response.warning.push_str("; ");
+        }
+        response.warning.push_str(&lifetime::expiry_warning(vault, storing, committees));
+    }
+    Ok(response)
 }
 
 pub async fn update(

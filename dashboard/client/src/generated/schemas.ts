@@ -342,7 +342,7 @@ export type ChangedSite = Site & {
 /** An updated vault. */
 export type ChangedVault = Vault & {
   change?: Change | null;
-  /** Present if the request restricts access to a site's vault, because the site stays public. */
+  /** Present if the update has an effect that is easy to miss: for example, a site stays public, or files will expire. */
   warning?: string;
 };
 

@@ -30,6 +30,22 @@ async fn an_explicit_false_overrides_the_deployments_defaults() {
 }
 
 #[tokio::test]
+async fn turning_off_a_sites_renewal_is_reported() {
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
+    let user = User::of(&fleet);
+    user.succeed("sites create shop").await;
+    for (renew, is_reported) in [("--renew=false", true), ("--renew", false)] {
+        let (_, stderr) = user.succeed(&format!("vaults update site-shop {renew}")).await;
+        for warning in ["each file disappears within", "site \"shop\" goes offline"] {
+            assert_eq!(stderr.contains(warning), is_reported, "{stderr}");
+        }
+        let report = user.run("doctor --json").await.stdout;
+        let report = String::from_utf8_lossy(&report);
+        assert_eq!(report.contains("vaults update site-shop --renew"), is_reported, "{report}");
+    }
+}
+
+#[tokio::test]
 async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
     let (fleet, _) = fleet(|it| it.regions = 1).await;
     let user =

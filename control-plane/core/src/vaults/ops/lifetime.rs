@@ -1,4 +1,4 @@
-//! The warning for a new vault that does not renew its storage.
+//! The warning for a vault that does not renew its storage.
 
 use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
@@ -19,9 +19,15 @@ pub(super) fn expiry_warning(
     let epochs = if vault.epochs > 0 { vault.epochs } else { storing.epochs };
     let end_epoch = committees.epoch().map(|current| current.saturating_add(epochs));
     let expires_at_ms = end_epoch.and_then(|epoch| committees.epoch_start_ms(epoch));
+    let mut effect = describe_lifetime(epochs, committees.epoch_seconds(), expires_at_ms);
+    if vault.files > 0 {
+        effect += "; existing files disappear when their current term ends, and expired ones are not recovered";
+    }
+    if !vault.hosted_site.is_empty() {
+        effect += &format!("; site {:?} goes offline when its files expire", vault.hosted_site);
+    }
     format!(
-        "this vault does not renew storage, so {}; to keep its files, run `wcdn vaults update {} --renew`",
-        describe_lifetime(epochs, committees.epoch_seconds(), expires_at_ms),
+        "this vault does not renew storage, so {effect}; to keep its files, run `wcdn vaults update {} --renew`",
         vault.id
     )
 }

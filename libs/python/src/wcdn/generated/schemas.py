@@ -654,7 +654,7 @@ class ChangedVault(Vault):
 
     change: NotRequired[Change | None]
     warning: NotRequired[str]
-    """Present if the request restricts access to a site's vault, because the site stays public."""
+    """Present if the update has an effect that is easy to miss: for example, a site stays public, or files will expire."""
 
 
 class Check(TypedDict):
