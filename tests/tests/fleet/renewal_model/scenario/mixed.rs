@@ -22,7 +22,11 @@ impl Scenario {
     /// Generates 24 weeks with the outages and prices of a sufficient scenario, so no stored file may be lost.
     pub(in crate::renewal_model) fn mixed(seed: u64) -> Self {
         let random = &mut StdRng::seed_from_u64(seed);
-        let scenario = Self::generate(seed, random);
+        let mut scenario = Self::generate(seed, random);
+        // These outages can outlast the run. The last epochs must show that their warning resolves.
+        for (period, _) in &mut scenario.chain_outages {
+            period.end = period.end.min((LAST_EPOCH + 1) * EPOCH);
+        }
         let actions = Vec::from_iter(
             actions_by_epoch(random).into_iter().map(|(epoch, action)| (epoch * EPOCH, action)),
         );
