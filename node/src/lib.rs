@@ -3,6 +3,7 @@
 //! A request goes [`edge`] → [`cache`] → [`origin`] → [`verify`], and back the same way. These are all parts, each of
 //! which uses only those before it:
 //!
+//! - `panic_injection`: panics for tests of work that must survive one
 //! - [`config`]: every key, its default, and what makes sense
 //! - `listeners`: the sockets that a node answers on
 //! - [`access_log`]: a line for each request

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use crate::{
-    StoreError, Tx, base32, db::states::with_states, files::selected::sharing::is_postgres,
+    StoreError, Tx, base32,
+    db::{statement::is_postgres, states::with_states},
 };
 
 /// One trigger.

@@ -35,6 +35,10 @@ pub(crate) struct Row<'a> {
     is_first: bool,
 }
 
+pub(crate) fn is_postgres(connection: &AnyConnection) -> bool {
+    connection.backend_name() != "SQLite"
+}
+
 impl Statement {
     /// One that is to run on this connection.
     pub(crate) fn new(connection: &AnyConnection, text: &'static str) -> Self {

@@ -13,7 +13,10 @@ use super::{
 };
 use crate::{
     ROWS, Store, StoreError, Tx,
-    db::{statement::Statement, transaction::lock_vaults_of_files},
+    db::{
+        statement::{Statement, is_postgres},
+        transaction::lock_vaults_of_files,
+    },
     keys,
     publishing::former_patches,
     purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
@@ -275,7 +278,7 @@ pub(crate) async fn delete_unreferenced_blob_rows(
         let keys = || keys.iter().map(|key| (*key).clone());
         // A concurrent upload of the same bytes waits for this lock, or, if it came first, is visible to the next
         // statement.
-        if sharing::is_postgres(tx) {
+        if is_postgres(tx) {
             let mut lock = Statement::new(tx, "SELECT 1 FROM blobs WHERE id IN ");
             lock.list(keys()).push(" ORDER BY id FOR UPDATE");
             lock.build().execute(&mut **tx).await?;

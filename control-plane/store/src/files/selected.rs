@@ -1,5 +1,6 @@
 //! The content of the files that a selector matches, read page by page on a reader.
 
+pub(crate) mod blob_rows;
 mod by_name;
 pub(crate) mod sharing;
 #[cfg(test)]

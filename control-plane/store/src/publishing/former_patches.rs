@@ -9,7 +9,7 @@ use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    files::selected::sharing::disable_jit,
+    files::selected::blob_rows::disable_jit,
 };
 
 /// Follows repacks within one transaction. Until the first repack, it costs one query for all of its changes.

@@ -13,7 +13,7 @@ use wcdn_proto::BlobId;
 use crate::{
     StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    files::selected::sharing::{
+    files::selected::blob_rows::{
         BLOB_ROWS_CLOSE_SQL, BLOB_ROWS_OPEN_SQL, BLOBS_PER_STATEMENT, HAS_FILE_CLOSE_SQL,
         HAS_FILE_OPEN_SQL, disable_jit,
     },

@@ -10,17 +10,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{exclude_linked_content, push_file_conditions};
+use super::{
+    blob_rows::{
+        BLOB_ROWS_CLOSE_SQL, BLOB_ROWS_OPEN_SQL, BLOBS_PER_STATEMENT, HAS_FILE_CLOSE_SQL,
+        HAS_FILE_OPEN_SQL, disable_jit,
+    },
+    exclude_linked_content, push_file_conditions,
+};
 use crate::{
     ROWS, Store, StoreError, Tx,
-    db::statement::Statement,
+    db::statement::{Statement, is_postgres},
     files::{log_change::Selector, parse_blob_id},
     publishing::content_id_upper_bound,
     vaults::{model::VaultScope, restrict_to_scope},
 };
-
-/// Number of blobs per statement. Each may be a quilt with hundreds of rows.
-pub(crate) const BLOBS_PER_STATEMENT: usize = 120;
 
 /// The first advisory lock key for deleted content: "cont" in ASCII, in the upper half.
 const FIRST_CONTENT_LOCK_KEY: i64 = 0x636f_6e74_0000_0000;
@@ -41,21 +44,6 @@ pub(crate) struct UnreferencedVaultContent {
     /// `None` if it was imported by ID.
     pub(crate) uploaded_at_ms: Option<i64>,
 }
-
-/// Opens a subquery over the rows `b` of blob `a`: the blob itself, or the patches of a quilt.
-pub(crate) const BLOB_ROWS_OPEN_SQL: &str =
-    " FROM blobs b WHERE b.content >= a.place AND b.content < a.behind";
-
-/// Opens a condition: row `b` has a file `f`, in vault `v`, that satisfies what follows.
-pub(crate) const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r \
-    WHERE r.blob = COALESCE(b.split_of, b.id) AND \
-    (SELECT 1 FROM files f JOIN vaults v ON v.id = f.vault WHERE f.id = r.file";
-
-/// Closes [`HAS_FILE_OPEN_SQL`].
-pub(crate) const HAS_FILE_CLOSE_SQL: &str = ") = 1 LIMIT 1) = 1";
-
-/// Closes [`BLOB_ROWS_OPEN_SQL`]. The order rules out a table scan that hopes for an early match.
-pub(crate) const BLOB_ROWS_CLOSE_SQL: &str = " ORDER BY b.content LIMIT 1)";
 
 /// Selects the blobs `a` that were not pinned before `a.since`, and opens the subquery for rows that protect them.
 const SELECT_UNPROTECTED_BLOBS: &str = ") SELECT a.place FROM a WHERE \
@@ -226,16 +214,4 @@ pub(super) fn unused_blobs_statement(tx: &Tx, candidates: &[((BlobId, &str), i64
         .push(BLOB_ROWS_CLOSE_SQL);
     select.push(" IS NULL");
     select
-}
-
-pub(crate) fn is_postgres(tx: &Tx) -> bool {
-    tx.backend_name() != "SQLite"
-}
-
-/// PostgreSQL overestimates the correlated ranges, and would spend far longer compiling the statement than running it.
-pub(crate) async fn disable_jit(tx: &mut Tx) -> Result<(), StoreError> {
-    if is_postgres(tx) {
-        sqlx::query("SET LOCAL jit = off").execute(&mut **tx).await?;
-    }
-    Ok(())
 }
