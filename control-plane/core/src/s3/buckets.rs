@@ -101,7 +101,7 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     Err(refusal.into())
 }
 
-const RECOVERING_MESSAGE: &str = "the bucket has expired objects that WCDN is trying to store again; \
+const RECOVERING_MESSAGE: &str = "the bucket has expired or lost objects that can still be recovered; \
     `wcdn files list` shows them, and `wcdn files delete` removes them";
 
 /// Deletes a bucket that has no objects, together with its trash and its expired files. Its multipart uploads are removed in the

@@ -12,6 +12,7 @@ use super::model::{Object, ObjectFilter};
 use crate::{
     Store, StoreError,
     db::states::with_states,
+    files::last_copy::is_stored,
     publishing::lost::{has_missing_entry, is_entry_missing},
     sql,
     vaults::model::VaultId,
@@ -89,14 +90,20 @@ pub(super) async fn may_have_absent_objects(
 }
 
 impl Store {
-    /// Checks whether the bucket has an expired object that may still be stored again from an edge's cache.
+    /// Checks whether the bucket has an absent object whose bytes are not gone for good: an expired one that may be stored again
+    /// from an edge's cache, an upload that may still be found on Walrus, or a lost upload that has an earlier stored version.
     pub async fn has_recoverable_objects(&self, vault: &VaultId) -> Result<bool, StoreError> {
-        let select = sqlx::query(with_states!(
-            "SELECT f.id FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = $1 \
-             AND (SELECT v.renews FROM vaults v WHERE v.id = $1) <> 0 \
-             AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
-             AND b.state = {blob.expired} AND b.recoverable = 1 AND b.missing = 0 LIMIT 1"
-        ));
+        let select = sqlx::query(with_states!(concat!(
+            "SELECT f.id FROM files f CROSS JOIN versions r CROSS JOIN blobs c WHERE f.vault = $1 \
+             AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current AND c.id = r.blob \
+             AND ((c.state = {blob.expired} AND c.recoverable = 1 AND c.missing = 0 \
+             AND (SELECT v.renews FROM vaults v WHERE v.id = $1) <> 0) OR ",
+            has_missing_entry!("c"),
+            " OR (c.state = {blob.failed} AND EXISTS (SELECT 1 FROM versions s CROSS JOIN blobs b \
+             WHERE s.file = f.id AND b.id = s.blob AND ",
+            is_stored!(),
+            "))) LIMIT 1"
+        )));
         Ok(select.bind(vault.as_str()).fetch_optional(&self.readers).await?.is_some())
     }
 }

@@ -10,6 +10,7 @@ on_both!(
     listings_omit_expired_objects_and_their_prefixes,
     an_expired_object_is_stored_again,
     a_failed_object_is_absent_once_its_bytes_are_lost,
+    the_stored_version_behind_a_lost_upload_keeps_the_bucket,
     an_object_with_a_missing_spool_entry_is_absent_until_it_is_replaced,
 );
 
@@ -72,11 +73,22 @@ async fn a_failed_object_is_absent_once_its_bytes_are_lost(on: Backend) {
     bucket.store.run("UPDATE blobs SET retained = ''").await;
     assert!(!is_listed().await);
     assert!(bucket.find("a").await.unwrap().is_absent());
+    assert!(!bucket.store.has_recoverable_objects(&bucket.vault).await.unwrap());
 
     let written = bucket.put_if("a", 1, if_none_match("*")).await.unwrap();
     assert!(written.needs_spool);
     assert_eq!(written.object.content.unwrap().version.stored.state, VersionState::Received);
     assert!(is_listed().await);
+}
+
+async fn the_stored_version_behind_a_lost_upload_keeps_the_bucket(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    bucket.put("a", 1).await;
+    bucket.certify().await;
+    bucket.put("a", 2).await;
+    bucket.store.run("UPDATE blobs SET state = 4, spool = '' WHERE state = 1").await;
+    assert!(!bucket.store.has_objects(&bucket.vault).await.unwrap());
+    assert!(bucket.store.has_recoverable_objects(&bucket.vault).await.unwrap());
 }
 
 async fn an_object_with_a_missing_spool_entry_is_absent_until_it_is_replaced(on: Backend) {
@@ -93,6 +105,7 @@ async fn an_object_with_a_missing_spool_entry_is_absent_until_it_is_replaced(on:
 
         assert!(!store.has_objects(&bucket.vault).await.unwrap(), "{setup}");
         assert!(bucket.find("a").await.unwrap().is_absent(), "{setup}");
+        assert!(store.has_recoverable_objects(&bucket.vault).await.unwrap(), "{setup}");
         let refused = bucket.put_if("a", 1, if_match("e1")).await.unwrap_err();
         assert_eq!(refused, ObjectRefused::NoSuchKey);
         bucket.put_if("a", 2, if_none_match("*")).await.unwrap();
