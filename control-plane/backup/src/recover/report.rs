@@ -151,6 +151,13 @@ impl fmt::Display for Report {
                     "Alert channel {name:?} was deleted or changed, \
                      and may receive alerts as before."
                 )),
+                NoticeKind::HttpsForced => dropped
+                    .push(format!("Site {name:?} required HTTPS, and may accept HTTP again.")),
+                NoticeKind::Cordoned => dropped
+                    .push(format!("Edge {name:?} was cordoned, and may receive traffic again.")),
+                NoticeKind::DrainChanged => dropped.push(format!(
+                    "Region {name:?} was drained or resumed; check it with `wcdn regions list`."
+                )),
                 NoticeKind::ImportStopped => {
                     dropped.push(format!("The import from {name:?} was stopped, and may resume."))
                 }

@@ -79,8 +79,9 @@ pub(super) const RULES: &[Rule] = &[
     rule("UPDATE OF password_hash, previews_only, vault ON sites", "vault", "OLD.vault"),
     rule("UPDATE OF password_hash, previews_only, vault ON sites", "snapshot", "''"),
     rule("INSERT ON sites", "snapshot", "''"),
-    rule("UPDATE OF owner, force_https ON sites", "snapshot", "''")
-        .when("NEW.owner <> OLD.owner OR NEW.force_https > OLD.force_https"),
+    rule("UPDATE OF owner ON sites", "snapshot", "''").when("NEW.owner <> OLD.owner"),
+    rule("UPDATE OF force_https ON sites", "https_forced", "NEW.name")
+        .when("NEW.force_https > OLD.force_https"),
     rule("UPDATE OF published_at_ms ON deploys", "snapshot", "''"),
     rule("UPDATE OF remove_at_ms ON deploys", "deploy_deleted", "NEW.id")
         .when("NEW.remove_at_ms = 1 AND OLD.remove_at_ms <> 1"),
@@ -108,7 +109,11 @@ pub(super) const RULES: &[Rule] = &[
     )
     .when("NEW.revoked_at_ms = 0"),
     rule("UPDATE OF revoked_at_ms ON api_keys", "key_revoked", "OLD.name"),
-    rule("UPDATE OF until_ms ON api_key_texts", "snapshot", "''"),
+    rule(
+        "UPDATE OF until_ms ON api_key_texts",
+        "key_changed",
+        "name FROM api_keys WHERE id = NEW.key AND revoked_at_ms = 0",
+    ),
     rule(
         "UPDATE OF created_by, expires_at_ms, everything, networks, per_minute ON hooks",
         "hook_changed",
@@ -149,11 +154,12 @@ pub(super) const RULES: &[Rule] = &[
     rule("UPDATE OF state ON imports", "import_stopped", "NEW.publisher").when(with_states!(
         "NEW.state = {import.stopped} AND OLD.state <> NEW.state AND NEW.is_dry = 0"
     )),
-    rule("INSERT ON cordons", "snapshot", "''").when(with_states!("NEW.cause = {cordon.manual}")),
-    rule("UPDATE OF cause ON cordons", "snapshot", "''")
+    rule("INSERT ON cordons", "cordoned", "NEW.node")
         .when(with_states!("NEW.cause = {cordon.manual}")),
-    rule("INSERT ON region_drains", "snapshot", "''"),
-    rule("UPDATE ON region_drains", "snapshot", "''"),
+    rule("UPDATE OF cause ON cordons", "cordoned", "NEW.node")
+        .when(with_states!("NEW.cause = {cordon.manual}")),
+    rule("INSERT ON region_drains", "drain_changed", "NEW.region"),
+    rule("UPDATE ON region_drains", "drain_changed", "NEW.region"),
 ];
 
 /// Creates the triggers that are missing, and drops those of other versions. Returns whether changes were being captured before.

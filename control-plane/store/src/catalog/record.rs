@@ -90,7 +90,7 @@ pub struct VersionRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub kind: NoticeKind,
-    /// The name of the site, domain, API key, hook, webhook, alert channel, publisher, vault or tenant.
+    /// The name of the site, domain, API key, hook, webhook, alert channel, publisher, vault, tenant, edge or region.
     pub subject: String,
     pub at_ms: u64,
 }
@@ -119,6 +119,11 @@ pub enum NoticeKind {
     /// An alert channel was deleted or edited.
     ChannelChanged,
     ImportStopped,
+    HttpsForced,
+    /// An operator cordoned an edge.
+    Cordoned,
+    /// A region was drained or resumed.
+    DrainChanged,
 }
 
 impl Record {

@@ -296,8 +296,8 @@ async fn a_vault_comes_with_its_files_and_follows_later_changes(on: Backend) {
 
 async fn restrictions_request_a_snapshot_and_are_reported(on: Backend) {
     use NoticeKind::{
-        ChannelChanged, DomainRemoved, HookChanged, ImportStopped, KeyChanged, LimitsChanged,
-        WebhookChanged,
+        ChannelChanged, Cordoned, DomainRemoved, DrainChanged, HookChanged, HttpsForced,
+        ImportStopped, KeyChanged, LimitsChanged, WebhookChanged,
     };
 
     let (_first, source) = on.store().await;
@@ -306,6 +306,9 @@ async fn restrictions_request_a_snapshot_and_are_reported(on: Backend) {
     source.add_key("x", &ApiKey::generate(), scopes, &author("test")).await.unwrap();
     for insert in [
         "INSERT INTO tenant_limits (vault, owner) VALUES ('', 'x')",
+        "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
+         created_at_ms, deployed_at_ms) VALUES ('x', '', '', '', '', '', 0, 1, 0)",
+        "INSERT INTO api_key_texts (hash, key, until_ms) SELECT CAST('' AS BLOB), id, 2 FROM api_keys",
         "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, \
          created_at_ms, created_by) VALUES ('id', 'x', '', '', '', 1, 1, 1, '')",
         "INSERT INTO alert_channels (name, kind, settings, least, enabled, failing_since_ms, \
@@ -335,6 +338,12 @@ async fn restrictions_request_a_snapshot_and_are_reported(on: Backend) {
         ("UPDATE hooks SET used_at_ms = 1", None),
         ("UPDATE hooks SET everything = 0", Some(HookChanged)),
         ("UPDATE api_keys SET expires_at_ms = 1", Some(KeyChanged)),
+        ("UPDATE api_key_texts SET until_ms = 1", Some(KeyChanged)),
+        ("UPDATE sites SET force_https = 1", Some(HttpsForced)),
+        ("UPDATE sites SET force_https = 0", None),
+        ("INSERT INTO cordons VALUES ('x', 2, '', '', 1)", None),
+        ("UPDATE cordons SET cause = 1", Some(Cordoned)),
+        ("INSERT INTO region_drains VALUES ('x', 1, '', '', 1)", Some(DrainChanged)),
         ("UPDATE imports SET state = 2", None),
         ("UPDATE imports SET state = 5", Some(ImportStopped)),
         ("UPDATE verified_hosts SET vault = 'old'", None),

@@ -111,6 +111,16 @@ fn the_catalog_has_exactly_the_settings_that_are_declared_for_it() {
     }
 }
 
+/// PostgreSQL has no snapshots, so a change that only brought one forward would be lost without a word.
+#[test]
+fn every_table_that_brings_a_snapshot_forward_also_writes_to_the_catalog() {
+    let table = |rule: &Rule| rule.event.split_once(" ON ").unwrap().1;
+    let written = BTreeSet::from_iter(RULES.iter().filter(|it| it.kind != "snapshot").map(table));
+    for rule in RULES {
+        assert!(written.contains(table(rule)), "{} needs a record or a notice", rule.event);
+    }
+}
+
 #[test]
 fn segments_know_the_kind_of_every_trigger() {
     for rule in RULES {
