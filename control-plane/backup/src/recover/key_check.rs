@@ -26,6 +26,10 @@ impl Recovery<'_> {
 
     /// Moves the database to the current master key, and its future backups to this recovery file.
     pub(super) async fn use_keys(&self, store: &Store, keys: &KeyPlan) -> Result<()> {
+        // A damaged key must not wrap file keys, or replace the fingerprints that a second run compares with.
+        if !self.lost_keys.is_empty() {
+            return Ok(());
+        }
         keys.master_key().rewrap_all(store).await?;
         self.request.recovery_file.register(store).await
     }

@@ -240,6 +240,18 @@ async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
     deployment.kill().await;
     assert_mentions(&deployment.run(RECOVER, 0).await, &["ran on a restored database", "--at"]);
 
+    // A damaged file fails every attempt, and leaves nothing that the intact file cannot repair.
+    deployment.destroy().await;
+    recreate().await;
+    postgres.program("pg_restore", &restore).await.unwrap();
+    postgres.execute("wcdn", "UPDATE jobs SET until_ms = 0").await.unwrap();
+    for _ in 0..2 {
+        let output = deployment.run("recover --recovery-file damaged.txt", 1).await;
+        assert_mentions(&output, &["damaged or missing in the recovery file: cluster.key"]);
+    }
+    deployment.run(RECOVER, 0).await;
+    assert_eq!(read_keys(&deployment), keys);
+
     // A drill that repeated this migration would fail.
     postgres.execute("wcdn", "DELETE FROM _sqlx_migrations WHERE version = 51").await.unwrap();
     assert_mentions(&deployment.run(DRILL, 0).await, &["the schema of an earlier version"]);
