@@ -23,6 +23,9 @@ use crate::repository::{Repository, SPOOL, SnapshotId};
 const INTERVAL_FACTOR: u32 = 12;
 const MAX_INTERVAL: Duration = Duration::from_secs(4 * 60);
 
+/// The assumed age of the last PostgreSQL dump: a day, and an hour to take the next one.
+const MAX_DUMP_AGE_MS: u64 = 25 * 3_600_000;
+
 /// The start of each problem that this job records. It clears no other problem.
 const PROBLEM_PREFIX: &str = "the stored backup is incomplete";
 
@@ -126,11 +129,10 @@ impl BackupJob {
         Ok(self.findings.check_chain(&stored, id.segment, state.saved_segment))
     }
 
-    /// Checks the segments of one snapshot interval. The time of the last PostgreSQL dump is unknown, so a longer period would
-    /// keep backups failing long after a new dump.
+    /// Checks the segments that the last daily dump needs. Its time is unknown.
     async fn check_recent_segments(&self, state: &BackupState) -> Result<Damage> {
-        let interval_ms = millis(self.config.backup.snapshot_interval);
-        let base = || state.enabled_at_ms.max(now_ms().saturating_sub(interval_ms));
+        let window_ms = MAX_DUMP_AGE_MS.min(millis(self.config.backup.retention));
+        let base = || state.enabled_at_ms.max(now_ms().saturating_sub(window_ms));
         let stored = self.connect().await?.segment_sizes(base()).await?;
         // Retention may have deleted the oldest of them during the listing, so the base is computed again.
         Ok(self.findings.check_chain(&stored, base(), state.saved_segment))
