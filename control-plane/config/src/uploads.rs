@@ -114,6 +114,11 @@ impl Uploads {
     /// The default file size limit without splitting.
     const DEFAULT_BLOB: ByteSize = ByteSize::mib(100);
 
+    /// Returns the space that renewals have in addition to a spool of this size.
+    pub fn renewal_reserve_bytes(max_spool_bytes: u64) -> u64 {
+        max_spool_bytes / 10
+    }
+
     /// Returns whether large files are split.
     pub fn is_splitting(&self) -> bool {
         self.part_size.bytes() > 0

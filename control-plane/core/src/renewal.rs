@@ -22,11 +22,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use wcdn_config::{Config, Storing};
+use wcdn_config::{Config, Storing, Uploads};
 use wcdn_store::{Store, StoreError, now_ms, publishing::expiry::PAGE_ROWS};
 use wcdn_walrus::Encoding;
 
-use self::census::CensusBuilder;
 pub use self::{
     budgets::Budgets,
     census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
@@ -36,6 +35,7 @@ pub use self::{
     plan::{BudgetShortfall, Plan, PlanInputs, Urgency},
     wallets::{Funds, Wallet, Wallets},
 };
+use self::{census::CensusBuilder, load::Concurrency};
 pub(crate) use self::{census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus};
 use crate::{
     committee::CommitteeTracker,
@@ -57,6 +57,7 @@ struct PlannerState {
     wallets: Wallets,
     config: Storing,
     encoding: Encoding,
+    concurrency: Concurrency,
     /// The saved census that was parsed last.
     saved: Mutex<Arc<Census>>,
 }
@@ -74,6 +75,10 @@ impl RenewalPlanner {
             wallets,
             config: config.storing.clone(),
             encoding: config.walrus.encoding(),
+            concurrency: Concurrency {
+                at_once: config.storing.at_once,
+                reserve_bytes: Uploads::renewal_reserve_bytes(config.uploads.max_spool.bytes()),
+            },
             saved: Mutex::default(),
         }))
     }
@@ -171,7 +176,7 @@ impl RenewalPlanner {
                 now_ms: now_ms(),
                 price,
                 budgets: Budgets { deployment: config.max_frost_per_day, owners },
-                at_once: config.at_once,
+                concurrency: self.0.concurrency,
             };
             let plan = Plan::new(inputs, &census.groups);
             Ok(Some(Outlook { census, plan }))

@@ -7,9 +7,18 @@ use crate::price::PriceModel;
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Load {
     blobs: u64,
-    bytes: u64,
+    /// The time that the transfers take, with as many in parallel as are allowed.
+    pub(super) transfer_ms: u64,
     pub(super) frost: u64,
     pub(super) largest_frost: u64,
+}
+
+/// The limits on concurrent renewals.
+#[derive(Debug, Clone, Copy)]
+pub struct Concurrency {
+    pub at_once: usize,
+    /// The size of the renewal reserve, which holds each blob while it is renewed.
+    pub reserve_bytes: u64,
 }
 
 /// Time after which spent budget is used again: 24 hours, plus the wait for the next round.
@@ -20,11 +29,11 @@ const BLOB_MS: u64 = 60_000;
 const MIB_MS: u64 = 1_000;
 
 impl Load {
-    pub(super) fn of_group(group: &Group, price: PriceModel) -> Self {
+    pub(super) fn of_group(group: &Group, price: PriceModel, concurrency: Concurrency) -> Self {
         let unit_frost = price.unit_frost(group.key.term);
         Self {
             blobs: group.blobs,
-            bytes: group.bytes,
+            transfer_ms: concurrency.transfer_ms(group),
             frost: group.units.saturating_mul(unit_frost),
             largest_frost: group.largest_units.saturating_mul(unit_frost),
         }
@@ -32,7 +41,7 @@ impl Load {
 
     pub(super) fn add(&mut self, other: Self) {
         self.blobs = self.blobs.saturating_add(other.blobs);
-        self.bytes = self.bytes.saturating_add(other.bytes);
+        self.transfer_ms = self.transfer_ms.saturating_add(other.transfer_ms);
         self.frost = self.frost.saturating_add(other.frost);
         self.largest_frost = self.largest_frost.max(other.largest_frost);
     }
@@ -48,7 +57,7 @@ impl Load {
         };
         Self {
             blobs: share(self.blobs),
-            bytes: share(self.bytes),
+            transfer_ms: share(self.transfer_ms),
             frost: max_frost,
             largest_frost: self.largest_frost.min(max_frost),
         }
@@ -69,11 +78,16 @@ impl Load {
             blobs_per_day => by_cost.min(cycles_ms(self.blobs, blobs_per_day)),
         }
     }
+}
 
-    /// Returns the time that the transfers take, with `at_once` of them in parallel.
-    pub(super) fn transfer_ms(self, at_once: usize) -> u64 {
-        let bytes_ms = (self.bytes >> 20).saturating_mul(MIB_MS);
-        self.blobs.saturating_mul(BLOB_MS).saturating_add(bytes_ms) / (at_once as u64).max(1)
+impl Concurrency {
+    /// Estimates the time for a group, as if all its blobs had the same size.
+    fn transfer_ms(self, group: &Group) -> u64 {
+        let bytes_ms = (group.bytes >> 20).saturating_mul(MIB_MS);
+        let serial_ms = group.blobs.saturating_mul(BLOB_MS).saturating_add(bytes_ms);
+        let mean_bytes = group.bytes / group.blobs.max(1);
+        let fitting = self.reserve_bytes / mean_bytes.max(1);
+        serial_ms / fitting.min(self.at_once as u64).max(1)
     }
 }
 

@@ -10,7 +10,7 @@ use wcdn_store::publishing::{epoch::EpochClock, expiry::Cohort};
 use super::{
     budgets::Budgets,
     census::{Group, Role},
-    load::Load,
+    load::{Concurrency, Load},
     timeline::Timeline,
 };
 use crate::price::PriceModel;
@@ -22,8 +22,7 @@ pub struct PlanInputs {
     pub now_ms: u64,
     pub price: PriceModel,
     pub budgets: Budgets,
-    /// The number of concurrent renewals.
-    pub at_once: usize,
+    pub concurrency: Concurrency,
 }
 
 /// The start times of all renewals.
@@ -117,7 +116,7 @@ impl Plan {
         for group in groups.iter().filter(|group| group.key.role == Role::Pays && !group.is_lost())
         {
             let batch = Batch::new(inputs.end_epoch(group.key.cohort), group.key.term);
-            let load = Load::of_group(group, inputs.price);
+            let load = Load::of_group(group, inputs.price, inputs.concurrency);
             if inputs.budgets.owners.contains_key(&group.owner) {
                 owners.entry(group.owner.clone()).or_default().add(batch, load);
             } else {
@@ -133,9 +132,8 @@ impl Plan {
             }
         }
         deployment.add_repeats(&inputs);
-        let shared_ms = |load: Load| {
-            load.payment_ms(inputs.budgets.deployment).max(load.transfer_ms(inputs.at_once))
-        };
+        let shared_ms =
+            |load: Load| load.payment_ms(inputs.budgets.deployment).max(load.transfer_ms);
         deployment.assign_times(&inputs, shared_ms, |batch, _| inputs.deadline_ms(batch));
         for (owner, schedule) in &mut owners {
             schedule.add_repeats(&inputs);

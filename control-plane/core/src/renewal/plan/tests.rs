@@ -19,7 +19,8 @@ pub(in crate::renewal) fn at(epoch: u32, day: u64, budget: u64) -> PlanInputs {
         confirmed_at_ms: now_ms,
     };
     let budgets = Budgets { deployment: budget, owners: BTreeMap::new() };
-    PlanInputs { clock, now_ms, price: PriceModel::default(), budgets, at_once: 4 }
+    let concurrency = Concurrency { at_once: 4, reserve_bytes: 1 << 30 };
+    PlanInputs { clock, now_ms, price: PriceModel::default(), budgets, concurrency }
 }
 
 /// Returns a group of blobs of one storage unit each, with a term of 26 epochs.
@@ -43,6 +44,18 @@ pub(in crate::renewal) fn group(owner: &str, end_epoch: u32, blobs: u64) -> Grou
         largest_units: 1,
         problem: String::new(),
     }
+}
+
+#[test]
+fn blobs_that_fill_the_reserve_are_planned_one_at_a_time() {
+    let start = |reserve_bytes| {
+        let mut inputs = at(34, 0, 0);
+        inputs.concurrency.reserve_bytes = reserve_bytes;
+        let archive = Group { bytes: 1_500 << 30, ..group("ann", 60, 1_500) };
+        Plan::new(inputs, &[archive]).start_epoch("ann", 60, 26)
+    };
+    assert_eq!(start(4 << 30), 59, "the transfers take 5 days");
+    assert_eq!(start(1 << 30), 57, "the transfers take 19 days");
 }
 
 #[test]

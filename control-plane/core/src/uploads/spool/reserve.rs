@@ -9,11 +9,9 @@ use std::{collections::HashMap, fs::File, os::unix::fs::FileExt as _, sync::Arc}
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wcdn_config::Uploads;
 
 use super::{Spool, SpoolBackend, SpoolError, folder, run_blocking};
-
-/// The reserve's size is `uploads.max_spool` divided by this.
-const RESERVE_DIVISOR: u64 = 10;
 
 /// Bytes per semaphore permit.
 const PERMIT_BYTES: u64 = 1 << 10;
@@ -88,7 +86,7 @@ impl Drop for ReservedEntry {
 
 impl Reserve {
     pub(super) fn new(max_spool_bytes: u64) -> Self {
-        let total_permits = to_permits(max_spool_bytes / RESERVE_DIVISOR).max(1);
+        let total_permits = to_permits(Uploads::renewal_reserve_bytes(max_spool_bytes)).max(1);
         Self {
             max_entry_bytes: max_spool_bytes,
             total_permits,
