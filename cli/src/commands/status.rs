@@ -82,7 +82,7 @@ pub(super) async fn show(
     for line in status.committee.iter().flat_map(known).chain(proved(&status)) {
         output.remark(&line)?;
     }
-    health::print(output, status.health.as_ref())?;
+    health::print(output, &status)?;
     Ok(CommandOutcome::Done)
 }
 

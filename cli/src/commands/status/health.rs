@@ -2,7 +2,7 @@
 
 use std::io;
 
-use wcdn_proto::pb::admin::v1::HealthReport;
+use wcdn_proto::pb::admin::v1::GetStatusResponse;
 
 use crate::{
     output::Output,
@@ -10,11 +10,14 @@ use crate::{
 };
 
 /// Prints the report's four answers. Quiet output omits them, because scripts expect a single row.
-pub(super) fn print(output: &Output, report: Option<&HealthReport>) -> io::Result<()> {
+pub(super) fn print(output: &Output, status: &GetStatusResponse) -> io::Result<()> {
     if output.is_quiet() {
         return Ok(());
     }
-    let Some(report) = report else {
+    let Some(report) = &status.health else {
+        if let Some(backups) = &status.backups {
+            output.remark(&format!("Backups: {}", backups.summary))?;
+        }
         return output.remark("This control plane is too old to report health; run `wcdn doctor`.");
     };
     let mut table = Table::new(["HEALTH", "STATE", "DETAILS"]);

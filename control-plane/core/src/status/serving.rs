@@ -8,7 +8,7 @@ use std::{
 use super::answer::{Answer, Level, Unreadable};
 use crate::{backups::format_age, renewal::text::count};
 
-/// Share of failed requests, in percent, from which the deployment counts as failing. The alert `errors` uses the same.
+/// Share of failed requests, in percent, from which a region counts as failing. The alert `errors` uses the same.
 const MAX_ERROR_PERCENT: u64 = 5;
 
 /// Minimum number of requests for the error rate to be meaningful.
@@ -23,9 +23,14 @@ pub(super) struct ServingFacts {
     pub(super) reached_caps: Result<Vec<String>, Unreadable>,
     /// Whether the caller may see the names of those caps.
     pub(super) names_caps: bool,
-    /// Requests in the last minute.
+    /// The last minute's traffic of each region.
+    pub(super) traffic: BTreeMap<String, Traffic>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Traffic {
     pub(super) requests: u64,
-    pub(super) failed_requests: u64,
+    pub(super) failures: u64,
 }
 
 #[derive(Debug)]
@@ -55,11 +60,14 @@ pub(super) struct Aggregators {
 
 pub(super) fn assess(facts: &ServingFacts) -> Answer {
     let mut answer = Answer::default();
-    let ServingFacts { requests, failed_requests, .. } = *facts;
-    // A transfer can fail in a later minute than the one that counted its request.
-    let percent = failed_requests.min(requests).saturating_mul(100) / requests.max(1);
-    if requests >= MIN_REQUESTS && percent >= MAX_ERROR_PERCENT {
-        answer.add(Level::Critical, format!("{percent}% of requests failed in the last minute"));
+    for (region, &Traffic { requests, failures }) in &facts.traffic {
+        // A transfer can fail in a later minute than the one that counted its request.
+        let percent = failures.min(requests).saturating_mul(100) / requests.max(1);
+        if requests >= MIN_REQUESTS && percent >= MAX_ERROR_PERCENT {
+            let message =
+                format!("{percent}% of requests failed in region {region} in the last minute");
+            answer.add(Level::Critical, message);
+        }
     }
     assess_regions(facts, &mut answer);
     for Edge { name, state, .. } in &facts.edges {

@@ -1,6 +1,6 @@
 //! Reads the facts of the health report. A failed read makes its fact unknown, and leaves the others intact.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use tokio::time::Instant;
 use wcdn_store::{
@@ -15,7 +15,7 @@ use wcdn_store::{
 use super::{
     answer::Unreadable,
     funding::FundingFacts,
-    serving::{Aggregators, Edge, EdgeState, ServingFacts},
+    serving::{Aggregators, Edge, EdgeState, ServingFacts, Traffic},
 };
 use crate::{
     analytics::LiveTrafficStats,
@@ -54,21 +54,29 @@ impl StatusSources {
             caps.into_iter().filter(|(_, percent)| *percent >= 100).map(|(name, _)| name).collect()
         });
         let aggregators = self.aggregators(store).await;
-        let traffic = self.traffic.window_totals(TRAFFIC_WINDOW_SECS);
-        let figures = || traffic.iter().filter_map(|edge| edge.figures.as_ref());
         ServingFacts {
             edges: self.edges(),
             drained_regions: drained_regions.map_err(log_unreadable),
             aggregators: aggregators.map_err(log_unreadable),
             reached_caps: reached_caps.map_err(log_unreadable),
             names_caps,
-            requests: figures().map(|it| it.requests).fold(0, u64::saturating_add),
-            failed_requests: figures().map(|it| it.failures()).fold(0, u64::saturating_add),
+            traffic: self.traffic_by_region(),
         }
     }
 
     pub(super) async fn funding(&self, store: &Store) -> Result<FundingFacts, Unreadable> {
         self.read_funding(store).await.map_err(log_unreadable)
+    }
+
+    fn traffic_by_region(&self) -> BTreeMap<String, Traffic> {
+        let mut regions = BTreeMap::<String, Traffic>::new();
+        for edge in self.traffic.window_totals(TRAFFIC_WINDOW_SECS) {
+            let Some(figures) = edge.figures else { continue };
+            let region = regions.entry(edge.region).or_default();
+            region.requests = region.requests.saturating_add(figures.requests);
+            region.failures = region.failures.saturating_add(figures.failures());
+        }
+        regions
     }
 
     fn edges(&self) -> Vec<Edge> {

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::{
     jobs::JobFailure,
-    status::serving::{Aggregators, Edge, EdgeState},
+    status::serving::{Aggregators, Edge, EdgeState, Traffic},
 };
 
 /// 2027-01-15.
@@ -26,8 +26,7 @@ fn healthy() -> Facts {
             aggregators: Ok(Aggregators { total: 2, unavailable: 0 }),
             reached_caps: Ok(Vec::new()),
             names_caps: true,
-            requests: 100,
-            failed_requests: 4,
+            traffic: [("eu".into(), Traffic { requests: 10_000, failures: 499 })].into(),
         },
         funding: Some(Ok(FundingFacts { funding, ..FundingFacts::default() })),
         backups: admin::BackupStatus {
@@ -80,8 +79,8 @@ fn serving_covers_edges_drains_origins_errors_and_caps() {
         (|it| { drain(it, &["us"]); it.serving.edges[2].state = LOST }, "warning", "Region us is drained."),
         (|it| drain(it, &["eu", "us"]), "critical", "Every region is drained."),
         (|it| it.serving.drained_regions = Err(Unreadable), "unknown", "The region drains cannot be read"),
-        (|it| it.serving.failed_requests = 5, "critical", "5% of requests failed"),
-        (|it| it.serving.requests = 19, "ok", "3 edges"),
+        (|it| _ = it.serving.traffic.insert("us".into(), Traffic { requests: 20, failures: 1 }), "critical", "5% of requests failed in region us"),
+        (|it| _ = it.serving.traffic.insert("us".into(), Traffic { requests: 19, failures: 4 }), "ok", "3 edges"),
         (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 1 }), "warning", "1 of 2 aggregators is"),
         (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 2 }), "critical", "2 of 2 aggregators are"),
         (|it| it.serving.reached_caps = Ok(vec!["vault a".into()]), "warning", "Vault a has reached its traffic cap."),
