@@ -26,7 +26,7 @@ use wcdn_walrus::sites::SuiClient;
 
 use self::estimate::BlobFacts;
 pub(crate) use self::estimate::EXPIRY_WARNING_MS;
-use super::full_nodes::{FullNodePool, PoolError, Priority};
+use super::full_nodes::{FullNodePool, Health, PoolError, Priority};
 use crate::{
     committee::CommitteeTracker,
     jobs::{Job, LeasedJobs, Next, record_item},
@@ -120,8 +120,14 @@ impl ExpiryJob {
             ids.into_iter().map(|id| (id, BlobFacts::default())).collect();
 
         let owned = self.read_owned_blobs(site.owner, &mut blobs).await;
-        // Any success ends the failure, so one site whose owner cannot be listed is no outage.
-        record_item("latest list of an owner's blobs", owned.clone());
+        // Anyone can create a site whose owner cannot be listed, so only an outage of all full nodes counts for the job.
+        let is_sui_up = || self.pool.statuses().iter().any(|it| it.health == Health::Healthy);
+        match &owned {
+            Err(error) if is_sui_up() => {
+                tracing::warn!(site = %site.id, %error, "cannot list the blobs of a Walrus Site's owner");
+            }
+            result => _ = record_item("Sui", result.clone()),
+        }
         let has_statuses = self.read_statuses(&mut blobs).await;
         // An estimated epoch must not make a blob count as expired.
         let Some(epoch) = self.committees.confirmed_epoch() else { return Ok(false) };
