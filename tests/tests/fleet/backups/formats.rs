@@ -5,25 +5,64 @@
 
 use std::fs;
 
-use wcdn_proto::pb::admin::v1::VersionState;
-use wcdn_store::files::model::FileName;
+use wcdn_proto::pb::admin::v1::{SiteProtection, VersionState};
+use wcdn_store::{
+    files::model::FileName, keep_warm::model::KeepWarm, vaults::delivery::DeliverySettings,
+};
 use wcdn_tests::backups::{Deployment, RECOVER, content_of};
 
 use super::{assert_mentions, read_keys};
 
-const E811FD83: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fleet/backups/formats/e811fd83");
-
-/// The snapshot has both files named `old.txt`. Only a later catalog segment has `secret/new.txt`.
-#[tokio::test]
-async fn the_format_of_e811fd83_is_recovered() {
+/// Recovers the backups that `commit` wrote. Returns the stopped deployment and the report.
+async fn recover(commit: &str) -> (Deployment, String) {
+    let folder = format!("{}/tests/fleet/backups/formats/{commit}", env!("CARGO_MANIFEST_DIR"));
     let mut deployment = Box::pin(Deployment::create(|topology| topology.regions = 0)).await;
     deployment.destroy().await;
-    deployment.seat.set("WCDN_BACKUP__DESTINATION", &format!("{E811FD83}/backups"));
-    let recovery_file = fs::read_to_string(format!("{E811FD83}/recovery.txt")).unwrap();
+    deployment.seat.set("WCDN_BACKUP__DESTINATION", &format!("{folder}/backups"));
+    let recovery_file = fs::read_to_string(format!("{folder}/recovery.txt")).unwrap();
     fs::write(deployment.path("recovery.txt"), &recovery_file).unwrap();
 
     let output = deployment.run(RECOVER, 0).await;
     assert!(!output.contains("Problems"), "{output}");
+    assert!(read_keys(&deployment).iter().all(|key| recovery_file.contains(key.as_str())));
+    (deployment, output)
+}
+
+/// The snapshot has the protected site, the warm vault and the split file `old.bin`. Only a later catalog segment has `new.bin`.
+#[tokio::test]
+async fn the_format_of_ad9f32b5_is_recovered() {
+    let (deployment, output) = recover("ad9f32b5").await;
+    assert_mentions(&output, &["a file key for 1 of 1 master keys"]);
+
+    let store = deployment.open_store().await;
+    let vault = store.vault("media").await.unwrap().unwrap();
+    let delivery = DeliverySettings {
+        resizes_images: true,
+        allowed_referrers: vec!["*.example.com".to_owned()],
+        hides_old_versions: true,
+    };
+    assert_eq!(vault.settings.delivery, delivery);
+    assert!(vault.settings.repacks && vault.settings.batch_delay_s == 7);
+    assert_eq!(store.warm_summary(&vault.id).await.unwrap().unwrap().setting, KeepWarm::AllRegions);
+    for name in ["old.bin", "new.bin"] {
+        let name = FileName::parse(name).unwrap();
+        let file = store.find_file_by_name("media", &name).await.unwrap().unwrap();
+        let parts = store.split_parts(&file.id, 1).await.unwrap();
+        let parts = Vec::from_iter(parts.iter().map(|part| (part.offset, part.length, part.state)));
+        let certified = VersionState::Certified;
+        assert_eq!(parts, [(0, 1 << 20, certified), (1 << 20, 1_000, certified)]);
+    }
+    let site = store.site("blog").await.unwrap().unwrap();
+    assert_eq!(site.protection(), SiteProtection::All);
+    let deploy = store.deploy(&site, &site.live).await.unwrap().unwrap();
+    assert!(deploy.is_encrypted && deploy.files == 1);
+    store.close().await;
+}
+
+/// The snapshot has both files named `old.txt`. Only a later catalog segment has `secret/new.txt`.
+#[tokio::test]
+async fn the_format_of_e811fd83_is_recovered() {
+    let (deployment, output) = recover("e811fd83").await;
     assert_mentions(&output, &["vaults 2 files 3 ", "a file key for 1 of 1 master keys"]);
     let phases = [
         "Downloading the snapshot",
@@ -32,7 +71,6 @@ async fn the_format_of_e811fd83_is_recovered() {
         "Installing",
     ];
     assert_mentions(&output, &phases);
-    assert!(read_keys(&deployment).iter().all(|key| recovery_file.contains(key.as_str())));
     let spool = deployment.files_in("control-plane/control-plane.db.spool");
     assert!(spool.iter().any(|path| fs::read(path).unwrap() == content_of("pending/old.txt")));
 
