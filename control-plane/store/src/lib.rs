@@ -129,7 +129,10 @@ pub enum StoreError {
     #[error("cannot read the database password")]
     Password(#[from] SecretError),
     /// It is of a later version, or damaged.
-    #[error("cannot use the database {place}; it is corrupt or was created by a newer version")]
+    #[error(
+        "cannot use the database {place}; it is corrupt, was created by a newer version, or was \
+         restored over a newer database instead of into an empty one"
+    )]
     Migrate {
         /// The file, or the URL without its password.
         place: String,

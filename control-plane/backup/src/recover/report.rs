@@ -89,7 +89,7 @@ impl Report {
         let vaults = self.catalog.restricted_vaults.iter().map(|name| {
             format!(
                 "Vault {name:?} was created or opened later. \
-                 Open it with `wcdn vaults update VAULT --access`, and check its allowed \
+                 Open it with `wcdn vaults update VAULT --access MODE`, and check its allowed \
                  referrers and whether it hides old versions."
             )
         });
@@ -180,6 +180,10 @@ impl fmt::Display for Report {
                 time(at_ms)
             )
         }));
+        let comparison = match self.is_dry_run {
+            true => "Compared with the existing database, the result would be",
+            false => "Compared with the existing database",
+        };
         for (title, lines) in [
             ("Problems with the backup", &self.problems),
             ("Dropped protections", &dropped),
@@ -189,7 +193,7 @@ impl fmt::Display for Report {
                 &pending,
             ),
             ("More restricted than before", &self.restrictions()),
-            ("Compared with the existing database", &self.differences),
+            (comparison, &self.differences),
             ("Notes", &advice),
         ] {
             if !lines.is_empty() {
