@@ -1,6 +1,7 @@
 //! Resumable uploads, and the lease that gives each a single writer.
 
 mod directory;
+pub(crate) mod release;
 mod space;
 mod spool;
 mod spool_leases;

@@ -4,7 +4,7 @@ pub(crate) mod version;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wcdn_proto::{BlobId, NameKey};
+use wcdn_proto::{BlobId, NameKey, pb::admin::v1::VersionState};
 
 use super::{
     last_modified,
@@ -20,7 +20,9 @@ use crate::{
     keys,
     publishing::former_patches,
     purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
-    sql, vaults,
+    sql,
+    uploads::release,
+    vaults,
     vaults::model::VaultId,
     webhooks::model::AffectedFile,
 };
@@ -239,7 +241,10 @@ async fn release_unreferenced_blobs(
 ) -> Result<(Vec<UnreferencedVaultContent>, usize), StoreError> {
     let mut released = Vec::new();
     let mut current_blobs = BTreeSet::new();
-    for row in delete_unreferenced_blob_rows(tx, &Vec::from_iter(owners.keys())).await? {
+    let rows = delete_unreferenced_blob_rows(tx, &Vec::from_iter(owners.keys())).await?;
+    release::enqueue(tx, &Vec::from_iter(rows.iter().filter_map(DeletedBlobRow::idle_entry)))
+        .await?;
+    for row in rows {
         current_blobs.extend(row.content.first_chunk::<32>().copied());
         current_blobs.extend(row.parts.iter().filter_map(|id| id.first_chunk::<32>().copied()));
         let ids = row.former_patches.iter().chain(&row.parts).chain([&row.content]);
@@ -264,8 +269,16 @@ pub(crate) struct DeletedBlobRow {
     parts: Vec<Vec<u8>>,
     digest_length: i64,
     received_at_ms: i64,
-    pub(crate) state: i64,
-    pub(crate) spool: String,
+    state: i64,
+    spool: String,
+}
+
+impl DeletedBlobRow {
+    /// Returns the row's spool entry, unless a publisher is receiving it. That one is removed when the attempt ends.
+    pub(crate) fn idle_entry(&self) -> Option<&str> {
+        let is_idle = self.state != VersionState::Storing as i64;
+        Some(self.spool.as_str()).filter(|entry| is_idle && !entry.is_empty())
+    }
 }
 
 /// Deletes those of these rows of `blobs` that no version refers to, with their parts.

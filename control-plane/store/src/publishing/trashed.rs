@@ -10,6 +10,7 @@ use crate::{
     files::model::FileId,
     jobs::FencingToken,
     now_ms, number, sql,
+    uploads::release,
 };
 
 /// SQL condition that the pending row `b` is to be suspended. A member of a planned quilt is not, nor is an upload that Tusky has
@@ -63,15 +64,8 @@ impl Store {
                 );
                 update.list(encode_blob_keys(blobs)).push(" RETURNING retained");
                 let names: Vec<String> = update.build_scalar().fetch_all(&mut *tx).await?;
-                if !names.is_empty() {
-                    let mut insert =
-                        Statement::new(&tx, "INSERT INTO retained_spool (name) VALUES ");
-                    insert.rows(&names, |row, name| {
-                        row.bind(name.clone());
-                    });
-                    insert.push(" ON CONFLICT DO NOTHING");
-                    insert.build().execute(&mut *tx).await?;
-                }
+                release::enqueue(&mut tx, &Vec::from_iter(names.iter().map(String::as_str)))
+                    .await?;
                 Ok(Commit(tx, ()))
             })
             .await?;

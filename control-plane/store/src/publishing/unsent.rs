@@ -21,6 +21,7 @@ use crate::{
     },
     jobs::FencingToken,
     now_ms, sql,
+    uploads::release,
 };
 
 impl Store {
@@ -58,11 +59,7 @@ impl Store {
             attempts::charge_unconfirmed_purchases(&mut tx, &abandoned, &vault, &[key]).await?;
             attempts::charge_unconfirmed_parts(&mut tx, plain.id, &vault, key).await?;
             delete_unreferenced_blob_rows(&mut tx, &[&plain.id.to_vec()]).await?;
-            // The sweep removes the plain text once no row names it, also after a crash.
-            sqlx::query("INSERT INTO retained_spool (name) VALUES ($1) ON CONFLICT DO NOTHING")
-                .bind(&plain.spool)
-                .execute(&mut *tx)
-                .await?;
+            release::enqueue(&mut tx, &[&plain.spool]).await?;
             enqueue_names(&mut tx, &vault, key).await?;
             Ok(Commit(tx, ()))
         })

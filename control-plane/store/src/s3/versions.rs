@@ -301,9 +301,7 @@ impl DroppedVersions {
         for (key, bytes) in &self.bytes_by_key {
             keys::usage::subtract_usage(tx, key, sql(*bytes)).await?;
         }
-        // An entry that is being sent to a publisher is removed when that attempt ends.
-        let idle = rows.into_iter().filter(|row| row.state != VersionState::Storing as i64);
-        let names = idle.map(|row| row.spool).filter(|name| !name.is_empty());
+        let names = rows.iter().filter_map(|row| row.idle_entry()).map(str::to_owned);
         unused_spool_names(tx, names.collect()).await
     }
 }

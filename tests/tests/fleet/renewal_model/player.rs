@@ -116,7 +116,7 @@ impl Player {
                 let mut fillers = self.users.deployment.files().await;
                 fillers.retain(|file| FILLERS.iter().any(|vault| vault.name == file.vault));
                 self.users.delete(&fillers, false).await;
-                // Only the sweep for orphans frees the space of deleted files. It runs at startup, and then once a minute.
+                // The sweep frees the space of deleted files within a minute. A restart does so at once.
                 self.users.deployment.restart(Shutdown::Graceful).await;
             }
             Action::Restart(shutdown) => self.users.deployment.restart(shutdown).await,

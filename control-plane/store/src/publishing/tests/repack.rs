@@ -92,7 +92,7 @@ async fn file_id(scene: &Scene, name: &str) -> FileId {
     scene.store.find_file_by_name("photos", &name).await.unwrap().unwrap().id
 }
 
-async fn delete(scene: &Scene, name: &str) -> Vec<Change> {
+pub(super) async fn delete(scene: &Scene, name: &str) -> Vec<Change> {
     let id = file_id(scene, name).await;
     commit(scene, Action::DeleteFiles(FileDeletion::Files(vec![id]))).await
 }

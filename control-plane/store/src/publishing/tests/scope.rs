@@ -14,6 +14,7 @@ on_both!(
     a_block_by_one_patch_covers_the_same_bytes_in_every_vault,
     an_unconfirmed_purchase_stays_with_its_vault,
     retained_bytes_are_retried_or_released,
+    deleting_its_last_file_frees_a_pending_upload,
     delayed_uploads_count_against_their_owner_only_among_several_owners,
     a_short_renewal_by_another_vault_leaves_a_failed_extension_retained,
 );
@@ -209,6 +210,16 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
     assert!(store.release_retained_uploads().await.unwrap().is_empty(), "both are needed");
     assert!(scene.upload("c", 2, 0).await, "a new copy replaces the retained one");
     assert_eq!(store.release_retained_uploads().await.unwrap(), ["place of b"]);
+}
+
+async fn deleting_its_last_file_frees_a_pending_upload(on: Backend) {
+    let scene = scene(on, false, true).await;
+    scene.upload("a", 1, 0).await;
+    scene.upload("same bytes", 1, 0).await;
+    for (name, released) in [("a", &[][..]), ("same bytes", &["place of a"])] {
+        super::repack::delete(&scene, name).await;
+        assert_eq!(scene.store.release_retained_uploads().await.unwrap(), released, "{name}");
+    }
 }
 
 async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on: Backend) {
