@@ -10,13 +10,13 @@ use object_store::ObjectStoreExt as _;
 use tokio::{runtime::Handle, sync::Mutex};
 use wcdn_config::BackupDestination;
 use wcdn_store::{
-    db::backup::{Snapshot, SnapshotSource, with_incremental_sync},
+    db::backup::{Snapshot, SnapshotSource, WritePacer},
     now_ms,
 };
 
 use crate::{
     repository::{Manifest, Repository, SPOOL, SnapshotId, spool_name},
-    transfer::{at_low_priority, upload},
+    transfer::{at_low_priority, upload, upload_in_parts},
 };
 
 /// Number of spool entries that are sent at once.
@@ -43,20 +43,19 @@ pub(crate) async fn save(
     let id = SnapshotId { at_ms, segment: snapshot.started_segment, epoch: snapshot.epoch };
 
     let path = repository.database_path(id);
-    let sending = Box::pin(upload(
-        &repository.objects,
-        &path,
-        snapshot.open()?,
-        recipient,
-        Compression::fast(),
-    ));
+    let objects = &repository.objects;
+    let copy = snapshot.open()?;
+    let compression = Compression::fast();
     let bytes = match destination {
         BackupDestination::Directory(root) => {
             // The directory may share the database's disk. The client writes to this name, and syncs only at the end.
-            let partial = root.join(format!("{path}#1"));
-            with_incremental_sync(&partial, sending).await??
+            let copy = WritePacer::new(root.join(format!("{path}#1"))).limit(copy);
+            let step = WritePacer::STEP_BYTES;
+            Box::pin(upload_in_parts(objects, &path, copy, recipient, compression, step)).await?
         }
-        BackupDestination::S3(_) => sending.await?,
+        BackupDestination::S3(_) => {
+            Box::pin(upload(objects, &path, copy, recipient, compression)).await?
+        }
     };
     let spool = save_spool(&snapshot, &stored, repository, recipient).await?;
     let manifest =

@@ -71,12 +71,24 @@ pub(crate) async fn upload(
     recipient: &Recipient,
     compression: Compression,
 ) -> Result<u64> {
+    Box::pin(upload_in_parts(objects, path, file, recipient, compression, PART_BYTES)).await
+}
+
+/// Like [`upload`], with another part size. S3 rejects parts below 5 MiB.
+pub(crate) async fn upload_in_parts(
+    objects: &Arc<dyn ObjectStore>,
+    path: &Path,
+    file: impl io::Read + Send + 'static,
+    recipient: &Recipient,
+    compression: Compression,
+    part_bytes: usize,
+) -> Result<u64> {
     let (sender, mut receiver) = mpsc::channel(QUEUED_CHUNKS);
     let recipient = recipient.clone();
     let encrypting = async move {
         at_low_priority(move || encrypt(file, &recipient, compression, sender)).await?
     };
-    let mut writer = BufWriter::with_capacity(Arc::clone(objects), path.clone(), PART_BYTES)
+    let mut writer = BufWriter::with_capacity(Arc::clone(objects), path.clone(), part_bytes)
         .with_max_concurrency(2);
     let sending = async {
         let mut bytes = 0;
@@ -149,7 +161,7 @@ async fn read_digest(objects: &Arc<dyn ObjectStore>, path: &Path) -> Result<blak
 
 /// Returns the digest of the ciphertext.
 fn encrypt(
-    file: File,
+    file: impl io::Read,
     recipient: &Recipient,
     compression: Compression,
     sender: mpsc::Sender<Bytes>,

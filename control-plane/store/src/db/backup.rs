@@ -25,7 +25,7 @@ use futures_util::FutureExt as _;
 use sqlx::Connection as _;
 
 pub use self::{
-    pacing::with_incremental_sync,
+    pacing::WritePacer,
     restoration::Restoration,
     snapshot::{Snapshot, SnapshotSource},
     staged::adopt_shared_spool,

@@ -2,52 +2,103 @@
 
 use std::{
     fs::File,
-    io::{self, ErrorKind},
-    path::Path,
+    io::{self, ErrorKind, Read},
+    path::{Path, PathBuf},
+    sync::Arc,
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
-use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
+use parking_lot::Mutex;
+use sqlx::SqliteConnection;
 
-use crate::{
-    StoreError,
-    db::disk::{file_error, run_blocking},
-};
+use super::sqlite;
+use crate::{StoreError, db::disk::file_error};
 
-/// The pause between two steps, in which commits have the disk to themselves.
+/// The pause between two steps of a deletion, in which commits have the disk to themselves.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Bytes that one step of a deletion frees.
 const TRUNCATE_BYTES: u64 = 8 << 20;
 
-/// Runs `work`, which writes the file at `path`, and syncs that file repeatedly while it exists. The last writes may stay unsynced.
-pub async fn with_incremental_sync<T>(
-    path: &Path,
-    work: impl Future<Output = T>,
-) -> Result<T, StoreError> {
-    let finished = CancellationToken::new();
-    let working = async {
-        let output = work.await;
-        finished.cancel();
-        output
-    };
-    let (output, synced) = tokio::join!(working, sync_until(path, &finished));
-    // The kernel does not repeat a write error for a later sync.
-    synced.map(|()| output)
+/// The pause after a sync, as a multiple of its duration. A large write thus takes at most a quarter of the disk's time.
+const PAUSE_FACTOR: u32 = 3;
+
+/// Number of SQLite's instructions between two checks of the copy's size.
+const INSTRUCTIONS_PER_CHECK: i32 = 2_000;
+
+/// Backpressure for a thread that produces a large file. Without it, the thread outruns the disk, and each sync takes longer.
+#[derive(Debug)]
+pub struct WritePacer {
+    path: PathBuf,
+    synced_bytes: u64,
 }
 
-async fn sync_until(path: &Path, finished: &CancellationToken) -> Result<(), StoreError> {
-    while timeout(PAUSE, finished.cancelled()).await.is_err() {
-        let path = path.to_owned();
-        run_blocking(move || match File::open(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-            opened => opened.and_then(|file| file.sync_data()).map_err(file_error(&path)),
-        })
-        .await?;
+/// A reader that waits for its [`WritePacer`] before each read.
+struct PacedReader {
+    input: File,
+    pacer: WritePacer,
+}
+
+impl WritePacer {
+    /// Bytes that are written between two syncs.
+    pub const STEP_BYTES: usize = 1 << 20;
+
+    /// Paces the writes to a file, which need not exist yet. Its last step may stay unsynced.
+    pub fn new(path: PathBuf) -> Self {
+        Self { path, synced_bytes: 0 }
     }
-    Ok(())
+
+    /// Slows down the reading of `input`, from which the file is produced. The reader blocks.
+    pub fn limit(self, input: File) -> impl Read + Send + 'static {
+        PacedReader { input, pacer: self }
+    }
+
+    /// Syncs the file and pauses, if it has grown by a step.
+    #[expect(clippy::disallowed_methods, reason = "runs on a backup thread")]
+    fn wait(&mut self) -> io::Result<()> {
+        let length = match self.path.metadata() {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            metadata => metadata?.len(),
+        };
+        if length >= self.synced_bytes + Self::STEP_BYTES as u64 {
+            let started = Instant::now();
+            File::open(&self.path)?.sync_data()?;
+            thread::sleep(started.elapsed() * PAUSE_FACTOR);
+            self.synced_bytes = length;
+        }
+        Ok(())
+    }
+}
+
+impl Read for PacedReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.pacer.wait()?;
+        self.input.read(buffer)
+    }
+}
+
+/// Like [`sqlite::copy_into`], but paces the connection's thread.
+pub(super) async fn copy_gradually(
+    source: &mut SqliteConnection,
+    to: &Path,
+) -> Result<(), StoreError> {
+    let mut pacer = WritePacer::new(to.to_owned());
+    let failure = Arc::new(Mutex::new(None));
+    let handler_failure = Arc::clone(&failure);
+    let may_continue = move || match pacer.wait() {
+        Ok(()) => true,
+        Err(error) => {
+            *handler_failure.lock() = Some(error);
+            false
+        }
+    };
+    source.lock_handle().await?.set_progress_handler(INSTRUCTIONS_PER_CHECK, may_continue);
+    let copied = sqlite::copy_into(source, to).await;
+    source.lock_handle().await?.remove_progress_handler();
+    // SQLite reports only that it was interrupted, and the kernel does not repeat a write error for a later sync.
+    let failure = failure.lock().take();
+    failure.map_or(copied, |error| Err(file_error(to)(error)))
 }
 
 /// Truncates a file until deleting it is cheap. This blocks, and destroys the content of every hard link to the file.
@@ -67,15 +118,28 @@ pub(super) fn shrink_gradually(path: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn a_missing_file_is_skipped_but_other_errors_are_reported() {
+    #[test]
+    fn a_missing_file_is_skipped_but_other_errors_are_reported() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("file");
-        let work = || tokio::time::sleep(3 * PAUSE);
-        with_incremental_sync(&path, work()).await.unwrap();
+        WritePacer::new(path.clone()).wait().unwrap();
         File::create(&path).unwrap();
-        with_incremental_sync(&path, work()).await.unwrap();
-        with_incremental_sync(&path.join("inside"), work()).await.unwrap_err();
+        let mut reader = WritePacer::new(path.join("inside")).limit(File::open(&path).unwrap());
+        assert_eq!(reader.read(&mut [0]).unwrap_err().kind(), ErrorKind::NotADirectory);
+    }
+
+    #[test]
+    fn a_file_is_synced_whenever_it_has_grown_by_a_step() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut pacer = WritePacer::new(file.path().to_owned());
+        let step = WritePacer::STEP_BYTES as u64;
+        for (length, synced) in
+            [(step - 1, 0), (step, step), (step + 9, step), (3 * step, 3 * step)]
+        {
+            file.as_file().set_len(length).unwrap();
+            pacer.wait().unwrap();
+            assert_eq!(pacer.synced_bytes, synced);
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    pacing::{shrink_gradually, with_incremental_sync},
+    pacing::{copy_gradually, shrink_gradually},
     pinned::PinnedSpool,
     scratch_beside,
     sqlite::{self, SCRATCH_FILE, or_empty},
@@ -74,7 +74,7 @@ impl SnapshotSource {
     ) -> BoxFuture<'static, Result<Snapshot, StoreError>> {
         Box::pin(async move {
             let path = scratch.path().join(SCRATCH_FILE);
-            let spool = with_incremental_sync(&path, Box::pin(self.copy(&path))).await??;
+            let spool = Box::pin(self.copy(&path)).await?;
             sqlite::attach_copy(&mut self.connection, &path).await?;
             self.check_copy().await?;
             let snapshot = Snapshot {
@@ -100,7 +100,7 @@ impl SnapshotSource {
         let spool = PinnedSpool::pin(directories).await?;
         let finished = CancellationToken::new();
         let copy = async {
-            let copied = sqlite::copy_into(&mut self.connection, to).await;
+            let copied = copy_gradually(&mut self.connection, to).await;
             finished.cancel();
             copied
         };
