@@ -50,6 +50,21 @@ const WITHOUT_DATABASE: &[&str] = &[
     "warn-of-expiry",
 ];
 
+/// For each lease, a job that is among its last to start.
+const ONE_JOB_PER_LEASE: [&str; 11] = [
+    "aggregate-activity",
+    "check-domains",
+    "cordon-edges",
+    "evaluate-alerts",
+    "expire-s3-objects",
+    "fan-out-events",
+    "match-blocks",
+    "probe-origins",
+    "prune-changes",
+    "renew-files",
+    "run-imports",
+];
+
 const REFERENCE: &str = include_str!("../../../docs/reference/jobs.md");
 
 #[tokio::test]
@@ -104,9 +119,10 @@ async fn each_failing_job_is_named_until_it_recovers() {
 #[tokio::test]
 async fn no_job_hides_that_it_cannot_use_the_database() {
     let stage = Stage::begin().await;
-    // This is among the last jobs to start, after its prerequisite.
-    let has_started = async || !find(&stage, "renew-files").await.name.is_empty();
-    skip_time_until(&stage, "renew-files", has_started).await;
+    // Leases are acquired independently, and the jobs of one lease start together.
+    for name in ONE_JOB_PER_LEASE {
+        skip_time_until(&stage, name, async || !find(&stage, name).await.name.is_empty()).await;
+    }
     let unaware = async || {
         let mut names = jobs_without_failures(&stage).await;
         names.retain(|name| !WITHOUT_DATABASE.contains(&name.as_str()));
