@@ -282,6 +282,10 @@ impl BackupJob {
         let result = self.prune(&repository).await.context("cannot delete old backups");
         pruned.problem = result.as_ref().err().map(describe);
         result?;
+        // Deleting old backups does not replace a lost object.
+        if !is_due && verify::reports_damage(&self.state().await?) {
+            return Ok(());
+        }
         Ok(store.record_snapshot_problem(fence, "").await?)
     }
 

@@ -49,6 +49,11 @@ pub(super) fn job(backups: Arc<BackupJob>, fence: FencingToken) -> Job<Arc<Backu
     .every(MAX_INTERVAL.min(INTERVAL_FACTOR * catalog_interval))
 }
 
+/// Returns whether the recorded problem is one that this job has found.
+pub(super) fn reports_damage(state: &BackupState) -> bool {
+    state.snapshot_problem.starts_with(PROBLEM_PREFIX)
+}
+
 impl Findings {
     pub(super) fn record_segment(&self, id: SegmentId, bytes: u64) {
         self.sizes().insert(id.number, bytes);
@@ -87,9 +92,9 @@ impl BackupJob {
         let store = &self.store;
         let state = self.state().await?;
         let damage = Box::pin(self.find_damage(&state)).await?;
-        let recorded = self.state().await?.snapshot_problem;
+        let latest = self.state().await?;
         let Some(damage) = damage else {
-            if recorded.starts_with(PROBLEM_PREFIX) {
+            if reports_damage(&latest) {
                 store.record_snapshot_problem(fence, "").await?;
             }
             return Ok(());
@@ -97,7 +102,7 @@ impl BackupJob {
         let remedy = if store.is_shared() { "take a new dump" } else { "a new snapshot is due" };
         let problem = format!("{PROBLEM_PREFIX}: {damage}; {remedy}");
         // The reason why a new snapshot fails is more useful to the operator.
-        if recorded.is_empty() {
+        if latest.snapshot_problem.is_empty() {
             store.record_snapshot_problem(fence, &problem).await?;
         }
         // The snapshot job reads this after the next catalog round, and clears the problem when it succeeds.
@@ -162,7 +167,43 @@ async fn check_snapshot(repository: &Repository, id: SnapshotId) -> Result<Damag
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::Notify;
+    use wcdn_config::{BackupDestination, Config};
+    use wcdn_store::{Location, Store};
+
     use super::*;
+    use crate::{
+        destination::ChecksumDemand,
+        job::{JOB, LastPrune},
+        recovery_file::RecoveryFile,
+    };
+
+    #[tokio::test]
+    async fn deleting_old_backups_does_not_clear_the_report_of_a_lost_object() {
+        let home = tempfile::tempdir().unwrap();
+        let store = Store::open(&Location::File(home.path().join("store.db"))).await.unwrap();
+        RecoveryFile::generate(Vec::new()).register(&store).await.unwrap();
+        let fence = store.take_job(JOB, "test", Duration::from_secs(3_600)).await.unwrap().unwrap();
+        // No snapshot is due, as on PostgreSQL.
+        let snapshot_ms = store.backup_state().await.unwrap().enabled_at_ms + 1;
+        let epoch = store.head().await.unwrap().epoch;
+        store.record_snapshot(fence, snapshot_ms, epoch).await.unwrap();
+        let job = BackupJob {
+            config: Config::default(),
+            destination: BackupDestination::Directory(home.path().join("backups")),
+            store: store.clone(),
+            keys: Vec::new(),
+            round_ended: Notify::new(),
+            checksums: ChecksumDemand::default(),
+            findings: Findings::default(),
+        };
+        for (before, after) in [(PROBLEM_PREFIX, PROBLEM_PREFIX), ("cannot delete old backups", "")]
+        {
+            store.record_snapshot_problem(fence, before).await.unwrap();
+            job.write_snapshot(fence, &mut LastPrune::default()).await.unwrap();
+            assert_eq!(store.backup_state().await.unwrap().snapshot_problem, after);
+        }
+    }
 
     #[test]
     fn only_the_segments_that_a_recovery_needs_must_be_whole() {
