@@ -51,8 +51,8 @@ pub async fn run(config: &Config, request: &Request) -> Result<Report> {
         let keys = recovery.lost_keys.iter().map(|key| format!("{} (ID {})", key.name, key.id));
         bail!(
             "the database was recovered, but these keys are damaged or missing in the recovery \
-             file: {}; before you start the control plane, run this again with an intact, \
-             current copy of the file, or put the key files in place",
+             file: {}; before you start the control plane, get an intact, current copy of the \
+             file or put the key files in place, and run this again",
             Vec::from_iter(keys).join(", ")
         );
     }

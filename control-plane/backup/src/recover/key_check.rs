@@ -26,11 +26,14 @@ impl Recovery<'_> {
 
     /// Moves the database to the current master key, and its future backups to this recovery file.
     pub(super) async fn use_keys(&self, store: &Store, keys: &KeyPlan) -> Result<()> {
-        // A damaged key must not wrap file keys, or replace the fingerprints that a second run compares with.
+        // The loss of another key must not prevent this, because a control plane loads at most two master keys.
+        if !keys.is_master_key_suspect() {
+            keys.master_key().rewrap_all(store).await?;
+        }
+        // A damaged file must not replace the fingerprints that a second run compares with.
         if !self.lost_keys.is_empty() {
             return Ok(());
         }
-        keys.master_key().rewrap_all(store).await?;
         self.request.recovery_file.register(store).await
     }
 }

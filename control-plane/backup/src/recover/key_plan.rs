@@ -27,6 +27,8 @@ use crate::{
 pub(super) struct KeyPlan {
     /// Every key at hand. The first of each name is the current one.
     keys: Vec<NamedKey>,
+    /// The keys that the database has recorded or uses.
+    known: Vec<KeyFingerprint>,
     /// The keys that the backup needs, but that the recovery file lacks.
     unsaved: Vec<KeyFingerprint>,
     writes: Vec<(PathBuf, NamedKey)>,
@@ -35,22 +37,24 @@ pub(super) struct KeyPlan {
 }
 
 impl KeyPlan {
-    /// Decides which files to write. `unsaved` is the database's record, and `samples` has a key for each master key in use.
+    /// Decides which files to write. `known` is the database's record, and `samples` has a key for each master key in use.
     pub(super) fn new(
         config: &Config,
         recovery_file: &RecoveryFile,
-        mut unsaved: Vec<KeyFingerprint>,
+        mut known: Vec<KeyFingerprint>,
         samples: &[WrappedKey],
     ) -> Self {
         for sample in samples {
             let master =
                 KeyFingerprint { name: MASTER_KEY.to_owned(), id: sample.master_key_id.clone() };
-            if !unsaved.contains(&master) {
-                unsaved.push(master);
+            if !known.contains(&master) {
+                known.push(master);
             }
         }
+        let mut unsaved = known.clone();
         unsaved.retain(|needed| recovery_file.keys.iter().all(|key| key.fingerprint() != *needed));
-        let mut plan = Self { keys: Vec::new(), unsaved, writes: Vec::new(), advice: Vec::new() };
+        let mut plan =
+            Self { keys: Vec::new(), known, unsaved, writes: Vec::new(), advice: Vec::new() };
         for files in key_files(config) {
             let fallback = config.store.path.with_file_name(files.name);
             if files.current.is_none() && recovery_file.keys_named(files.name).next().is_some() {
@@ -94,6 +98,13 @@ impl KeyPlan {
         MasterKey::for_recovery(keys.map(|key| key.key.clone()).collect())
     }
 
+    /// Returns whether the current master key may be a damaged copy: the database does not know it, and a known one is missing.
+    pub(super) fn is_master_key_suspect(&self) -> bool {
+        let current = self.keys.iter().find(|key| key.name == MASTER_KEY);
+        let is_known = current.is_some_and(|key| self.known.contains(&key.fingerprint()));
+        !is_known && self.unsaved.iter().any(|key| key.name == MASTER_KEY && !self.has(key))
+    }
+
     /// Unwraps the sample keys, and reports the keys that are missing.
     pub(super) fn check(&self, report: &mut Report) {
         for KeyFingerprint { name, id } in &self.unsaved {
@@ -114,7 +125,7 @@ impl KeyPlan {
             }
         }
         report.key_files = self.writes.iter().map(|(path, _)| path.clone()).collect();
-        report.advice.clone_from(&self.advice);
+        report.advice.extend_from_slice(&self.advice);
     }
 
     pub(super) fn write_files(&self, report: &mut Report) -> Result<()> {
@@ -150,4 +161,48 @@ fn write_key(path: &Path, key: &NamedKey) -> Result<Option<PathBuf>> {
     file.persist(path)?;
     File::open(folder)?.sync_all()?;
     Ok(replaced)
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_daemon::secret::Key;
+
+    use super::*;
+    use crate::keys::CLUSTER_KEY;
+
+    /// Returns a key for each digit. The key 9 is the cluster key, and the others are master keys.
+    fn keys(digits: &str) -> impl Iterator<Item = NamedKey> {
+        digits.chars().map(|digit| NamedKey {
+            name: if digit == '9' { CLUSTER_KEY } else { MASTER_KEY }.to_owned(),
+            key: Key::parse(&digit.to_string().repeat(64)).unwrap(),
+        })
+    }
+
+    #[test]
+    fn only_a_master_key_that_may_be_damaged_is_kept_from_wrapping_file_keys() {
+        let home = tempfile::tempdir().unwrap();
+        let mut config = Config::default();
+        config.store.path = home.path().join("store.db");
+        config.cluster.key_file = home.path().join("cluster.key");
+        config.cluster.signing_key_file = home.path().join("signing.key");
+        // The master key 2 replaced 1. A damaged key reads as 7.
+        for (case, in_file, recorded, used, is_suspect) in [
+            ("intact", "921", "921", "21", false),
+            ("rotated after the dump", "921", "91", "1", false),
+            ("cluster key lost", "21", "921", "1", false),
+            ("earlier key damaged", "927", "921", "21", false),
+            ("current key damaged", "971", "921", "1", true),
+            ("current key damaged, and only in the catalog", "971", "91", "21", true),
+        ] {
+            let file = RecoveryFile::generate(keys(in_file).collect());
+            let recorded = keys(recorded).map(|key| key.fingerprint()).collect();
+            let samples = Vec::from_iter(keys(used).map(|key| WrappedKey {
+                id: String::new(),
+                master_key_id: key.fingerprint().id,
+                bytes: Vec::new(),
+            }));
+            let plan = KeyPlan::new(&config, &file, recorded, &samples);
+            assert_eq!(plan.is_master_key_suspect(), is_suspect, "{case}");
+        }
+    }
 }
