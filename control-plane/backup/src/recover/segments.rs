@@ -1,21 +1,27 @@
 //! Downloading catalog segments in order, and applying or verifying them.
 
-use std::fs::File;
+use std::{fs::File, io};
 
 use anyhow::Result;
 use futures_util::{StreamExt as _, stream};
-use wcdn_store::{Store, catalog::apply::CatalogApplier, vaults::model::VaultId};
+use wcdn_store::{
+    Store,
+    catalog::{apply::CatalogApplier, segment::SegmentId},
+    vaults::model::VaultId,
+};
 
 use super::{
     context::{CONCURRENT_DOWNLOADS, Recovery},
     report::time,
 };
-use crate::{catalog, plan::Chain};
+use crate::{catalog, plan::Chain, transfer::Unreadable};
 
 /// The action for each downloaded segment.
 pub(super) enum SegmentUse<'a> {
     Verify,
     Apply(&'a mut CatalogApplier),
+    /// The recovery undoes the segment's changes.
+    ReserveVersions(&'a mut CatalogApplier),
     /// The segment is newer than the time to which this vault is restored.
     ApplyLater(&'a mut CatalogApplier, &'a VaultId),
 }
@@ -37,27 +43,16 @@ impl Recovery<'_> {
 
     /// Reads the segments after `--at`, so that the numbers of their versions are not used again.
     async fn reserve_undone_versions(&mut self, applier: &mut CatalogApplier) -> Result<()> {
-        let Self { config, request, repository, report, undone_segments, .. } = self;
-        if undone_segments.is_empty() {
+        if self.undone_segments.is_empty() {
             return Ok(());
         }
         eprintln!("Reading version numbers from later catalog segments...");
         applier.undo_later_records().await?;
-        let load = async |id| {
-            (id, catalog::load(config, id, repository, &request.recovery_file.identity).await)
-        };
-        let mut segments = stream::iter(undone_segments.clone())
-            .map(|id| Box::pin(load(id)))
-            .buffered(CONCURRENT_DOWNLOADS);
-        let mut unread = 0_usize;
-        while let Some((_, loaded)) = segments.next().await {
-            match loaded? {
-                Ok(segment) => SegmentUse::Apply(&mut *applier).process(segment).await?,
-                Err(_) => unread += 1,
-            }
-        }
+        let action = SegmentUse::ReserveVersions(applier);
+        let outcomes = self.read_segments(&self.undone_segments, action).await?;
+        let unread = outcomes.iter().filter(|outcome| outcome.is_err()).count();
         if unread > 0 {
-            report.advice.push(format!(
+            self.report.advice.push(format!(
                 "Later catalog segments that cannot be read: {unread}. \
                  The numbers of their file versions may be used again."
             ));
@@ -65,19 +60,16 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Downloads the segments in order, and reports those that are missing or damaged.
-    pub(super) async fn read_chain(
-        &mut self,
-        chain: &Chain,
-        mut action: SegmentUse<'_>,
-    ) -> Result<()> {
-        let Self { config, request, repository, report, .. } = self;
+    /// Reads the segments of a chain, and reports those that are missing or damaged.
+    pub(super) async fn read_chain(&mut self, chain: &Chain, action: SegmentUse<'_>) -> Result<()> {
         let verb = match action {
             SegmentUse::Verify => "Verifying",
-            SegmentUse::Apply(_) => "Applying",
+            SegmentUse::Apply(_) | SegmentUse::ReserveVersions(_) => "Applying",
             SegmentUse::ApplyLater(..) => "Reading renewals and blocks from later",
         };
         eprintln!("{verb} catalog segments ({})...", chain.segments.len());
+        let outcomes = self.read_segments(&chain.segments, action).await?;
+        let report = &mut self.report;
         for gap in &chain.gaps {
             let since =
                 if gap.start == 0 { String::new() } else { format!(" from {}", time(gap.start)) };
@@ -85,16 +77,9 @@ impl Recovery<'_> {
                 .problems
                 .push(format!("The catalog lacks the changes{since} until {}.", time(gap.end)));
         }
-        let load = async |id| {
-            (id, catalog::load(config, id, repository, &request.recovery_file.identity).await)
-        };
-        let mut segments = stream::iter(chain.segments.clone())
-            .map(|id| Box::pin(load(id)))
-            .buffered(CONCURRENT_DOWNLOADS);
-        while let Some((id, loaded)) = segments.next().await {
-            match loaded? {
-                Ok(segment) => {
-                    action.process(segment).await?;
+        for (id, outcome) in chain.segments.iter().zip(outcomes) {
+            match outcome {
+                Ok(()) => {
                     report.segments += 1;
                     report.complete_until_ms = report.complete_until_ms.max(id.number);
                 }
@@ -106,6 +91,29 @@ impl Recovery<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Downloads the segments and processes them in order. Returns whether each one was readable.
+    async fn read_segments(
+        &self,
+        ids: &[SegmentId],
+        mut action: SegmentUse<'_>,
+    ) -> Result<Vec<Result<(), Unreadable>>> {
+        let identity = &self.request.recovery_file.identity;
+        let mut downloads = stream::iter(ids.to_vec())
+            .map(|id| Box::pin(catalog::load(self.config, id, &self.repository, identity)))
+            .buffered(CONCURRENT_DOWNLOADS);
+        let mut outcomes = Vec::new();
+        while let Some(loaded) = downloads.next().await {
+            match loaded? {
+                Ok(segment) => {
+                    action.process(segment).await?;
+                    outcomes.push(Ok(()));
+                }
+                Err(cause) => outcomes.push(Err(cause)),
+            }
+        }
+        Ok(outcomes)
     }
 }
 
@@ -119,6 +127,16 @@ impl SegmentUse<'_> {
                     Box::pin(applier.apply(record?)).await?;
                 }
             }
+            Self::ReserveVersions(applier) => {
+                for record in catalog::records(segment) {
+                    match record {
+                        Ok(record) => Box::pin(applier.apply(record)).await?,
+                        Err(error) if error.is::<io::Error>() => return Err(error),
+                        // `--at` may undo an upgrade. The records of the newer version must not prevent that.
+                        Err(_) => {}
+                    }
+                }
+            }
             Self::ApplyLater(applier, vault) => {
                 for record in catalog::records(segment) {
                     Box::pin(applier.apply_later(vault, record?)).await?;
@@ -126,5 +144,71 @@ impl SegmentUse<'_> {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Seek as _, Write as _};
+
+    use flate2::Compression;
+    use object_store::ObjectStoreExt as _;
+    use wcdn_config::{BackupDestination, Config};
+    use wcdn_store::Location;
+
+    use super::*;
+    use crate::{
+        destination::{self, Access},
+        recover::{self, Request},
+        recovery_file::RecoveryFile,
+        repository::Repository,
+        snapshot,
+        transfer::upload,
+    };
+
+    #[tokio::test]
+    async fn segments_after_the_requested_time_may_be_damaged_or_from_a_newer_version() {
+        let home = tempfile::tempdir().unwrap();
+        let mut config = Config::default();
+        config.store.path = home.path().join("store.db");
+        config.cluster.key_file = home.path().join("cluster.key");
+        config.cluster.signing_key_file = home.path().join("signing.key");
+        let store = Store::open(&Location::File(config.store.path.clone())).await.unwrap();
+        let destination = BackupDestination::Directory(home.path().join("backups"));
+        let repository = Repository {
+            objects: destination::connect(&destination, None, Access::Write).await.unwrap(),
+            lineage: store.lineage_id().await.unwrap(),
+        };
+        let recovery_file = RecoveryFile::generate(Vec::new());
+        let recipient = recovery_file.identity.to_public();
+        let saving = snapshot::save(&config.store.path, &destination, &repository, &recipient);
+        let snapshot = Box::pin(saving).await.unwrap();
+        let later_path = |delay_ms| {
+            let number = snapshot.at_ms + delay_ms;
+            repository.segment_path(SegmentId { number, previous: 0, epoch: snapshot.epoch })
+        };
+
+        let objects = &repository.objects;
+        let mut newer = tempfile::tempfile().unwrap();
+        newer.write_all(br#"{"notice":{"kind":"unknown","subject":"x","at_ms":1}}"#).unwrap();
+        newer.rewind().unwrap();
+        upload(objects, &later_path(2_000), newer, &recipient, Compression::fast()).await.unwrap();
+        objects.put(&later_path(4_000), "damaged".into()).await.unwrap();
+
+        let mut request = Request {
+            destination,
+            recovery_file,
+            lineage: None,
+            until_ms: Some(snapshot.at_ms),
+            is_dry_run: true,
+        };
+        let report = recover::run(&config, &request).await.unwrap();
+        let text = report.to_string();
+        assert!(!report.has_problems(), "{text}");
+        assert!(text.contains("Later catalog segments that cannot be read: 1."), "{text}");
+
+        request.until_ms = Some(snapshot.at_ms + 2_000);
+        let error = recover::run(&config, &request).await.err().unwrap();
+        assert!(error.to_string().contains("written by a newer version"), "{error}");
     }
 }

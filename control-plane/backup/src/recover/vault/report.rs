@@ -94,7 +94,10 @@ impl fmt::Display for VaultReport {
         let Vault { id, name, .. } = &self.vault;
         let backup = time(self.backup_at_ms);
         writeln!(f, "Wrote the catalog of vault {name:?} ({id}), from the backup of {backup}.")?;
-        writeln!(f, "That is the last backup before --at. None is written while nothing changes.")?;
+        writeln!(
+            f,
+            "That is the last readable backup before --at. Backups are rarer while nothing changes."
+        )?;
         writeln!(f, "  files             {}", self.files)?;
         writeln!(f, "  not restored      {}", self.incomplete_files)?;
         for (title, lines) in [
