@@ -4,6 +4,7 @@
 
 mod compare;
 mod embed;
+mod incremental_sync;
 mod install;
 mod pacing;
 mod pinned;
@@ -25,6 +26,7 @@ use futures_util::FutureExt as _;
 use sqlx::Connection as _;
 
 pub use self::{
+    incremental_sync::with_incremental_sync,
     pacing::WritePacer,
     restoration::Restoration,
     snapshot::{Snapshot, SnapshotSource},
