@@ -24,6 +24,9 @@ const TRUNCATE_BYTES: u64 = 8 << 20;
 /// The pause after a sync, as a multiple of its duration. A large write thus takes at most a quarter of the disk's time.
 const PAUSE_FACTOR: u32 = 3;
 
+/// The write-ahead log grows during a pause, so one stalled sync must not cause a long one.
+const MAX_SYNC_PAUSE: Duration = Duration::from_secs(1);
+
 /// Number of SQLite's instructions between two checks of the copy's size.
 const INSTRUCTIONS_PER_CHECK: i32 = 2_000;
 
@@ -64,7 +67,7 @@ impl WritePacer {
         if length >= self.synced_bytes + Self::STEP_BYTES as u64 {
             let started = Instant::now();
             File::open(&self.path)?.sync_data()?;
-            thread::sleep(started.elapsed() * PAUSE_FACTOR);
+            thread::sleep(MAX_SYNC_PAUSE.min(started.elapsed() * PAUSE_FACTOR));
             self.synced_bytes = length;
         }
         Ok(())
