@@ -176,7 +176,8 @@ impl RenewalPlanner {
                 now_ms: now_ms(),
                 price,
                 budgets: Budgets { deployment: config.max_frost_per_day, owners },
-                concurrency: self.0.concurrency,
+                at_once: self.0.concurrency.at_once,
+                reserve_bytes: self.0.concurrency.reserve_bytes,
             };
             let plan = Plan::new(inputs, &census.groups);
             Ok(Some(Outlook { census, plan }))

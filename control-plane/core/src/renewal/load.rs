@@ -15,10 +15,9 @@ pub(super) struct Load {
 
 /// The limits on concurrent renewals.
 #[derive(Debug, Clone, Copy)]
-pub struct Concurrency {
-    pub at_once: usize,
-    /// The size of the renewal reserve, which holds each blob while it is renewed.
-    pub reserve_bytes: u64,
+pub(super) struct Concurrency {
+    pub(super) at_once: usize,
+    pub(super) reserve_bytes: u64,
 }
 
 /// Time after which spent budget is used again: 24 hours, plus the wait for the next round.
@@ -81,13 +80,20 @@ impl Load {
 }
 
 impl Concurrency {
-    /// Estimates the time for a group, as if all its blobs had the same size.
+    /// Estimates the time for a group. Its bytes may all be in blobs of the largest size, of which the fewest fit at once.
     fn transfer_ms(self, group: &Group) -> u64 {
-        let bytes_ms = (group.bytes >> 20).saturating_mul(MIB_MS);
-        let serial_ms = group.blobs.saturating_mul(BLOB_MS).saturating_add(bytes_ms);
         let mean_bytes = group.bytes / group.blobs.max(1);
-        let fitting = self.reserve_bytes / mean_bytes.max(1);
-        serial_ms / fitting.min(self.at_once as u64).max(1)
+        // A unit is an encoded MiB, and encoding multiplies the size by at least 4.5.
+        let largest_bytes = (group.largest_units.saturating_mul(2 << 20) / 9).max(mean_bytes);
+        let blobs_ms = group.blobs.saturating_mul(BLOB_MS) / self.parallel_blobs(mean_bytes);
+        let bytes_ms =
+            (group.bytes >> 20).saturating_mul(MIB_MS) / self.parallel_blobs(largest_bytes);
+        blobs_ms.saturating_add(bytes_ms)
+    }
+
+    fn parallel_blobs(self, blob_bytes: u64) -> u64 {
+        let fitting = self.reserve_bytes / blob_bytes.max(1);
+        fitting.min(self.at_once as u64).max(1)
     }
 }
 

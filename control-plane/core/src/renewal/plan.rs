@@ -22,7 +22,10 @@ pub struct PlanInputs {
     pub now_ms: u64,
     pub price: PriceModel,
     pub budgets: Budgets,
-    pub concurrency: Concurrency,
+    /// The number of concurrent renewals.
+    pub at_once: usize,
+    /// The size of the renewal reserve, which holds each blob while it is renewed.
+    pub reserve_bytes: u64,
 }
 
 /// The start times of all renewals.
@@ -116,7 +119,7 @@ impl Plan {
         for group in groups.iter().filter(|group| group.key.role == Role::Pays && !group.is_lost())
         {
             let batch = Batch::new(inputs.end_epoch(group.key.cohort), group.key.term);
-            let load = Load::of_group(group, inputs.price, inputs.concurrency);
+            let load = Load::of_group(group, inputs.price, inputs.concurrency());
             if inputs.budgets.owners.contains_key(&group.owner) {
                 owners.entry(group.owner.clone()).or_default().add(batch, load);
             } else {
@@ -214,6 +217,10 @@ impl Plan {
 }
 
 impl PlanInputs {
+    pub(super) fn concurrency(&self) -> Concurrency {
+        Concurrency { at_once: self.at_once, reserve_bytes: self.reserve_bytes }
+    }
+
     /// Returns the epoch at which a cohort ends. A link whose end is unknown may end with the current epoch.
     pub fn end_epoch(&self, cohort: Cohort) -> u32 {
         match cohort.end_epoch() {

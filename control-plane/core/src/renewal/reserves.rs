@@ -39,7 +39,7 @@ pub(super) fn reserves_for<'a>(
     let PlanInputs { price, budgets, .. } = inputs;
     let mut demands = BTreeMap::<&str, Demand>::new();
     for group in groups {
-        let load = Load::of_group(group, *price, inputs.concurrency);
+        let load = Load::of_group(group, *price, inputs.concurrency());
         let is_stuck = group.key.health == Health::Stuck;
         let is_too_expensive = is_stuck && !budgets.can_ever_pay(&group.owner, load.largest_frost);
         if group.is_lost() || is_too_expensive {

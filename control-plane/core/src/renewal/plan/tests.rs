@@ -19,8 +19,8 @@ pub(in crate::renewal) fn at(epoch: u32, day: u64, budget: u64) -> PlanInputs {
         confirmed_at_ms: now_ms,
     };
     let budgets = Budgets { deployment: budget, owners: BTreeMap::new() };
-    let concurrency = Concurrency { at_once: 4, reserve_bytes: 1 << 30 };
-    PlanInputs { clock, now_ms, price: PriceModel::default(), budgets, concurrency }
+    let price = PriceModel::default();
+    PlanInputs { clock, now_ms, price, budgets, at_once: 4, reserve_bytes: 1 << 30 }
 }
 
 /// Returns a group of blobs of one storage unit each, with a term of 26 epochs.
@@ -50,12 +50,21 @@ pub(in crate::renewal) fn group(owner: &str, end_epoch: u32, blobs: u64) -> Grou
 fn blobs_that_fill_the_reserve_are_planned_one_at_a_time() {
     let start = |reserve_bytes| {
         let mut inputs = at(34, 0, 0);
-        inputs.concurrency.reserve_bytes = reserve_bytes;
+        inputs.reserve_bytes = reserve_bytes;
         let archive = Group { bytes: 1_500 << 30, ..group("ann", 60, 1_500) };
         Plan::new(inputs, &[archive]).start_epoch("ann", 60, 26)
     };
     assert_eq!(start(4 << 30), 59, "the transfers take 5 days");
     assert_eq!(start(1 << 30), 57, "the transfers take 19 days");
+}
+
+#[test]
+fn small_blobs_do_not_make_large_ones_start_later() {
+    let start = |blobs| {
+        let archive = Group { bytes: 1_500 << 30, largest_units: 4_663, ..group("ann", 60, blobs) };
+        Plan::new(at(34, 0, 0), &[archive]).start_epoch("ann", 60, 26)
+    };
+    assert_eq!([start(1_500), start(7_000)], [57, 57]);
 }
 
 #[test]
