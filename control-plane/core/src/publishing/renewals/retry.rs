@@ -6,6 +6,9 @@ use super::attempt::RenewalError;
 
 const HOUR_MS: u64 = 3_600_000;
 
+/// A retry time that has always passed. Unlike 0, it marks a blob as stuck, which limits the budget that the blob holds back.
+pub(super) const STUCK_UNTIL_NEXT_ROUND: u64 = 1;
+
 /// Delay before a blob that every publisher rejected is downloaded again.
 const REJECTED_RETRY_MS: u64 = 6 * HOUR_MS;
 
@@ -36,6 +39,11 @@ impl RetryGate {
     }
 }
 
+/// Checks whether the last failure was due to the blob itself, and not to the disk, the budget or the publishers.
+pub(super) fn is_blob_at_fault(problem: &RenewalProblem) -> bool {
+    problem.retry_at_ms > STUCK_UNTIL_NEXT_ROUND
+}
+
 /// Returns the time of the next attempt, or 0 for the next round. `previous` is the blob's last failure.
 pub(super) fn retry_at_ms(
     error: &RenewalError,
@@ -59,8 +67,7 @@ pub(super) fn retry_at_ms(
             let max_ms = if awaits_salvage { HOUR_MS } else { MAX_EXPIRED_DELAY_MS };
             (now_ms.saturating_sub(expiry_ms) / 4).min(max_ms)
         }
-        // The next round retries. Unlike 0, a time marks the blob as stuck, which limits the budget that it holds back.
-        RenewalError::Local(..) => return 1,
+        RenewalError::Local(..) => return STUCK_UNTIL_NEXT_ROUND,
         RenewalError::Obsolete
         | RenewalError::Budget
         | RenewalError::NoSource(_)
@@ -73,7 +80,10 @@ pub(super) fn retry_at_ms(
 
 #[cfg(test)]
 mod tests {
+    use wcdn_proto::BlobId;
+
     use super::*;
+    use crate::uploads::spool::ReserveFailure;
 
     fn failed_at(failed_at_ms: u64) -> RenewalProblem {
         RenewalProblem { failed_at_ms, ..RenewalProblem::default() }
@@ -91,6 +101,17 @@ mod tests {
             [0, 52, 56, 97]
         );
         assert_eq!([retry_hour(100, 104), retry_hour(190, 200)], [105, 220]);
+    }
+
+    #[test]
+    fn a_full_disk_is_not_the_fault_of_the_blob() {
+        let problem_after = |error| RenewalProblem {
+            retry_at_ms: retry_at_ms(&error, &failed_at(0), 100 * HOUR_MS, HOUR_MS),
+            ..failed_at(HOUR_MS)
+        };
+        let disk_full = RenewalError::Local(BlobId::from_bytes([1; 32]), ReserveFailure::DiskFull);
+        assert!(!is_blob_at_fault(&problem_after(disk_full)));
+        assert!(is_blob_at_fault(&problem_after(RenewalError::Rejected(String::new()))));
     }
 
     #[test]

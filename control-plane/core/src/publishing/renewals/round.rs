@@ -21,7 +21,7 @@ use super::{
     order::{Tier, sweep_order},
     planning::TaskPlanner,
     progress::Progress,
-    retry::{RetryGate, retry_at_ms},
+    retry::{RetryGate, STUCK_UNTIL_NEXT_ROUND, is_blob_at_fault, retry_at_ms},
     task::{DueBlob, Task},
 };
 use crate::{
@@ -326,8 +326,8 @@ impl<'a> Round<'a> {
             Hold::Wallet => due.urgency >= Urgency::Urgent,
             Hold::Budget | Hold::TooExpensive => false,
         };
-        // A stuck blob would fail again, and show nothing about the publishers.
-        if needs_probe && before.retry_at_ms == 0 {
+        // A faulty blob would fail again, and show nothing about the publishers.
+        if needs_probe && !is_blob_at_fault(before) {
             self.progress.lock().offer_probe(before.failed_at_ms, || task.clone());
         }
         for due in task.due_blobs() {
@@ -337,11 +337,10 @@ impl<'a> Round<'a> {
 
     fn record_hold(&self, due: &DueBlob, hold: &Hold) {
         let before = &due.blob.problem;
-        let was_too_expensive = before.message == TOO_EXPENSIVE_PROBLEM;
         let (message, retry_at_ms) = match hold {
             // It is checked again in every round, which costs nothing.
-            Hold::TooExpensive => (TOO_EXPENSIVE_PROBLEM.to_owned(), 1),
-            _ if before.retry_at_ms > 0 && !was_too_expensive => return,
+            Hold::TooExpensive => (TOO_EXPENSIVE_PROBLEM.to_owned(), STUCK_UNTIL_NEXT_ROUND),
+            _ if is_blob_at_fault(before) => return,
             Hold::Publishers(problem) => (problem.clone(), 0),
             Hold::Wallet => (WALLET_PROBLEM.to_owned(), 0),
             Hold::Budget if due.urgency == Urgency::Late => (BUDGET_PROBLEM.to_owned(), 0),
