@@ -91,7 +91,7 @@ pub(super) async fn may_have_absent_objects(
 
 impl Store {
     /// Checks whether the bucket has an absent object whose bytes are not gone for good: an expired one that may be stored again
-    /// from an edge's cache, an upload that may still be found on Walrus, or a lost upload that has an earlier stored version.
+    /// from an edge's cache, an upload that may still be found on Walrus, or a lost or expired one that has an earlier stored version.
     pub async fn has_recoverable_objects(&self, vault: &VaultId) -> Result<bool, StoreError> {
         let select = sqlx::query(with_states!(concat!(
             "SELECT f.id FROM files f CROSS JOIN versions r CROSS JOIN blobs c WHERE f.vault = $1 \
@@ -99,8 +99,9 @@ impl Store {
              AND ((c.state = {blob.expired} AND c.recoverable = 1 AND c.missing = 0 \
              AND (SELECT v.renews FROM vaults v WHERE v.id = $1) <> 0) OR ",
             has_missing_entry!("c"),
-            " OR (c.state = {blob.failed} AND EXISTS (SELECT 1 FROM versions s CROSS JOIN blobs b \
-             WHERE s.file = f.id AND b.id = s.blob AND ",
+            " OR (c.state IN ({blob.failed}, {blob.expired}) AND EXISTS (SELECT 1 \
+             FROM versions s CROSS JOIN blobs b \
+             WHERE s.file = f.id AND s.blob <> r.blob AND b.id = s.blob AND ",
             is_stored!(),
             "))) LIMIT 1"
         )));

@@ -2,6 +2,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{Bucket, if_match, if_none_match};
 use crate::{
+    db::states::with_states,
     s3::model::{ListQuery, ObjectFilter, ObjectRefused},
     testing::{Backend, StoreExt as _, on_both},
 };
@@ -87,6 +88,12 @@ async fn the_stored_version_behind_a_lost_upload_keeps_the_bucket(on: Backend) {
     bucket.certify().await;
     bucket.put("a", 2).await;
     bucket.store.run("UPDATE blobs SET state = 4, spool = '' WHERE state = 1").await;
+    assert!(!bucket.store.has_objects(&bucket.vault).await.unwrap());
+    assert!(bucket.store.has_recoverable_objects(&bucket.vault).await.unwrap());
+
+    let expire =
+        with_states!("UPDATE blobs SET state = {blob.expired} WHERE state = {blob.failed}");
+    bucket.store.run(expire).await;
     assert!(!bucket.store.has_objects(&bucket.vault).await.unwrap());
     assert!(bucket.store.has_recoverable_objects(&bucket.vault).await.unwrap());
 }
