@@ -5,7 +5,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
     report::{self, Facts},
-    sources::StatusSources,
+    sources::{StatusSources, log_unreadable},
 };
 use crate::{
     auth::{Caller, Operation},
@@ -29,8 +29,11 @@ pub async fn get(
 ) -> Result<admin::GetStatusResponse, Refusal> {
     let store = &records.store;
     let pruned = store.pruned().await?;
-    let backups = doctor.backups.read(store).await?.to_wire();
-    let mut jobs = jobs.status().await?;
+    let backups = doctor.backups.read(store).await.map(|it| it.to_wire()).map_err(log_unreadable);
+    let (mut jobs, job_reports) = match jobs.status().await {
+        Ok(all) => (all, Ok(())),
+        Err(error) => (jobs.local_status(), Err(log_unreadable(error))),
+    };
     if caller.for_operation(Operation::Diagnose).is_err() {
         jobs.iter_mut().for_each(JobStatus::hide_errors);
     }
@@ -38,7 +41,7 @@ pub async fn get(
     let sees_usage = caller.for_operation(Operation::GetUsageSummary).is_ok();
     let serving = Box::pin(sources.serving(store, sees_usage)).await;
     let funding = if sees_usage { Some(Box::pin(sources.funding(store)).await) } else { None };
-    let facts = Facts { serving, funding, backups, jobs };
+    let facts = Facts { serving, funding, backups, jobs, job_reports };
     let health = report::build(&facts);
 
     let known = sources.nodes.tracker.lock().nodes(Instant::now());
@@ -52,7 +55,7 @@ pub async fn get(
         committee: committees.status(),
         checks_by_proof: checks.by_proof,
         checks_by_id: checks.by_id,
-        backups: Some(facts.backups),
+        backups: facts.backups.ok(),
         jobs: facts.jobs.iter().map(JobStatus::to_wire).collect(),
         health: Some(health),
     })

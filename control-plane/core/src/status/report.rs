@@ -17,8 +17,10 @@ pub(super) struct Facts {
     pub(super) serving: ServingFacts,
     /// `None` if the caller may not see it.
     pub(super) funding: Option<Result<FundingFacts, Unreadable>>,
-    pub(super) backups: admin::BackupStatus,
+    pub(super) backups: Result<admin::BackupStatus, Unreadable>,
     pub(super) jobs: Vec<JobStatus>,
+    /// An error if `jobs` lacks those of the other control planes.
+    pub(super) job_reports: Result<(), Unreadable>,
 }
 
 /// The words for each question in the report's summary, at the levels ok, unknown, warning and critical.
@@ -34,14 +36,19 @@ pub(super) fn build(facts: &Facts) -> admin::HealthReport {
         serving::assess(&facts.serving),
         funding::assess(facts.funding.as_ref()),
         assess_backups(&facts.backups),
-        assess_jobs(&facts.jobs),
+        assess_jobs(&facts.jobs, facts.job_reports),
     ];
     let levels = answers.each_ref().map(Answer::level);
     let labels = LABELS.iter().zip(levels).map(|(labels, level)| labels[level as usize]);
+    let mut labels = Vec::from_iter(labels);
+    if facts.backups.is_err() {
+        // The usual label of this level says that the first backup is pending.
+        labels[2] = "backup state unknown";
+    }
     let [serving, funding, backups, jobs] = answers.map(|answer| Some(answer.into_wire()));
     admin::HealthReport {
         state: levels.into_iter().fold(Level::Ok, Level::max).as_str().to_owned(),
-        summary: Vec::from_iter(labels).join(", "),
+        summary: labels.join(", "),
         serving,
         funding,
         backups,
@@ -53,20 +60,25 @@ pub(super) fn build(facts: &Facts) -> admin::HealthReport {
     }
 }
 
-fn assess_backups(admin::BackupStatus { state, summary, .. }: &admin::BackupStatus) -> Answer {
+fn assess_backups(backups: &Result<admin::BackupStatus, Unreadable>) -> Answer {
+    let mut answer = Answer::default();
+    let Some(admin::BackupStatus { state, summary, .. }) = answer.known("backup state", backups)
+    else {
+        return answer;
+    };
     let (level, message) = match state.as_str() {
         "ok" => (Level::Ok, format!("backups are current: {summary}")),
         "pending" => (Level::Unknown, format!("the first backup is not complete: {summary}")),
         "off" => (Level::Warning, format!("backups are {summary}")),
         _ => (Level::Critical, format!("backups are failing: {summary}")),
     };
-    let mut answer = Answer::default();
     answer.add(level, message);
     answer
 }
 
-fn assess_jobs(jobs: &[JobStatus]) -> Answer {
+fn assess_jobs(jobs: &[JobStatus], reports: Result<(), Unreadable>) -> Answer {
     let mut answer = Answer::default();
+    answer.known("jobs of other control planes", &reports);
     for JobStatus { name, control_plane, failure, .. } in jobs {
         let Some(failure) = failure else { continue };
         let level = if is_lasting(failure) { Level::Critical } else { Level::Warning };

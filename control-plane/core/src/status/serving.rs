@@ -60,15 +60,7 @@ pub(super) struct Aggregators {
 
 pub(super) fn assess(facts: &ServingFacts) -> Answer {
     let mut answer = Answer::default();
-    for (region, &Traffic { requests, failures }) in &facts.traffic {
-        // A transfer can fail in a later minute than the one that counted its request.
-        let percent = failures.min(requests).saturating_mul(100) / requests.max(1);
-        if requests >= MIN_REQUESTS && percent >= MAX_ERROR_PERCENT {
-            let message =
-                format!("{percent}% of requests failed in region {region} in the last minute");
-            answer.add(Level::Critical, message);
-        }
-    }
+    assess_errors(&facts.traffic, &mut answer);
     assess_regions(facts, &mut answer);
     for Edge { name, state, .. } in &facts.edges {
         match state {
@@ -93,6 +85,33 @@ pub(super) fn assess(facts: &ServingFacts) -> Answer {
     }
     assess_caps(facts, &mut answer);
     answer
+}
+
+fn assess_errors(traffic: &BTreeMap<String, Traffic>, answer: &mut Answer) {
+    let mut total = Traffic::default();
+    let mut has_failing_region = false;
+    for (region, traffic) in traffic {
+        total.requests = total.requests.saturating_add(traffic.requests);
+        total.failures = total.failures.saturating_add(traffic.failures);
+        if let Some(percent) = traffic.excessive_error_percent() {
+            let message =
+                format!("{percent}% of requests failed in region {region} in the last minute");
+            answer.add(Level::Critical, message);
+            has_failing_region = true;
+        }
+    }
+    // Each region may have too few requests to be judged alone.
+    if !has_failing_region && let Some(percent) = total.excessive_error_percent() {
+        answer.add(Level::Critical, format!("{percent}% of requests failed in the last minute"));
+    }
+}
+
+impl Traffic {
+    fn excessive_error_percent(self) -> Option<u64> {
+        // A transfer can fail in a later minute than the one that counted its request.
+        let percent = self.failures.min(self.requests).saturating_mul(100) / self.requests.max(1);
+        (self.requests >= MIN_REQUESTS && percent >= MAX_ERROR_PERCENT).then_some(percent)
+    }
 }
 
 fn assess_regions(facts: &ServingFacts, answer: &mut Answer) {

@@ -143,7 +143,7 @@ impl StatusSources {
     }
 }
 
-fn log_unreadable(error: StoreError) -> Unreadable {
+pub(super) fn log_unreadable(error: StoreError) -> Unreadable {
     tracing::warn!(error = %wcdn_daemon::with_causes(&error), "cannot read part of the status");
     Unreadable
 }

@@ -29,11 +29,12 @@ fn healthy() -> Facts {
             traffic: [("eu".into(), Traffic { requests: 10_000, failures: 499 })].into(),
         },
         funding: Some(Ok(FundingFacts { funding, ..FundingFacts::default() })),
-        backups: admin::BackupStatus {
+        backups: Ok(admin::BackupStatus {
             state: "ok".into(),
             summary: "catalog 5 s old".into(),
             ..Default::default()
-        },
+        }),
+        job_reports: Ok(()),
         jobs: vec![JobStatus { name: "a".into(), control_plane: "b".into(), ..Default::default() }],
     }
 }
@@ -80,7 +81,8 @@ fn serving_covers_edges_drains_origins_errors_and_caps() {
         (|it| drain(it, &["eu", "us"]), "critical", "Every region is drained."),
         (|it| it.serving.drained_regions = Err(Unreadable), "unknown", "The region drains cannot be read"),
         (|it| _ = it.serving.traffic.insert("us".into(), Traffic { requests: 20, failures: 1 }), "critical", "5% of requests failed in region us"),
-        (|it| _ = it.serving.traffic.insert("us".into(), Traffic { requests: 19, failures: 4 }), "ok", "3 edges"),
+        (|it| it.serving.traffic = [("us".into(), Traffic { requests: 19, failures: 4 })].into(), "ok", "3 edges"),
+        (|it| it.serving.traffic = ["eu", "us"].map(|region| (region.into(), Traffic { requests: 15, failures: 15 })).into(), "critical", "100% of requests failed in the last"),
         (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 1 }), "warning", "1 of 2 aggregators is"),
         (|it| it.serving.aggregators = Ok(Aggregators { total: 2, unavailable: 2 }), "critical", "2 of 2 aggregators are"),
         (|it| it.serving.reached_caps = Ok(vec!["vault a".into()]), "warning", "Vault a has reached its traffic cap."),
@@ -118,14 +120,20 @@ fn funding_is_ok_only_with_a_date_and_without_problems() {
 fn backups_and_jobs_are_ok_only_when_they_work() {
     let backups: &[Case] = &[
         (|_| {}, "ok", "Backups are current: catalog 5 s old."),
-        (|it| it.backups.state = "pending".into(), "unknown", "The first backup"),
-        (|it| it.backups.state = "off".into(), "warning", "Backups are"),
-        (|it| it.backups.state = "failing".into(), "critical", "Backups are failing"),
+        (|it| it.backups.as_mut().unwrap().state = "pending".into(), "unknown", "The first backup"),
+        (|it| it.backups.as_mut().unwrap().state = "off".into(), "warning", "Backups are"),
+        (
+            |it| it.backups.as_mut().unwrap().state = "failing".into(),
+            "critical",
+            "Backups are failing",
+        ),
+        (|it| it.backups = Err(Unreadable), "unknown", "The backup state cannot be read"),
     ];
     check(|report| report.backups, backups);
     let jobs: &[Case] = &[
         (|_| {}, "ok", "None of 1 background job is failing."),
         (|it| it.jobs.clear(), "unknown", "No background job"),
+        (|it| it.job_reports = Err(Unreadable), "unknown", "The jobs of other control planes"),
         (|it| fail_job(it, 5_000), "warning", "Job a has been failing on b for 5 s: disk full."),
         (|it| fail_job(it, 60_000), "critical", "Job a has been failing"),
     ];
