@@ -39,7 +39,7 @@ use super::{
     worker::MIN_PUBLISH_ATTEMPTS,
 };
 use crate::{
-    jobs::RetryForever as _,
+    jobs::{RetryForever as _, record_item},
     uploads::spool::{ReserveFailure, SpoolError},
 };
 
@@ -126,6 +126,7 @@ impl PublishingLeader {
             TuskyUploadStage::Received(reason) => self.schedule_poll(account, &blob, reason).await,
             TuskyUploadStage::Unverified(cause) => {
                 let reason = format!("stored the file, but it cannot be verified yet: {cause}");
+                record_item("Tusky verification", Err::<(), _>(reason.as_str()));
                 self.schedule_poll(account, &blob, &reason).await;
             }
             TuskyUploadStage::Busy(reason) => {

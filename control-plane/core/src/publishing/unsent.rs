@@ -6,10 +6,13 @@ use wcdn_store::{now_ms, publishing::pending::PendingBlob};
 
 use super::PublishingLeader;
 use crate::{
-    jobs::RetryForever as _,
+    jobs::{RetryForever as _, record_item},
     refusal::Refusal,
     uploads::{encrypt_pending_blob, spool::Spool},
 };
+
+/// The item under which the job reports failures.
+const ENCRYPTION: &str = "encryption";
 
 /// Delay after a failure, as a multiple of `storing.retry_after`.
 const RETRY_FACTOR: u32 = 12;
@@ -22,8 +25,9 @@ impl PublishingLeader {
         }
         let store = self.store();
         let name = Spool::new_entry_name();
-        if let Err(refusal) = Box::pin(self.encrypt_and_replace(&blob, &name)).await {
-            self.hold_unencrypted(&blob, &refusal).await;
+        match Box::pin(self.encrypt_and_replace(&blob, &name)).await {
+            Ok(()) => _ = record_item(ENCRYPTION, Ok::<_, &str>(())),
+            Err(refusal) => self.hold_unencrypted(&blob, &refusal).await,
         }
         let mut entries = vec![name];
         // Running downloads and backups may still read the plain entry, so it is left to the sweep unless its space is needed.
@@ -58,6 +62,10 @@ impl PublishingLeader {
         let store = self.store();
         let problem = format!("cannot encrypt the file before storing it: {}", refusal.message());
         tracing::warn!(vault = blob.vault, problem, "upload not encrypted yet; will retry");
+        // A block is intended, and needs no operator.
+        if !matches!(refusal, Refusal::ContentBlocked) {
+            record_item(ENCRYPTION, Err::<(), _>(problem.as_str()));
+        }
         let delay = self.shared.config.retry_after.duration().saturating_mul(RETRY_FACTOR);
         let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
         let next_at_ms = now_ms().saturating_add(delay_ms);

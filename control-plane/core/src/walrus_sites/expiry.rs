@@ -29,7 +29,7 @@ pub(crate) use self::estimate::EXPIRY_WARNING_MS;
 use super::full_nodes::{FullNodePool, Health, PoolError, Priority};
 use crate::{
     committee::CommitteeTracker,
-    jobs::{Job, LeasedJobs, Next, record_item},
+    jobs::{Job, LeasedJobs, Next, record_item, report_backlog},
     origins::Monitor,
 };
 
@@ -106,6 +106,7 @@ impl ExpiryJob {
             let is_complete = record_item(site.id, result).unwrap_or(false);
             retries.record(site, is_complete, Instant::now());
         }
+        report_backlog(retries.0.len() as u64);
         Ok(Next::more_if(batch.len() == CONCURRENT_SITES))
     }
 
