@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use wcdn_store::{Location, Store, backups::BackupState, now_ms};
 use crate::{
     Fleet,
     control_plane::{ControlPlaneProcess, Seat},
-    eventually,
+    eventually::eventually_within,
     operator::Operator,
     sites,
     uploader::{self, Uploader},
@@ -27,6 +28,10 @@ use crate::{
 pub const RECOVER: &str = "recover --recovery-file recovery.txt";
 /// The arguments for a dry run of [`RECOVER`].
 pub const DRILL: &str = "recover --recovery-file recovery.txt --dry-run";
+
+/// The limit on a wait for backups. A snapshot runs at low priority, so a busy host stretches it to many seconds. The job then
+/// pauses for four times as long, so a request that just misses one snapshot waits for six times its duration.
+const BACKUP_DEADLINE: Duration = Duration::from_secs(300);
 
 /// One control plane and one edge. The default destination is `backups` in the data directory.
 #[derive(Debug)]
@@ -142,7 +147,7 @@ impl Deployment {
     pub async fn wait_for(&self, what: &str, holds: impl Fn(&BackupState) -> bool) -> BackupState {
         let store = self.open_store().await;
         let read = async || store.backup_state().await.expect("the database is readable");
-        eventually(what, async || holds(&read().await)).await;
+        eventually_within(BACKUP_DEADLINE, what, async || holds(&read().await)).await;
         let state = read().await;
         store.close().await;
         state

@@ -11,7 +11,16 @@ const DEADLINE: Duration = Duration::from_secs(60);
 ///
 /// # Panics
 /// Names `what` when it has not become true in time.
-pub async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
+pub async fn eventually<F: Future<Output = bool>>(what: &str, holds: impl FnMut() -> F) {
+    eventually_within(DEADLINE, what, holds).await;
+}
+
+/// Like [`eventually`], for work that deliberately slows down on a busy host.
+pub(crate) async fn eventually_within<F: Future<Output = bool>>(
+    deadline: Duration,
+    what: &str,
+    mut holds: impl FnMut() -> F,
+) {
     let _waiting = wcdn_failure_report::waiting_for(what);
     let started = Instant::now();
     loop {
@@ -19,7 +28,7 @@ pub async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl Fn
         if holds().await {
             return;
         }
-        assert!(started.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");
+        assert!(started.elapsed() < deadline, "not within {deadline:?}: {what}");
         // Polling takes CPU time from the system under test. A long wait polls less often, and so does one whose probe is
         // expensive, such as reading all metrics.
         let pause = (started.elapsed() / 5).max(probe_started.elapsed() * 3);
