@@ -49,6 +49,16 @@ impl MetricReadings {
         summaries: BTreeMap<String, String>,
     ) {
         self.set_count(metric, summaries.len() as u64, None);
+        self.set_known_problems(metric, group_by, summaries);
+    }
+
+    /// Like [`Self::set_problems`], for an incomplete list. All other subjects have no data.
+    pub(crate) fn set_known_problems(
+        &mut self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        summaries: BTreeMap<String, String>,
+    ) {
         for subject in summaries.keys() {
             self.set_value(metric, group_by, subject, 1.0);
         }

@@ -113,14 +113,22 @@ impl MetricSources {
     }
 
     async fn read_job_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
-        let jobs = self.jobs.status().await?;
+        let (jobs, result) = match self.jobs.status().await {
+            Ok(all) => (all, Ok(())),
+            Err(error) => (self.jobs.local_status(), Err(error)),
+        };
         let failing = jobs.iter().filter(|job| job.is_failing_persistently());
         // The summary omits the error, because reading alerts needs a weaker scope.
         let problems = failing.map(|job| {
             (job.name.clone(), format!("job {} is failing on {}", job.name, job.control_plane))
         });
-        readings.set_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
-        Ok(())
+        if result.is_ok() {
+            readings.set_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
+        } else {
+            // The alerts about the jobs of other control planes must not resolve.
+            readings.set_known_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
+        }
+        result
     }
 
     async fn read_audit_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {

@@ -263,3 +263,24 @@ fn a_shortfall_outlasts_a_failing_source_and_resolves_once_it_is_gone() {
     assert!(evaluate(&MetricReadings::default(), 500).is_empty());
     assert_eq!(evaluate(&with_problems(BTreeMap::new()), 3), ["owner ann"]);
 }
+
+#[test]
+fn the_alert_of_a_job_resolves_once_the_job_is_known_to_have_recovered() {
+    let mut rules = crate::alerts::defaults::built_in_rules();
+    rules.retain(|rule| rule.name == "job-failing");
+    let mut scene = Scene::new(rules);
+    let mut changes_in_ten_minutes = |readings: &MetricReadings| {
+        let looks = (0..20).map(|_| scene.look_at(readings, &HashMap::new(), &HashMap::new()));
+        looks.fold((0, 0), |(begun, ended), it| (begun + it.begun.len(), ended + it.ended.len()))
+    };
+    let mut failing = MetricReadings::default();
+    let problems = [("renew-files".to_owned(), String::new())];
+    failing.set_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.into());
+    assert_eq!(changes_in_ten_minutes(&failing), (1, 0));
+    let mut incomplete = MetricReadings::default();
+    incomplete.set_known_problems(AlertMetric::JobsFailing, GroupBy::Job, BTreeMap::new());
+    assert_eq!(changes_in_ten_minutes(&incomplete), (0, 0));
+    let mut healthy = MetricReadings::default();
+    healthy.set_problems(AlertMetric::JobsFailing, GroupBy::Job, BTreeMap::new());
+    assert_eq!(changes_in_ten_minutes(&healthy), (0, 1));
+}
