@@ -14,11 +14,14 @@ use wcdn_store::{
 };
 
 use super::{Monitor, evidence::Finding, metrics::Shown};
-use crate::jobs::Next;
+use crate::jobs::{Next, record_item};
 
 /// A round comes so much earlier or later, at random: control planes that started together do not ask all
 /// at the same time.
 const JITTER: f64 = 0.1;
+
+/// The item under which a failure to read the stored health appears. The round still probes all origins.
+const STORED_HEALTH: &str = "stored origin health";
 
 /// The state of the probing job during one lease.
 pub(super) struct Rounds {
@@ -51,7 +54,7 @@ impl Rounds {
 impl Monitor {
     /// How long until a round is due: at once, unless everybody was asked not long ago.
     async fn due(&self) -> Duration {
-        let known = self.store.origins().await.unwrap_or_default();
+        let known = record_item(STORED_HEALTH, self.store.origins().await).unwrap_or_default();
         let last = known.values().flat_map(|origin| origin.probes.first()).map(|last| last.at_ms);
         let ago = last.min().map(|last| Duration::from_millis(now_ms().saturating_sub(last)));
         ago.map_or(Duration::ZERO, |ago| self.interval.saturating_sub(ago))
@@ -76,7 +79,7 @@ impl Monitor {
     /// Who lied is asked for the same blob again, or, if that is gone, for the one that all should have.
     /// Where that takes too long, those that are left have their turn in another round.
     async fn proofs(&self) -> Vec<(Key, Probe)> {
-        let known = self.store.origins().await.unwrap_or_default();
+        let known = record_item(STORED_HEALTH, self.store.origins().await).unwrap_or_default();
         let (mut proofs, began) = (Vec::new(), Instant::now());
         let liars = known.into_iter().filter_map(|(key, it)| Some((key, it.record.lied_about?)));
         for (key, blob) in liars {
