@@ -153,7 +153,9 @@ impl Store {
         self.traffic.served.lock().entry(key).or_default().add(&tally);
     }
 
-    /// Queues the counted traffic for the analytics. A failed write is not repeated, because it may have committed.
+    /// Queues the counted traffic for the analytics.
+    ///
+    /// After a failed insert, the next call saves the same traffic. A failed commit is not repeated, because it may have succeeded.
     pub async fn save_served_traffic(&self) -> Result<(), StoreError> {
         if self.traffic.served.lock().is_empty() {
             return Ok(());
@@ -166,7 +168,14 @@ impl Store {
                 owner,
                 tally,
             };
-            enqueue_activity(&mut tx, served.into_iter().map(to_activity).collect()).await?;
+            let activity = served.clone().into_iter().map(to_activity).collect();
+            if let Err(error) = enqueue_activity(&mut tx, activity).await {
+                let mut unsaved = self.traffic.served.lock();
+                for (key, tally) in served {
+                    unsaved.entry(key).or_default().add(&tally);
+                }
+                return Err(error);
+            }
             Ok(Commit(tx, ()))
         })
         .await
