@@ -103,7 +103,8 @@ impl JobLoop {
         let shutdown = self.shutdown.clone();
         let mut failed_passes = 0;
         while shutdown.run_until_cancelled(self.wait(wait)).await.is_some() {
-            let started = self.status.clock().now();
+            // Skipped time is not load, so it must not lengthen the pause.
+            let started = Instant::now();
             let time_limit =
                 self.schedule.time_limit.map(|it| self.status.limit_time("a pass", it));
             let pass = self.work.pass();
@@ -123,7 +124,7 @@ impl JobLoop {
             let clock = self.status.clock();
             let min_pause = match result {
                 Ok(Next::More) => Duration::ZERO,
-                _ => self.schedule.pause_after(clock.now() - started),
+                _ => self.schedule.pause_after(started.elapsed()),
             };
             wait = Wait::from_now(clock, min_pause, delay);
             self.status.finish_pass(&result);
