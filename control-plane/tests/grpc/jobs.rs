@@ -1,189 +1,325 @@
-//! A failing background job is named by the status, the doctor and an alert.
+//! Every background job fails in turn, and the status, the doctor and an alert name it.
+//!
+//! Each job in the reference has a row in one of the tables, or a reason in [`INFALLIBLE`].
+
+#[path = "jobs/deployment.rs"]
+mod deployment;
+#[path = "jobs/observer.rs"]
+mod observer;
+#[path = "jobs/work.rs"]
+mod work;
 
 use std::time::Duration;
 
-use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
-    time::{interval, timeout},
+use self::{
+    Fault::{DamagedFile, MissingColumn, MissingTable, RejectedWrite},
+    deployment::{Configure, Deployment},
+    work::Work,
 };
-use wcdn_proto::pb::admin::v1::{
-    AlertRule, CheckStatus, DiagnoseRequest, GetStatusRequest, JobStatus, ListAlertsRequest,
-    RuleKind, SetRuleRequest, alert_service_client::AlertServiceClient,
-    doctor_service_client::DoctorServiceClient,
-};
-
-use crate::stage::{PATIENCE, Stage};
-
-/// Jobs, each with a table that it cannot work without.
-const JOBS: [(&str, &str); 7] = [
-    ("aggregate-activity", "traffic_news"),
-    ("check-domains", "domains"),
-    ("load-drains", "region_drains"),
-    ("publish-names", "moved_names"),
-    ("run-bulk-operations", "bulk_jobs"),
-    ("run-imports", "imports"),
-    ("sweep-uploads", "upload_urls"),
-];
-
-/// Jobs that do not use the database in a deployment without edges, origins or uploads.
-const WITHOUT_DATABASE: &[&str] = &[
-    // These have finished, or use only the table of leases.
-    "disable-backups",
-    "hold-leases",
-    "remove-walrus-sites",
-    "take-over-publishing",
-    // These have no work.
-    "check-corruption-reports",
-    "cordon-edges",
-    "free-spool",
-    "match-blocks",
-    "preload-uploads",
-    "probe-origins",
-    "recommend-scaling",
-    "save-custom-events",
-    "save-receipts",
-    "save-traffic",
-    "sweep-edges",
-    "warm-new-edges",
-    "warn-of-expiry",
-];
-
-/// For each lease, a job that is among its last to start.
-const ONE_JOB_PER_LEASE: [&str; 11] = [
-    "aggregate-activity",
-    "check-domains",
-    "cordon-edges",
-    "evaluate-alerts",
-    "expire-s3-objects",
-    "fan-out-events",
-    "match-blocks",
-    "probe-origins",
-    "prune-changes",
-    "renew-files",
-    "run-imports",
-];
 
 const REFERENCE: &str = include_str!("../../../docs/reference/jobs.md");
 
-#[tokio::test]
-async fn each_failing_job_is_named_until_it_recovers() {
-    let stage = Stage::with(|config| {
-        config.alerts.interval = "100ms".parse().unwrap();
-        config.limits.key_per_minute = 1_000_000;
-    })
-    .await;
-    let mut alerts = AlertServiceClient::new(stage.channel());
-    // The built-in rule waits for five minutes of real time.
-    let rule = AlertRule {
-        name: "job-failing".into(),
-        kind: RuleKind::Threshold.into(),
-        figure: "jobs_failing".into(),
-        by: "job".into(),
-        enabled: true,
-        ..AlertRule::default()
-    };
-    alerts.set_rule(stage.keyed(SetRuleRequest { rule: Some(rule) })).await.unwrap();
-    let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
-    let mut database =
-        SqliteConnection::connect_with(&options.busy_timeout(PATIENCE)).await.unwrap();
+/// Jobs whose pass has no step that can fail.
+const INFALLIBLE: [(&str, &str); 5] = [
+    ("sweep-edges", "it only updates memory; save-receipts writes the results"),
+    ("collect-confirmations", "it only copies confirmations within memory"),
+    ("recommend-scaling", "it only computes a gauge; write-audit-log writes its entries"),
+    ("check-corruption-reports", "any response is a verdict, which record-origin-health writes"),
+    ("check-full-nodes", "any response is a node's health, which stays in memory"),
+];
 
-    for (name, table) in JOBS {
-        rename(&mut database, table, "hidden").await;
-        skip_time_until(&stage, name, async || {
-            let response = alerts.list_alerts(stage.keyed(ListAlertsRequest::default())).await;
-            let alerts = response.unwrap().into_inner().alerts;
-            alerts.iter().any(|alert| alert.subject == name && alert.summary.contains(name))
-                && find(&stage, name).await.failing_for_ms >= 60_000
-        })
-        .await;
-        assert!(find(&stage, name).await.problem.contains(table));
-        let status = stage.admin.clone().get_status(stage.keyed(GetStatusRequest {})).await;
-        let answer = status.unwrap().into_inner().health.unwrap().jobs.unwrap();
-        assert!(answer.state == "critical" && format!("{answer:?}").contains(name), "{answer:?}");
-        let mut doctor = DoctorServiceClient::new(stage.channel());
-        let checks = doctor.diagnose(stage.keyed(DiagnoseRequest::default())).await.unwrap();
-        let check = checks.into_inner().checks.into_iter().find(|it| it.subject == name).unwrap();
-        assert!(check.status() == CheckStatus::Fail && check.message.contains(table), "{check:?}");
+const EVENT_LOG: &[Row] = &[
+    row("publish-names", MissingTable("moved_names")),
+    row("run-bulk-operations", MissingTable("bulk_jobs")),
+    row("update-warm-set", MissingTable("warm_head")),
+    row("prune-event-log", MissingTable("frames")),
+    row("prune-changes", MissingTable("receipts")),
+    row("match-blocks", MissingColumn("blocks", "match_at_ms")).after(Work::Block),
+    row("check-domains", MissingTable("domains")),
+    row("reconcile-domains", MissingTable("verified_hosts")),
+    row("prune-deploys", MissingTable("deploys")),
+    row("remove-walrus-sites", MissingTable("walrus_sites")).at_startup(),
+];
 
-        rename(&mut database, "hidden", table).await;
-        skip_time_until(&stage, name, async || find(&stage, name).await.problem.is_empty()).await;
-        assert!(find(&stage, name).await.last_error.contains(table));
-    }
-    for job in list(&stage).await {
-        assert!(REFERENCE.contains(&format!("`{}`", job.name)), "{} is not documented", job.name);
-    }
+const EDGES: &[Row] = &[
+    row("load-drains", MissingTable("region_drains")),
+    row("probe-origins", MissingTable("origin_health")),
+    row("record-origin-health", MissingTable("origin_notes")),
+    row("cordon-edges", RejectedWrite("DELETE ON cordons")).after(STALE_CORDON).at_startup(),
+    row("save-receipts", RejectedWrite("INSERT ON nodes")).during(Work::NewEdge),
+    row("warm-new-edges", MissingTable("traffic_contents")).during(Work::NewEdge),
+    row("preload-uploads", MissingTable("blobs")).during(Work::NewEdge),
+];
+
+const UPLOADS: &[Row] = &[
+    row("store-uploads", MissingTable("blobs")),
+    row("count-uploads", MissingTable("blobs")),
+    row("plan-renewals", MissingTable("blobs")),
+    row("renew-files", MissingTable("blobs")),
+    row("expire-files", MissingTable("files")),
+    row("count-expired-files", MissingTable("expiry_losses")),
+    row("run-imports", MissingTable("imports")),
+    row("measure-quilts", MissingTable("warm_blobs")),
+    row("expire-s3-objects", MissingColumn("vaults", "lifecycle_due_ms")),
+    row("sweep-uploads", MissingTable("upload_urls")),
+    row("free-spool", MissingTable("spool_leases")).once_running_with(RELEASED_ENTRY),
+    row("take-over-publishing", MissingTable("observed_price")).at_startup(),
+];
+
+const RECORDS: &[Row] = &[
+    row("aggregate-activity", MissingTable("traffic_news")),
+    row("compact-analytics", MissingTable("traffic_head")),
+    row("prune-analytics", MissingTable("traffic_head")),
+    row("enforce-traffic-caps", MissingTable("tenant_limits")),
+    // Each request for the status is work for this job.
+    row("save-key-usage", MissingTable("api_key_uses")),
+    row("notify-expiring-keys", MissingColumn("api_keys", "told_ms")),
+    row("prune-audit-log", MissingTable("reserved_names_head")),
+    row("save-traffic", MissingTable("traffic_news"))
+        .after(Work::S3Upload)
+        .during(Work::S3Download),
+    row("write-audit-log", MissingTable("audit_writers")).at_startup(),
+    row("disable-backups", MissingTable("backup_state")).at_startup(),
+];
+
+const NOTIFICATIONS: &[Row] = &[
+    // The job reports a source that it cannot read, and still evaluates the rules.
+    row("evaluate-alerts", MissingTable("master_key_problems")),
+    row("send-alerts", MissingColumn("alert_notices", "next_at_ms")),
+    row("prune-alerts", MissingTable("alert_deliveries")),
+    row("fan-out-events", MissingTable("outbox")),
+    row("send-webhooks", MissingTable("deliveries")),
+    row("prune-webhook-deliveries", MissingTable("deliveries")),
+    row("save-custom-events", MissingTable("webhooks")).during(Work::CustomEvent),
+    row("reseal-alert-channels", RejectedWrite("UPDATE ON alert_channels"))
+        .after(Work::AlertChannel)
+        .at_startup_with(deployment::rotate_cluster_key),
+];
+
+/// Leases follow real time, so this row takes several seconds.
+const LEASES: &[Row] =
+    &[row("hold-leases", RejectedWrite("UPDATE ON jobs WHEN NEW.name = 'domains'")).at_startup()];
+
+const FILES: &[Row] = &[
+    row("back-up-catalog", BACKUP_FOLDER).during(Work::NewVault),
+    row("back-up-database", BACKUP_FOLDER).during(SNAPSHOT_REQUEST),
+    row("track-backup-keys", MissingTable("backup_keys")),
+    row("measure-backups", MissingTable("backup_keys")),
+    // The job needs the snapshot that `back-up-database` has taken by now.
+    row("verify-backups", BACKUP_FOLDER),
+    row("check-master-key", MissingTable("versions")),
+    row("rewrap-keys", MissingTable("versions")),
+    row("reload-certificate", DamagedFile("tls.crt", "cannot reload the certificate")),
+    row("read-committee", DamagedFile("committee.json", "committee.json")),
+];
+
+const TESTNET: &[Row] = &[
+    row("refresh-origin-pool", DamagedFile("operators.json", "operator list is malformed")),
+    row("poll-walrus-sites", MissingTable("walrus_sites")),
+    row("check-walrus-site-expiry", MissingTable("walrus_sites")),
+    row("prune-walrus-sites", MissingTable("walrus_site_tombstones")),
+    row("save-epoch", RejectedWrite("UPDATE ON walrus_epoch")).after(Work::SavedEpoch).at_startup(),
+    // The job needs the epoch of the previous row.
+    row("warn-of-expiry", MissingTable("expiry_counts")),
+];
+
+const POSTGRES: &[Row] = &[
+    row("report-jobs", MissingTable("job_reports")),
+    row("load-edges", MissingTable("nodes")),
+    row("load-cordons", MissingTable("cordons")),
+    row("invalidate-walrus-sites", MissingTable("walrus_sites")).at_startup(),
+    row("build-indexes", MissingColumn("vaults", "lifecycle_due_ms"))
+        .once_running_with(Work::None)
+        .after(Work::Sql("DROP INDEX vaults_lifecycle"))
+        .at_startup(),
+];
+
+const BACKUP_FOLDER: Fault = DamagedFile("backups", "cannot use the backup destination");
+
+const STALE_CORDON: Work = Work::Sql("INSERT INTO cordons VALUES ('gone', 3, '', 'test', 0)");
+
+/// A deleted upload that a download still reads.
+const RELEASED_ENTRY: Work = Work::Sql(
+    "INSERT INTO spool_leases VALUES ('entry', 1, 0, (unixepoch() + 3600) * 1000, unixepoch() * 1000)",
+);
+
+const SNAPSHOT_REQUEST: Work =
+    Work::Sql("UPDATE backup_state SET snapshot_requested_ms = snapshot_at_ms");
+
+#[derive(Clone, Copy)]
+struct Row {
+    job: &'static str,
+    fault: Fault,
+    /// Done once, before the fault.
+    preparation: Work,
+    /// Repeated while the test waits for the failure and for the recovery.
+    work: Work,
+    /// Delays the rest until the job has succeeded once, with this work.
+    first_pass: Option<Work>,
+    /// Makes the control plane start with the fault in place, and with this change.
+    restart: Option<Configure>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fault {
+    MissingTable(&'static str),
+    MissingColumn(&'static str, &'static str),
+    /// A trigger aborts these writes.
+    RejectedWrite(&'static str),
+    /// A file with garbage replaces this file or folder. The second value is part of the expected error.
+    DamagedFile(&'static str, &'static str),
+}
+
+#[test]
+fn every_documented_job_has_a_row() {
+    let tables =
+        [EVENT_LOG, EDGES, UPLOADS, RECORDS, NOTIFICATIONS, LEASES, FILES, TESTNET, POSTGRES];
+    let mut covered = Vec::from_iter(tables.concat().iter().map(|row| row.job));
+    covered.extend(observer::FULL_NODE_JOBS);
+    covered.extend(INFALLIBLE.map(|(job, _)| job));
+    covered.sort_unstable();
+    assert_eq!(covered, documented_jobs());
 }
 
 #[tokio::test]
-async fn no_job_hides_that_it_cannot_use_the_database() {
-    let stage = Stage::begin().await;
-    // Leases are acquired independently, and the jobs of one lease start together.
-    for name in ONE_JOB_PER_LEASE {
-        skip_time_until(&stage, name, async || !find(&stage, name).await.name.is_empty()).await;
+async fn failing_jobs_of_the_event_log_and_sites_are_named() {
+    fail_in_turn(Deployment::start(|_, _| {}, None).await, EVENT_LOG).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_edges_and_origins_are_named() {
+    fail_in_turn(Deployment::start(|_, _| {}, None).await, EDGES).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_uploads_are_named() {
+    fail_in_turn(Deployment::start(|_, _| {}, None).await, UPLOADS).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_that_keep_records_are_named() {
+    fail_in_turn(Deployment::start(deployment::s3, None).await, RECORDS).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_alerts_and_webhooks_are_named() {
+    fail_in_turn(Deployment::start(|_, _| {}, None).await, NOTIFICATIONS).await;
+}
+
+#[tokio::test]
+async fn a_lease_that_cannot_be_acquired_is_named() {
+    fail_in_turn(Deployment::start(|_, _| {}, None).await, LEASES).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_backups_keys_and_files_are_named() {
+    fail_in_turn(Deployment::start(deployment::files, None).await, FILES).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_a_public_network_are_named() {
+    fail_in_turn(Deployment::start(deployment::testnet, None).await, TESTNET).await;
+}
+
+#[tokio::test]
+async fn failing_jobs_of_a_shared_database_are_named() {
+    let postgres = Some(crate::replicas::server().await);
+    fail_in_turn(Deployment::start(deployment::walrus_sites, postgres).await, POSTGRES).await;
+}
+
+async fn fail_in_turn(mut deployment: Deployment, rows: &[Row]) {
+    // Neighbors with the same fault share it, because each skip of the clock runs most jobs.
+    for group in rows.chunk_by(|row, next| row.fault == next.fault && next.restart.is_none()) {
+        let Row { fault, restart, .. } = group[0];
+        for row in group {
+            row.prepare(&deployment).await;
+        }
+        match restart {
+            Some(configure) => deployment = deployment.restart_with(fault, configure).await,
+            None => deployment.surroundings.apply(fault).await,
+        }
+        let mut edge = None;
+        for Row { job, work, .. } in group {
+            let observer = deployment.observe(job);
+            observer
+                .expect_failure(fault.cause(), async || edge = work.run(&deployment).await)
+                .await;
+            // The doctor would wait for the edge's self-test.
+            drop(edge.take());
+            observer.expect_reports(fault.cause()).await;
+        }
+        deployment.surroundings.repair(fault).await;
+        for Row { job, work, .. } in group {
+            deployment
+                .observe(job)
+                .expect_healthy(async || edge = work.run(&deployment).await)
+                .await;
+        }
     }
-    let unaware = async || {
-        let mut names = jobs_without_failures(&stage).await;
-        names.retain(|name| !WITHOUT_DATABASE.contains(&name.as_str()));
-        names
-    };
-    assert!(unaware().await.len() > 30);
-    let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
-    let mut database =
-        SqliteConnection::connect_with(&options.busy_timeout(PATIENCE)).await.unwrap();
-    // Without the table of leases, most jobs would stop instead.
-    let tables = "SELECT name FROM sqlite_master WHERE type = 'table' \
-                  AND name <> 'jobs' AND name NOT LIKE 'sqlite_%'";
-    let tables: Vec<String> = sqlx::query_scalar(tables).fetch_all(&mut database).await.unwrap();
-    let drops = String::from_iter(tables.iter().map(|table| format!("DROP TABLE {table};")));
-    let script = format!("PRAGMA foreign_keys = OFF; BEGIN IMMEDIATE; {drops} COMMIT");
-    sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut database).await.unwrap();
+    let documented = documented_jobs();
+    for job in deployment.observe("").status().await.jobs {
+        assert!(documented.contains(&job.name.as_str()), "{} is not documented", job.name);
+    }
+    deployment.stage.stop().await;
+}
 
-    let mut pace = interval(Duration::from_millis(50));
-    let skip = async {
-        while !unaware().await.is_empty() {
-            stage.plane.advance_job_clock(Duration::from_secs(600));
-            pace.tick().await;
+/// Returns the sorted names in the first column of the reference's tables of jobs.
+fn documented_jobs() -> Vec<&'static str> {
+    let (_, tables) = REFERENCE.split_once("\n## ").unwrap();
+    let cells = tables.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next());
+    let mut jobs = Vec::from_iter(cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)));
+    jobs.sort_unstable();
+    jobs
+}
+
+const fn row(job: &'static str, fault: Fault) -> Row {
+    let work = Work::None;
+    Row { job, fault, preparation: work, work, first_pass: None, restart: None }
+}
+
+impl Row {
+    const fn after(self, preparation: Work) -> Self {
+        Self { preparation, ..self }
+    }
+
+    const fn during(self, work: Work) -> Self {
+        Self { work, ..self }
+    }
+
+    const fn once_running_with(self, work: Work) -> Self {
+        Self { first_pass: Some(work), ..self }
+    }
+
+    const fn at_startup(self) -> Self {
+        self.at_startup_with(|_, _| {})
+    }
+
+    const fn at_startup_with(self, configure: Configure) -> Self {
+        Self { restart: Some(configure), ..self }
+    }
+
+    /// Waits until the job runs and has recovered from the faults of earlier rows, and gives it its work.
+    async fn prepare(&self, deployment: &Deployment) {
+        let observer = deployment.observe(self.job);
+        observer.expect_healthy(async || {}).await;
+        if let Some(work) = self.first_pass {
+            work.run(deployment).await;
+            let has_succeeded =
+                async || observer.job_status().await.is_some_and(|it| it.last_success_at_ms > 0);
+            observer
+                .skip_until("succeed", Duration::from_secs(60), async || {}, has_succeeded)
+                .await;
         }
-    };
-    assert!(timeout(PATIENCE, skip).await.is_ok(), "these look healthy: {:?}", unaware().await);
+        self.preparation.run(deployment).await;
+    }
 }
 
-/// Reads the metrics, which need no database.
-async fn jobs_without_failures(stage: &Stage) -> Vec<String> {
-    let mut admin = TcpStream::connect(stage.plane.admin_addr()).await.unwrap();
-    admin.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").await.unwrap();
-    let mut metrics = String::new();
-    admin.read_to_string(&mut metrics).await.unwrap();
-    assert!(metrics.contains("wcdn_control_job_failures_total"), "{metrics}");
-    let series = metrics
-        .lines()
-        .filter_map(|line| line.strip_prefix("wcdn_control_job_failures_total{name=\""));
-    series.filter_map(|rest| rest.strip_suffix("\"} 0")).map(str::to_owned).collect()
-}
-
-async fn rename(database: &mut SqliteConnection, from: &str, to: &str) {
-    let statement = AssertSqlSafe(format!("ALTER TABLE {from} RENAME TO {to}"));
-    sqlx::query(statement).execute(database).await.unwrap();
-}
-
-async fn skip_time_until(stage: &Stage, job: &str, mut is_done: impl AsyncFnMut() -> bool) {
-    let mut pace = interval(Duration::from_millis(50));
-    let skip = async {
-        while !is_done().await {
-            stage.plane.advance_job_clock(Duration::from_secs(20));
-            pace.tick().await;
+impl Fault {
+    /// Returns a part of the error that the fault causes.
+    fn cause(self) -> &'static str {
+        match self {
+            MissingTable(cause) | MissingColumn(_, cause) | DamagedFile(_, cause) => cause,
+            RejectedWrite(_) => "the write is rejected",
         }
-    };
-    assert!(timeout(PATIENCE, skip).await.is_ok(), "{:?}", find(stage, job).await);
-}
-
-async fn list(stage: &Stage) -> Vec<JobStatus> {
-    let status = stage.admin.clone().get_status(stage.keyed(GetStatusRequest {})).await;
-    status.unwrap().into_inner().jobs
-}
-
-async fn find(stage: &Stage, name: &str) -> JobStatus {
-    list(stage).await.into_iter().find(|job| job.name == name).unwrap_or_default()
+    }
 }

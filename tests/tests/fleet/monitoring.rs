@@ -6,6 +6,8 @@ mod alerts;
 mod analytics;
 #[path = "monitoring/explain.rs"]
 mod explain;
+#[path = "monitoring/jobs.rs"]
+mod jobs;
 #[path = "monitoring/rankings.rs"]
 mod rankings;
 #[path = "monitoring/status.rs"]
