@@ -183,48 +183,49 @@ fn every_documented_job_has_a_row() {
 
 #[tokio::test]
 async fn failing_jobs_of_the_event_log_and_sites_are_named() {
-    fail_in_turn(Deployment::start(|_, _| {}, None).await, EVENT_LOG).await;
+    Box::pin(fail_in_turn(Deployment::start(|_, _| {}, None).await, EVENT_LOG)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_edges_and_origins_are_named() {
-    fail_in_turn(Deployment::start(|_, _| {}, None).await, EDGES).await;
+    Box::pin(fail_in_turn(Deployment::start(|_, _| {}, None).await, EDGES)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_uploads_are_named() {
-    fail_in_turn(Deployment::start(|_, _| {}, None).await, UPLOADS).await;
+    Box::pin(fail_in_turn(Deployment::start(|_, _| {}, None).await, UPLOADS)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_that_keep_records_are_named() {
-    fail_in_turn(Deployment::start(deployment::s3, None).await, RECORDS).await;
+    Box::pin(fail_in_turn(Deployment::start(deployment::s3, None).await, RECORDS)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_alerts_and_webhooks_are_named() {
-    fail_in_turn(Deployment::start(|_, _| {}, None).await, NOTIFICATIONS).await;
+    Box::pin(fail_in_turn(Deployment::start(|_, _| {}, None).await, NOTIFICATIONS)).await;
 }
 
 #[tokio::test]
 async fn a_lease_that_cannot_be_acquired_is_named() {
-    fail_in_turn(Deployment::start(|_, _| {}, None).await, LEASES).await;
+    Box::pin(fail_in_turn(Deployment::start(|_, _| {}, None).await, LEASES)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_backups_keys_and_files_are_named() {
-    fail_in_turn(Deployment::start(deployment::files, None).await, FILES).await;
+    Box::pin(fail_in_turn(Deployment::start(deployment::files, None).await, FILES)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_a_public_network_are_named() {
-    fail_in_turn(Deployment::start(deployment::testnet, None).await, TESTNET).await;
+    Box::pin(fail_in_turn(Deployment::start(deployment::testnet, None).await, TESTNET)).await;
 }
 
 #[tokio::test]
 async fn failing_jobs_of_a_shared_database_are_named() {
     let postgres = Some(crate::replicas::server().await);
-    fail_in_turn(Deployment::start(deployment::walrus_sites, postgres).await, POSTGRES).await;
+    Box::pin(fail_in_turn(Deployment::start(deployment::walrus_sites, postgres).await, POSTGRES))
+        .await;
 }
 
 async fn fail_in_turn(mut deployment: Deployment, rows: &[Row]) {
@@ -235,7 +236,9 @@ async fn fail_in_turn(mut deployment: Deployment, rows: &[Row]) {
             row.prepare(&deployment).await;
         }
         match restart {
-            Some(configure) => deployment = deployment.restart_with(fault, configure).await,
+            Some(configure) => {
+                deployment = Box::pin(deployment.restart_with(fault, configure)).await
+            }
             None => deployment.surroundings.apply(fault).await,
         }
         let mut edge = None;

@@ -12,6 +12,7 @@ use serde_json::json;
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
+use tokio_util::task::TaskTracker;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig};
 use wcdn_control_plane::{
     Config,
@@ -91,7 +92,7 @@ impl Deployment {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let unavailable = listener.local_addr().unwrap();
         let router = Router::new().fallback(async || StatusCode::SERVICE_UNAVAILABLE);
-        tokio::spawn(axum::serve(listener, router).into_future());
+        TaskTracker::new().spawn(axum::serve(listener, router).into_future());
         let folder = tempfile::tempdir().unwrap();
         let mut surroundings =
             Surroundings { unavailable, folder, sqlite: PathBuf::new(), postgres };
