@@ -14,6 +14,7 @@ use wcdn_dev::{
     banner::Banner,
     network_check, seed,
     skip_epochs::{Arrival, EpochSkipper},
+    standin::funds::{MAIN_WALLET_ADDRESS, WALLET_ADDRESS},
     walrus,
 };
 use wcdn_proto::{ByteSize, Span};
@@ -205,6 +206,7 @@ fn main() -> ExitCode {
         if topology.network == WalrusNetwork::Local {
             topology.control.health.known_blob = Some(seed::demo_blob(topology.encoding)?);
             topology.control.walrus.refresh_interval = REFRESH_INTERVAL;
+            topology.control.storing.wallets = vec![MAIN_WALLET_ADDRESS, WALLET_ADDRESS];
         }
         if args.common.check_config {
             return Ok(());

@@ -39,6 +39,7 @@ use parking_lot::Mutex;
 use tokio::{
     net::TcpListener,
     sync::{Notify, Semaphore, SemaphorePermit},
+    time::Instant,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
@@ -129,6 +130,8 @@ struct Daemon {
     latency: Arc<Mutex<Latency>>,
     faults: Mutex<Faults>,
     faults_changed: Arc<Notify>,
+    /// When the publisher last checked whether its paying wallet needs a refill. Locked after `faults`.
+    last_refill_round: Mutex<Instant>,
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
@@ -198,6 +201,7 @@ impl Standin {
                 latency: Arc::clone(&latency),
                 faults: Mutex::default(),
                 faults_changed: Arc::default(),
+                last_refill_round: Mutex::new(Instant::now()),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
                 line: SharedBandwidth::default(),

@@ -58,7 +58,7 @@ impl Standin {
 
     /// Changes some of the publisher's faults, which include its balances. Unlike `PUT /_faults`, it keeps the others.
     pub fn change_publisher_faults(&self, change: impl FnOnce(&mut Faults)) {
-        let mut faults = self.publisher.faults.lock();
+        let mut faults = self.publisher.faults_after_refills();
         change(&mut faults);
     }
 }

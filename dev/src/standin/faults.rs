@@ -99,12 +99,18 @@ pub struct Faults {
     /// When that end is; after 17 seconds if not given.
     pub unavailable_after_ms: Option<u64>,
 
-    /// Publishers: so much is left in the wallet, in FROST, and each purchase takes from it. What it does not suffice for is
-    /// 500, as everything is that the contract refuses. Without end if not given.
+    /// Publishers: the paying wallet's WAL in FROST, which each purchase reduces. A purchase that costs more gets 500, like
+    /// everything that the contract rejects. Unlimited if not given.
     pub wallet_frost: Option<u64>,
     /// Publishers: the SUI balance in MIST, from which each purchase pays its gas. Otherwise like `wallet_frost`.
     pub wallet_mist: Option<u64>,
-    /// Publishers: WAL in the address balance, in FROST. The full node reports it, but it cannot be spent.
+    /// Publishers: the main wallet's WAL in FROST. It buys nothing, and only [refills](super::funds) the paying wallet.
+    pub main_wallet_frost: u64,
+    /// Publishers: the main wallet's SUI in MIST, which also pays the gas for each refill.
+    pub main_wallet_mist: u64,
+    /// Publishers: the time between two refills of a coin, which is 30 s in a deployment. If 0, refills are immediate.
+    pub refill_interval_ms: u64,
+    /// Publishers: WAL in the paying wallet's address balance, in FROST. The full node reports it, but it cannot be spent.
     pub unspendable_frost: u64,
     /// Publishers: SUI in the address balance, in MIST.
     pub unspendable_mist: u64,
@@ -174,7 +180,7 @@ pub(super) fn routes() -> Router<Arc<Daemon>> {
 }
 
 async fn shown(State(daemon): State<Arc<Daemon>>) -> Json<Faults> {
-    Json(daemon.faults.lock().clone())
+    Json(daemon.faults_after_refills().clone())
 }
 
 /// Takes JSON whatever its `Content-Type`: curl's default is a form's.
@@ -308,7 +314,7 @@ async fn respond(
 impl Daemon {
     /// Sets all faults anew.
     fn misbehave(&self, faults: Faults) {
-        *self.faults.lock() = faults;
+        *self.faults_after_refills() = faults;
         self.missed.lock().clear();
         self.faults_changed.notify_waiters();
     }

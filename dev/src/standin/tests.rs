@@ -7,6 +7,7 @@ mod reading;
 mod serving;
 mod sites;
 mod storage_nodes;
+mod wallets;
 
 use bytes::Bytes;
 use serde_json::Value;

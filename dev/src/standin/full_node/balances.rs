@@ -7,7 +7,6 @@ use wcdn_walrus::{
 };
 
 use super::{Call, objects::parse_id};
-use crate::standin::funds::WALLET_ADDRESS;
 
 impl Call {
     /// Returns the current balance, also on a lagging replica.
@@ -18,10 +17,7 @@ impl Call {
         let owner = parse_id("owner", request.owner.as_deref())?;
         let coin_type =
             request.coin_type.ok_or_else(|| Status::invalid_argument("missing coin_type"))?;
-        let Balance { spendable, unspendable } = match owner == WALLET_ADDRESS {
-            true => self.node.publisher.balance(&coin_type),
-            false => Balance::default(),
-        };
+        let Balance { spendable, unspendable } = self.node.publisher.balance(owner, &coin_type);
         // Sui omits a part that is zero.
         let balance = sui::Balance {
             coin_type: Some(coin_type),
