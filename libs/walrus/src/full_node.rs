@@ -1,6 +1,7 @@
-//! A Sui full node client that reads the Walrus storage committee and wallet balances.
+//! A Sui full node client that reads the Walrus storage committee, its prices, and wallet balances.
 //!
 //! - `balance`: the funds of an address
+//! - `prices`: the prices of storage
 //! - `messages`: gRPC requests and responses
 //! - `field`, `layout`: on-chain object IDs and formats
 //! - `channel`, `connection`: the connection and gRPC calls
@@ -15,6 +16,7 @@ pub(crate) mod field;
 mod headers;
 mod layout;
 pub mod messages;
+mod prices;
 
 use bytes::Bytes;
 use tonic::{Code, Status};
@@ -23,6 +25,7 @@ use wcdn_types::ObjectId;
 pub use self::{
     balance::{Balance, SUI_COIN_TYPE},
     headers::{Headers, InvalidHeaders},
+    prices::Prices,
 };
 use self::{
     connection::Connection,
@@ -65,7 +68,7 @@ pub struct CommitteeSnapshot {
 #[deprecated(note = "renamed to `CommitteeSnapshot`")]
 pub type OnChain = CommitteeSnapshot;
 
-/// An error from reading the committee or a balance from a full node.
+/// An error from reading the committee, the prices or a balance from a full node.
 #[derive(Debug, thiserror::Error)]
 pub enum FullNodeError {
     /// The full node is unreachable or rejected the call.
@@ -90,6 +93,13 @@ pub enum FullNodeError {
     Committee(#[from] InvalidCommittee),
 }
 
+/// The object that holds the state of a Walrus contract.
+struct ContractState {
+    id: ObjectId,
+    contents: Bytes,
+    version: u64,
+}
+
 /// Number of nodes requested per call. The limit is 1,000.
 const OBJECTS_PER_BATCH_CALL: usize = 200;
 
@@ -109,11 +119,7 @@ impl FullNode {
     pub async fn committee(&self, staking: &ObjectId) -> Result<CommitteeSnapshot, FullNodeError> {
         // Reads are an hour apart, so each uses its own connection.
         let connection = Connection::new(self);
-        let (contents, _) = connection.fetch_object(staking).await?;
-        let version = layout::read_contract_version(&contents)
-            .ok_or(FullNodeError::Layout { id: *staking })?;
-        let id = field_id(staking, version);
-        let (contents, version) = connection.fetch_object(&id).await?;
+        let ContractState { id, contents, version } = connection.fetch_state(staking).await?;
         let staking = StakingState::from_bcs(&contents).ok_or(FullNodeError::Layout { id })?;
         let StakingState { n_shards, epoch, epoch_duration_ms, ends_at_ms, .. } = staking;
         let seats = staking.seats();
@@ -127,6 +133,16 @@ impl FullNode {
 }
 
 impl Connection {
+    /// Fetches the state of the staking or the system object, which is in a field named after the contract's version.
+    async fn fetch_state(&self, root: &ObjectId) -> Result<ContractState, FullNodeError> {
+        let (contents, _) = self.fetch_object(root).await?;
+        let contract_version =
+            layout::read_contract_version(&contents).ok_or(FullNodeError::Layout { id: *root })?;
+        let id = field_id(root, contract_version);
+        let (contents, version) = self.fetch_object(&id).await?;
+        Ok(ContractState { id, contents, version })
+    }
+
     /// Fetches an object's contents and version.
     async fn fetch_object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
         let request =

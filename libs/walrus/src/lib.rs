@@ -35,8 +35,8 @@ pub use committee::{Committee, InvalidCommittee, Member};
 #[allow(deprecated)]
 pub use full_node::OnChain;
 pub use full_node::{
-    Balance, CommitteeSnapshot, FullNode, FullNodeError, Headers, InvalidHeaders, SUI_COIN_TYPE,
-    field::field_id, messages as sui,
+    Balance, CommitteeSnapshot, FullNode, FullNodeError, Headers, InvalidHeaders, Prices,
+    SUI_COIN_TYPE, field::field_id, messages as sui,
 };
 #[allow(deprecated)]
 pub use http::Pieces;
@@ -50,8 +50,8 @@ pub use network_key::{InvalidNetworkKey, NetworkKey};
 pub use networks::{KNOWN_LIVE_BLOB, Network, NetworkOperator};
 pub use operators::{InvalidOperators, MAX_OPERATORS_DOCUMENT, Operators, OperatorsError};
 pub use publisher::{
-    InvalidTokenSecret, Publisher, PublisherError, QuiltPart, StoreOptions, Stored, StoredPatch,
-    StoredQuilt, TokenSecret,
+    InvalidTokenSecret, Publisher, PublisherError, Purchase, PurchaseContent, QuiltPart,
+    StoreOptions, Stored, StoredPatch, StoredQuilt, TokenSecret,
 };
 pub use storage_node::{BlobStatus, StorageNode, StorageNodeError, shard_of};
 #[allow(deprecated)]

@@ -78,6 +78,18 @@ impl Network {
         id.parse().expect("it is an id")
     }
 
+    /// Returns the ID of the Walrus system object, which holds the prices.
+    ///
+    /// # Panics
+    /// Never: the constants are valid IDs.
+    pub fn system_object(self) -> ObjectId {
+        let id = match self {
+            Self::Mainnet => "0x2134d52768ea07e8c43570ef975eb3e4c27a39fa6396bef985b5abc58d03ddd2",
+            Self::Testnet => "0x6c2547cbbc38025cf3adac45f63cb0a8d12ecf777cdc75a4971612bf97fdf6af",
+        };
+        id.parse().expect("the constant is a valid ID")
+    }
+
     /// Returns the original ID of the Walrus Sites package, which its types keep across upgrades.
     ///
     /// # Panics

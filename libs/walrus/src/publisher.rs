@@ -2,6 +2,7 @@
 
 mod answer;
 mod error;
+mod purchase;
 mod token;
 
 use std::{
@@ -17,6 +18,7 @@ use self::token::Claims;
 pub use self::{
     answer::{Stored, StoredPatch, StoredQuilt},
     error::PublisherError,
+    purchase::{Purchase, PurchaseContent},
     token::{InvalidTokenSecret, TokenSecret},
 };
 use crate::{
@@ -101,7 +103,7 @@ impl Publisher {
         options: StoreOptions,
     ) -> Result<Stored, PublisherError> {
         let size = blob.len() as u64;
-        self.store_payload(Full::new(blob).into(), size, &options).await
+        Stored::parse(&self.put_blob(Full::new(blob).into(), size, &options).await?)
     }
 
     /// Stores a blob that comes while it is sent.
@@ -114,19 +116,18 @@ impl Publisher {
         options: StoreOptions,
     ) -> Result<Stored, PublisherError> {
         let size = blob.remaining();
-        self.store_payload(blob.into(), size, &options).await
+        Stored::parse(&self.put_blob(blob.into(), size, &options).await?)
     }
 
-    async fn store_payload(
+    async fn put_blob(
         &self,
         blob: Payload,
         size: u64,
         options: &StoreOptions,
-    ) -> Result<Stored, PublisherError> {
+    ) -> Result<Bytes, PublisherError> {
         let media = HeaderValue::from_static("application/octet-stream");
         let claims = Claims { size: Some(size), ..claims(options) };
-        let answer = self.put("/v1/blobs", options, media, blob, &claims).await?;
-        Stored::parse(&answer)
+        self.put("/v1/blobs", options, media, blob, &claims).await
     }
 
     /// Stores files together as a quilt.
@@ -138,15 +139,22 @@ impl Publisher {
         parts: Vec<QuiltPart>,
         options: StoreOptions,
     ) -> Result<StoredQuilt, PublisherError> {
+        StoredQuilt::parse(&self.put_quilt(&parts, &options).await?)
+    }
+
+    async fn put_quilt(
+        &self,
+        parts: &[QuiltPart],
+        options: &StoreOptions,
+    ) -> Result<Bytes, PublisherError> {
         let boundary = boundary();
-        let body = form(&boundary, &parts)?;
+        let body = form(&boundary, parts)?;
         let media = HeaderValue::try_from(format!("multipart/form-data; boundary={boundary}"))
             .expect("a boundary is visible ASCII");
         let most = (body.len() as u64).saturating_mul(QUILT_ROOM).saturating_add(LEAST_QUILT);
-        let claims = Claims { max_size: Some(most), ..claims(&options) };
+        let claims = Claims { max_size: Some(most), ..claims(options) };
         let body = Full::new(body).into();
-        let answer = self.put("/v1/quilts", &options, media, body, &claims).await?;
-        StoredQuilt::parse(&answer)
+        self.put("/v1/quilts", options, media, body, &claims).await
     }
 
     async fn put(
