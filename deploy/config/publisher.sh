@@ -103,7 +103,7 @@ is_low() {
 }
 
 # Prints whether the main wallet can pay for the refills that Walrus makes at startup: yes, no or unknown. Each sub-wallet
-# with less than `balance` of a coin gets `balance` WAL or 0.5 SUI. Allows 0.01 SUI of gas per refill.
+# with less of a coin than the argument, in billionths, gets `balance` WAL or 0.5 SUI. Allows 0.01 SUI of gas per refill.
 can_refill() {
   refills=0
   for coin in "$wal" 0x2::sui::SUI; do
@@ -112,7 +112,7 @@ can_refill() {
       file=$home/sub/sui_client_$index.yaml available=0
       [ ! -e "$file" ] || available=$(coin_balance "$(address "$file")" "$coin" exact)
       [ "$available" != "?" ] || { echo unknown; return; }
-      [ "$available" -ge "${balance}000000000" ] || low=$((low + 1))
+      [ "$available" -ge "$1" ] || low=$((low + 1))
     done
     refills=$((refills + low)) needed=$((low * balance * 1000000000))
     [ "$coin" = "$wal" ] || needed=$((low * 500000000 + refills * 10000000))
@@ -121,6 +121,15 @@ can_refill() {
     [ "$available" -ge "$needed" ] || { echo no; return; }
   done
   echo yes
+}
+
+# Prints the highest threshold below the argument whose refills the main wallet can pay for. One threshold applies to
+# both coins, so a threshold of zero would stop WAL refills when only SUI is short.
+payable_threshold() {
+  for threshold in $(for sub in "$home"/sub/sui_client_*.yaml; do amounts "$(address "$sub")" exact; done | grep -o '[0-9][0-9]*' | sort -rn); do
+    [ "$threshold" -ge "$1" ] || [ "$(can_refill "$threshold")" != yes ] || { echo "$threshold"; return; }
+  done
+  echo 0
 }
 
 if [ "${1:-}" = wallets ]; then
@@ -191,14 +200,15 @@ if [ ! -e "$home/sub/sui_client_0.yaml" ] && is_low; then
     sleep 10
   done
 fi
-# Walrus exits if a refill fails at startup. With a threshold of zero it makes no refills, and spends what the sub-wallets
-# have left. Once funds arrive, SIGINT stops it gracefully, and the service manager starts this script again.
-refill_below=${balance}000000000
-if [ -e "$home/sub/sui_client_0.yaml" ] && [ "$(can_refill)" = no ]; then
-  echo "the wallet is nearly empty, so refills are paused: $funding_hint" >&2
-  refill_below=0
+# Walrus exits if a refill fails at startup, but only logs a later failure. A lower threshold avoids the refills that
+# cannot be paid. Once funds arrive, SIGINT stops it gracefully, and the service manager starts this script again.
+full=${balance}000000000
+refill_below=$full
+if [ -e "$home/sub/sui_client_0.yaml" ] && [ "$(can_refill "$full")" = no ]; then
+  echo "the wallet is nearly empty, so some refills are paused: $funding_hint" >&2
+  refill_below=$(payable_threshold "$full")
   while sleep 60 && kill -0 $$ 2>/dev/null; do
-    [ "$(can_refill)" = yes ] || continue
+    [ "$(can_refill "$full")" = yes ] || continue
     echo "the wallet is funded; restarting the publisher to resume refills"
     kill -INT $$
     break
@@ -212,6 +222,6 @@ done &
 exec "$walrus" --config "$home/walrus.yaml" --wallet "$wallet" publisher \
   --bind-address "${PUBLISHER_LISTEN:-0.0.0.0}:31415" --metrics-address "${PUBLISHER_LISTEN:-0.0.0.0}:27182" \
   --sub-wallets-dir "$home/sub" --n-clients "$clients" --refill-interval 30s \
-  --sub-wallets-min-balance "$refill_below" --wal-refill-amount "${balance}000000000" \
+  --sub-wallets-min-balance "$refill_below" --wal-refill-amount "$full" \
   --max-body-size "$((PUBLISHER_MAX_BODY * 1024))" --publisher-max-concurrent-requests 4 \
   --jwt-decode-secret "$(cat "$PUBLISHER_JWT")" --jwt-verify-upload

@@ -192,7 +192,8 @@ if "publisher" in sys.argv:
     container.money.store(6 * ONE - 1, SeqCst);
     let _second = container.start();
     container.says("refills are paused: send at least 7 WAL").await;
-    container.says(" --sub-wallets-min-balance 0 ").await;
+    // This threshold causes no refill now, but allows those of either coin later.
+    container.says(" --sub-wallets-min-balance 5999999999 ").await;
     container.money.store(8 * ONE, SeqCst);
     container.says("received SIGINT").await;
 }
