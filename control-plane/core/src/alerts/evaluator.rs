@@ -137,6 +137,8 @@ impl AlertEvaluator {
             let before = self.states.get(&key).cloned().unwrap_or_default();
             let mut after = before.clone();
             let mut resolution = None;
+            let is_breached = observation.status == ConditionStatus::Breached;
+            let stated = (is_breached && rule.states_amount()).then(|| observation.summary.clone());
             match after.observe(observation.status, rule.hold_time(), input.now_ms) {
                 Some(AlertTransition::Fires { .. }) if firing >= MAX_FIRING_PER_RULE => continue,
                 Some(AlertTransition::Fires { is_flapping }) => {
@@ -150,6 +152,13 @@ impl AlertEvaluator {
                 }
                 None => {}
             }
+            // An operator may act days after the alert has fired, when prices have changed.
+            if let (Some(id), Some(summary)) = (&before.alert, &stated)
+                && stated != before.stated
+            {
+                evaluation.changes.restated.push((id.clone(), summary.clone()));
+            }
+            after.stated = stated.or(after.stated).filter(|_| after.alert.is_some());
             if let (Some(id), true) = (&after.alert, after.is_untold)
                 && !input.is_silenced(&key)
             {
@@ -211,6 +220,12 @@ pub(crate) fn silence_applies(silence: &admin::Silence, key: &RuleAndSubject, no
 }
 
 impl Rule {
+    /// Checks whether the summaries of the rule's alerts state an amount to add.
+    fn states_amount(&self) -> bool {
+        let RuleCondition::Metric(condition) = &self.condition else { return false };
+        matches!(condition.metric, AlertMetric::WalletShortfalls | AlertMetric::BudgetShortfalls)
+    }
+
     /// Returns how long the condition must hold before the alert fires or resolves.
     fn hold_time(&self) -> Duration {
         match &self.condition {

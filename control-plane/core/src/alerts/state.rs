@@ -45,6 +45,9 @@ pub(crate) struct AlertState {
     pub(crate) alert: Option<String>,
     /// Whether the notification is still pending because the alert is silenced.
     pub(crate) is_untold: bool,
+    /// The summary of the firing alert, if it states an amount that must be kept current.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stated: Option<String>,
     /// Start of the pending transition: breached while not firing, or healthy while firing.
     #[serde(skip_serializing_if = "Option::is_none")]
     other_since_ms: Option<u64>,

@@ -28,6 +28,8 @@ pub struct AlertChanges {
     pub states: Vec<(RuleAndSubject, Option<String>)>,
     pub fired: Vec<admin::Alert>,
     pub resolved: Vec<ResolvedAlert>,
+    /// IDs of firing alerts, each with its new summary.
+    pub restated: Vec<(String, String)>,
     /// Alert IDs, each with the channels to notify from now on.
     pub channels: Vec<(String, Vec<String>)>,
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use prost::Message as _;
 use serde_json::json;
+use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
     AlertRow,
@@ -74,6 +75,9 @@ impl Store {
                     "summary": alert.summary,
                 });
                 drafts.push(AuditDraft::system(AuditAction::ALERT_BEGIN, alert.id.clone(), detail));
+            }
+            for (id, summary) in &changes.restated {
+                replace_summary(&mut tx, id, summary).await?;
             }
             for ResolvedAlert { id, rule_subject: watched, reason: why } in &changes.resolved {
                 let notified: Option<String> = sqlx::query_scalar(
@@ -175,6 +179,17 @@ impl Store {
         })
         .await
     }
+}
+
+async fn replace_summary(tx: &mut Tx, id: &str, summary: &str) -> Result<(), StoreError> {
+    let select = sqlx::query_scalar("SELECT alert FROM alerts WHERE id = $1").bind(id);
+    let encoded: Option<Vec<u8>> = select.fetch_optional(&mut **tx).await?;
+    // A missing or damaged alert must not stop the other changes.
+    let Some(Ok(alert)) = encoded.map(|it| admin::Alert::decode(&it[..])) else { return Ok(()) };
+    let alert = admin::Alert { summary: summary.to_owned(), ..alert };
+    let update = sqlx::query("UPDATE alerts SET alert = $1 WHERE id = $2");
+    update.bind(alert.encode_to_vec()).bind(id).execute(&mut **tx).await?;
+    Ok(())
 }
 
 async fn save_rule_state(

@@ -47,7 +47,7 @@ async fn begin(store: &Store, fence: FencingToken, now_ms: u64, channels: &[&str
         states: vec![(watched(), Some("{}".to_owned()))],
         fired: vec![alert],
         channels: vec![("alr_1".to_owned(), channels)],
-        resolved: Vec::new(),
+        ..AlertChanges::default()
     };
     store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
 }
