@@ -5,7 +5,11 @@ use wcdn_node::config::OriginSpec;
 use wcdn_walrus::BaseUrl;
 
 use crate::{
-    standin::{Standin, chain::STAKING_OBJECT, funds, sites},
+    standin::{
+        Standin,
+        chain::{STAKING_OBJECT, SYSTEM_OBJECT},
+        funds, sites,
+    },
     topology::{Topology, WalrusNetwork},
 };
 
@@ -38,6 +42,7 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     if let Some(standin) = standin {
         config.walrus.full_node.get_or_insert_with(|| standin.full_node_url.clone());
         config.walrus.staking_object.get_or_insert(STAKING_OBJECT);
+        config.walrus.system_object.get_or_insert(SYSTEM_OBJECT);
         config.walrus.wal_coin_type.get_or_insert_with(|| funds::WAL_COIN_TYPE.to_owned());
         configure_walrus_sites(&mut config.walrus_sites, topology, standin);
     }

@@ -216,6 +216,8 @@ impl Topology {
             // Background fetches would change hit and request counts. Tests of these features enable them.
             (topology.control.healing.warm, topology.control.storing.preload) = (false, false);
             topology.control.uploads.match_blocked_blobs = false;
+            // Tests fund a wallet with the exact cost.
+            topology.control.storing.price_margin_percent = 0;
             // Otherwise every test of an outage would wait for its 503.
             topology.edge.control.restart_wait = Span::secs(0);
             topology.relax_timeouts();

@@ -39,6 +39,13 @@ pub struct Storing {
     pub max_frost_per_day: u64,
     /// Sui addresses of the publishers' wallets, whose balances fund renewals.
     pub wallets: Vec<ObjectId>,
+    /// Those of `wallets` that only refill the others. See [`Self::main_wallets`] for the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub main_wallets: Option<Vec<ObjectId>>,
+    /// The FROST that a main wallet moves in one refill.
+    pub refill_frost: u64,
+    /// The price rise, in percent, that the wallets must be able to pay for.
+    pub price_margin_percent: u32,
     /// Whether every region fetches a new upload before its first request.
     pub preload: bool,
     /// Bytes of one owner's uploads that are preloaded per hour; 0 for no limit. The rest is fetched on demand.
@@ -93,6 +100,8 @@ const MAX_EPOCHS: u32 = 53;
 /// Upper limit for `quilt_bytes`. Several copies of a quilt are in memory while it is published.
 const MAX_QUILT: ByteSize = ByteSize::mib(100);
 
+const MAX_PRICE_MARGIN_PERCENT: u32 = 10_000;
+
 impl Default for Storing {
     fn default() -> Self {
         Self {
@@ -108,6 +117,9 @@ impl Default for Storing {
             max_blob: ByteSize::new(0),
             max_frost_per_day: 0,
             wallets: Vec::new(),
+            main_wallets: None,
+            refill_frost: 6_000_000_000,
+            price_margin_percent: 20,
             preload: true,
             preload_per_hour: ByteSize::mib(1_024),
             tokens: Vec::new(),
@@ -119,7 +131,30 @@ impl Storing {
     /// The `quilt_delay` that is written as `"auto"`: a delay that grows while files keep arriving.
     pub const AUTO_DELAY: Span = Span::millis(u64::MAX);
 
+    /// Returns the wallets that pay nothing themselves. By default, that is the first of several, as the publisher lists them.
+    pub fn main_wallets(&self) -> &[ObjectId] {
+        match (&self.main_wallets, self.wallets.as_slice()) {
+            (Some(listed), _) => listed,
+            (None, [first, others @ ..]) if others.iter().any(|it| it != first) => {
+                std::slice::from_ref(first)
+            }
+            (None, _) => &[],
+        }
+    }
+
     pub(crate) fn check(&self, problems: &mut Problems) {
+        for address in self.main_wallets().iter().filter(|it| !self.wallets.contains(it)) {
+            let problem = format!("lists {address}, which must also be in storing.wallets");
+            problems.push("storing.main_wallets", problem);
+        }
+        if self.refill_frost == 0 {
+            problems.push("storing.refill_frost", "is 0; set it to the publisher's refill amount");
+        }
+        if self.price_margin_percent > MAX_PRICE_MARGIN_PERCENT {
+            let margin = self.price_margin_percent;
+            let problem = format!("is {margin}; the maximum is {MAX_PRICE_MARGIN_PERCENT}");
+            problems.push("storing.price_margin_percent", problem);
+        }
         if !(1..=MAX_EPOCHS).contains(&self.epochs) {
             let problem = format!("is {}; it must be between 1 and {MAX_EPOCHS}", self.epochs);
             problems.push("storing.epochs", problem);

@@ -40,6 +40,9 @@ pub struct Walrus {
     /// The Sui coin type of WAL. Defaults to that of the public network.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wal_coin_type: Option<String>,
+    /// The Sui object that holds the prices of storage. Defaults to that of the public network.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system_object: Option<ObjectId>,
 }
 
 /// A network.
@@ -98,6 +101,7 @@ impl Default for Walrus {
             committee_file: None,
             refresh_interval: Span::secs(3_600),
             wal_coin_type: None,
+            system_object: None,
         }
     }
 }
@@ -152,6 +156,13 @@ impl Walrus {
         let public = self.network.public();
         let full_node = self.full_node.clone().or_else(|| public.map(Network::full_node));
         full_node.zip(self.staking_object.or_else(|| public.map(Network::staking_object)))
+    }
+
+    /// Returns the full node and the object from which prices are read, if both are known.
+    pub fn price_source(&self) -> Option<(BaseUrl, ObjectId)> {
+        let (full_node, _) = self.chain()?;
+        let system = self.system_object.or(self.network.public().map(Network::system_object))?;
+        Some((full_node, system))
     }
 
     /// The code of its blobs.

@@ -31,7 +31,10 @@ use self::{
     schedule::RefreshSchedule,
     source::{ChainSource, CommitteeSnapshot, CommitteeSource},
 };
-use crate::jobs::{Job, JobError, Jobs, Next};
+use crate::{
+    jobs::{Job, JobError, Jobs, Next},
+    price::PriceTracker,
+};
 
 /// Handle to the latest committee and epoch. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -53,6 +56,7 @@ struct CommitteeTrackerInner {
     /// Settings for [`CommitteeTracker::probe_source_for_error`].
     source: (config::Walrus, Headers),
     status_client: BlobStatusClient,
+    prices: PriceTracker,
     metrics: CommitteeMetrics,
 }
 
@@ -85,7 +89,7 @@ impl CommitteeTracker {
     /// Loads the saved epoch. Until a source responds, the epoch follows from the saved schedule.
     ///
     /// # Errors
-    /// Fails if the saved epoch cannot be read.
+    /// Fails if the saved epoch or price cannot be read.
     pub async fn load(
         config: &Config,
         headers: Headers,
@@ -115,6 +119,7 @@ impl CommitteeTracker {
             // An empty committee makes edges stop querying storage nodes.
             state.committee.read_at_ms = now_ms();
         }
+        let prices = PriceTracker::load(config, headers.clone(), store).await?;
         let shared = Arc::new(CommitteeTrackerInner {
             state: watch::Sender::new(state),
             clock: watch::Sender::new(saved.map(|saved| saved.clock)),
@@ -125,13 +130,15 @@ impl CommitteeTracker {
             has_source: source.is_some(),
             source: (config.walrus.clone(), headers),
             status_client,
+            prices,
             metrics,
         });
         Ok(Self { shared })
     }
 
-    /// Adds the jobs that read the epoch if a full node is available, and the committee if edges need it.
+    /// Adds the jobs that read the prices, the epoch if a full node is available, and the committee if edges need it.
     pub fn add_jobs(&self, store: &Store, jobs: &Jobs) {
+        self.shared.prices.add_jobs(jobs);
         let (walrus, headers) = &self.shared.source;
         if let Some((_, staking)) = walrus.chain() {
             self.add_clock_saver(store, staking.to_string(), jobs);
@@ -164,6 +171,11 @@ impl CommitteeTracker {
             poller.read_epoch(chain).boxed()
         });
         jobs.add(job.retry(retry));
+    }
+
+    /// Returns the committee's prices.
+    pub(crate) fn prices(&self) -> &PriceTracker {
+        &self.shared.prices
     }
 
     /// Subscribes to the committee that is sent to edges.

@@ -20,8 +20,8 @@
 //! - `master_key`: wrapping of the keys of encrypted files
 //! - `records`: handles to the store, both logs and the master key
 //! - `uploads`: ingestion, hashing, scanning and the spool
-//! - `committee`: the Walrus committee and epoch
-//! - `price`: estimates of the cost of storage
+//! - `price`: the prices of storage, and estimates from them
+//! - `committee`: the Walrus committee and epoch, with a handle to the prices
 //! - `quilt_limits`: which files fit into one quilt, and its length
 //! - `renewal`: the renewal plan, its cost and the publishers' wallets
 //! - `origins`: probing and ejection of origins

@@ -131,7 +131,6 @@ struct PublishingContext {
     end_epochs: EndEpochResolver,
     publishers: Publishers,
     tusky: TuskyEndpoints,
-    price: Mutex<PriceModel>,
     metrics: PublishingMetrics,
     wake: WorkerNotifiers,
 }
@@ -192,7 +191,6 @@ impl Publishing {
             tick: MAX_TICK.min(config.walrus.refresh_interval.duration()),
             publishers: Publishers::new(config, health, secrets),
             tusky,
-            price: Mutex::default(),
             metrics,
             wake,
         }))
@@ -225,6 +223,10 @@ impl Publishing {
 }
 
 impl PublishingContext {
+    fn price(&self) -> PriceModel {
+        self.committees.prices().current()
+    }
+
     /// Returns the batching limits for the connected edges. An older edge needs every file on Walrus, and soon.
     fn current_batching(&self) -> BatchingLimits {
         let are_current = self.nodes.sessions.all_serve_pending_files();
@@ -283,8 +285,7 @@ impl PublishingLeader {
     async fn take_over(&self) -> Result<(), StoreError> {
         let store = self.store();
         store.in_time(store.take_over_pending_uploads(self.fence)).await?;
-        let price = store.in_time(store.observed_price()).await?;
-        *self.shared.price.lock() = PriceModel::new(price);
+        self.shared.committees.prices().load_purchase().await?;
         // Urgent renewals reserve their budget before any upload can take it.
         self.plan_renewals().await;
         Ok(())

@@ -13,7 +13,9 @@ mod losses;
 mod outlook;
 pub(crate) mod packer;
 mod plan;
+mod refills;
 mod reserves;
+mod shrunk_budgets;
 pub(crate) mod text;
 mod timeline;
 mod wallets;
@@ -23,7 +25,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use wcdn_config::{Config, Storing, Uploads};
-use wcdn_store::{Store, StoreError, now_ms, publishing::expiry::PAGE_ROWS};
+use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms, publishing::expiry::PAGE_ROWS};
 use wcdn_walrus::Encoding;
 
 pub use self::{
@@ -31,12 +33,16 @@ pub use self::{
     census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
     forecast::{Cost, Forecast},
     losses::export_expiry_losses,
-    outlook::{FundedUntil, Outlook, WalletShortfall},
+    outlook::{FundedUntil, Outlook},
     plan::{BudgetShortfall, Plan, PlanInputs, Urgency},
-    wallets::{Funds, Wallet, Wallets},
+    refills::{Funds, WalletShortfall},
+    wallets::{Wallet, Wallets},
 };
 use self::{census::CensusBuilder, load::Concurrency};
-pub(crate) use self::{census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus};
+pub(crate) use self::{
+    census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus, refills::Holdings,
+    shrunk_budgets::ShrunkBudget,
+};
 use crate::{
     committee::CommitteeTracker,
     price::{PriceModel, storage_units},
@@ -87,16 +93,38 @@ impl RenewalPlanner {
         &self.0.wallets
     }
 
+    pub(crate) fn price(&self) -> PriceModel {
+        self.0.committees.prices().current()
+    }
+
+    /// Lists the daily budgets that buy less than when they were set.
+    pub(crate) async fn shrunk_budgets(&self) -> Result<Vec<ShrunkBudget>, StoreError> {
+        let store = &self.0.store;
+        let recorded = store.in_time(store.budget_prices()).await?;
+        Ok(shrunk_budgets::find(&recorded, &self.budgets().await?, self.price()))
+    }
+
+    /// Records the current price for each daily budget that is new or has changed.
+    pub(crate) async fn record_budget_prices(&self, fence: FencingToken) -> Result<(), StoreError> {
+        shrunk_budgets::record(&self.0.store, fence, &self.budgets().await?, self.price()).await
+    }
+
+    async fn budgets(&self) -> Result<Budgets, StoreError> {
+        let PlannerState { store, config, .. } = &*self.0;
+        let owners = store.in_time(store.owner_budgets()).await?;
+        Ok(Budgets { deployment: config.max_frost_per_day, owners })
+    }
+
     pub(crate) fn epoch_status(&self) -> EpochStatus {
         EpochStatus::new(self.0.committees.clock(), now_ms())
     }
 
     /// Returns the cost of the smallest blob for the default term. A wallet with less is empty.
-    pub(crate) async fn smallest_purchase(&self) -> Result<Cost, StoreError> {
-        let PlannerState { store, config, encoding, .. } = &*self.0;
-        let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+    pub(crate) fn smallest_purchase(&self) -> Cost {
+        let PlannerState { config, encoding, .. } = &*self.0;
+        let price = self.price();
         let frost = storage_units(*encoding, 1).saturating_mul(price.unit_frost(config.epochs));
-        Ok(Cost { frost, blobs: 1 })
+        Cost { frost, blobs: 1 }
     }
 
     /// Checks whether the store is so small that a census takes only a moment.
@@ -110,10 +138,8 @@ impl RenewalPlanner {
         Box::pin(async move {
             let PlannerState { store, config, encoding, .. } = &*self.0;
             let limits = QuiltLimits::new(config, *encoding);
-            let price = PriceModel::new(store.in_time(store.observed_price()).await?);
-            let owners = store.in_time(store.owner_budgets()).await?;
-            let budgets = Budgets { deployment: config.max_frost_per_day, owners };
-            let mut census = CensusBuilder::new(limits, price, budgets, now_ms());
+            let budgets = self.budgets().await?;
+            let mut census = CensusBuilder::new(limits, self.price(), budgets, now_ms());
             for cohort in store.in_time(store.list_cohorts()).await? {
                 let mut last = None;
                 loop {
@@ -167,15 +193,13 @@ impl RenewalPlanner {
         census: Arc<Census>,
     ) -> BoxFuture<'_, Result<Option<Outlook>, StoreError>> {
         Box::pin(async move {
-            let PlannerState { store, committees, config, .. } = &*self.0;
-            let Some(clock) = committees.clock() else { return Ok(None) };
-            let price = PriceModel::new(store.in_time(store.observed_price()).await?);
-            let owners = store.in_time(store.owner_budgets()).await?;
+            let Some(clock) = self.0.committees.clock() else { return Ok(None) };
+            let budgets = self.budgets().await?;
             let inputs = PlanInputs {
                 clock,
                 now_ms: now_ms(),
-                price,
-                budgets: Budgets { deployment: config.max_frost_per_day, owners },
+                price: self.price(),
+                budgets,
                 at_once: self.0.concurrency.at_once,
                 reserve_bytes: self.0.concurrency.reserve_bytes,
             };

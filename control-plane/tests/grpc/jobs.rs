@@ -63,7 +63,8 @@ const UPLOADS: &[Row] = &[
     row("expire-s3-objects", MissingColumn("vaults", "lifecycle_due_ms")),
     row("sweep-uploads", MissingTable("upload_urls")),
     row("free-spool", MissingTable("spool_leases")).once_running_with(RELEASED_ENTRY),
-    row("take-over-publishing", MissingTable("observed_price")).at_startup(),
+    row("read-prices", MissingTable("observed_price")),
+    row("take-over-publishing", MissingTable("unconfirmed_purchases")).at_startup(),
 ];
 
 const RECORDS: &[Row] = &[

@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{some, time};
 
-/// The renewals of the next 365 days, at the last price paid, and the files that need attention.
+/// The renewals of the next 365 days, at current prices, and the files that need attention.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RenewalForecast {
@@ -30,6 +30,40 @@ pub(crate) struct RenewalForecast {
     /// Up to 20 vaults that would renew for less with `repack` on, the largest saving first.
     #[schema(required = false)]
     repack_savings: Vec<RepackSaving>,
+    /// The prices that all estimates use.
+    #[schema(required = false)]
+    prices: Option<StoragePrices>,
+    /// The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin.
+    #[schema(required = false)]
+    shrunk_budgets: Vec<ShrunkBudget>,
+}
+
+/// The prices of one storage unit, which is a MiB after encoding.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct StoragePrices {
+    /// Where they come from: `chain`, `purchase` for the last purchase, or `default`.
+    #[schema(example = "chain")]
+    source: String,
+    /// The price for each epoch, in FROST.
+    storage_frost: u64,
+    /// The one-time fee, in FROST.
+    write_frost: u64,
+}
+
+/// A daily budget that buys less storage than when it was set.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct ShrunkBudget {
+    /// The owner that has the budget. Null for the deployment's budget.
+    owner: Option<String>,
+    /// The budget, in FROST.
+    max_frost_per_day: u64,
+    /// The budget that would buy the same storage now, in FROST, rounded up to 0.0001 WAL.
+    equivalent_frost_per_day: u64,
+    /// Time when the budget was set.
+    #[schema(format = DateTime)]
+    since: Option<String>,
 }
 
 /// The amount that a vault would save with `repack` on.
@@ -84,10 +118,17 @@ pub(crate) struct Funding {
     add_mist: Option<u64>,
     /// The wallets in `storing.wallets`.
     wallets: Vec<Wallet>,
+    /// The price rise, in percent, that `fundedUntil` and the amounts to add allow for.
+    #[schema(required = false)]
+    price_margin_percent: u32,
+    /// The main wallet to which to send those amounts. Null if no main wallet is known.
+    #[schema(required = false)]
+    send_to: Option<String>,
 }
 
 /// A publisher's wallet.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 struct Wallet {
     /// The Sui address.
     address: String,
@@ -97,6 +138,9 @@ struct Wallet {
     sui: Option<CoinBalance>,
     /// Reason why the balances are unknown.
     problem: Option<String>,
+    /// Whether this is a main wallet, which only refills the others. Only its whole refills count as funds.
+    #[schema(required = false)]
+    is_main: bool,
 }
 
 /// A wallet's funds in one coin, in the coin's smallest unit.
@@ -122,6 +166,26 @@ impl From<admin::RenewalForecast> for RenewalForecast {
             files_expired: forecast.files_expired,
             budget_shortfalls: forecast.budget_shortfalls.into_iter().map(Into::into).collect(),
             repack_savings: forecast.repack_savings.into_iter().map(Into::into).collect(),
+            prices: forecast.prices.map(Into::into),
+            shrunk_budgets: forecast.shrunk_budgets.into_iter().map(Into::into).collect(),
+        }
+    }
+}
+
+impl From<admin::StoragePrices> for StoragePrices {
+    fn from(prices: admin::StoragePrices) -> Self {
+        let admin::StoragePrices { source, storage_frost, write_frost } = prices;
+        Self { source, storage_frost, write_frost }
+    }
+}
+
+impl From<admin::ShrunkBudget> for ShrunkBudget {
+    fn from(budget: admin::ShrunkBudget) -> Self {
+        Self {
+            owner: some(budget.owner),
+            max_frost_per_day: budget.max_frost_per_day,
+            equivalent_frost_per_day: budget.equivalent_frost_per_day,
+            since: time(budget.since_ms),
         }
     }
 }
@@ -152,6 +216,8 @@ impl From<admin::Funding> for Funding {
             add_frost: funding.add_frost,
             add_mist: funding.add_mist,
             wallets: funding.wallets.into_iter().map(Into::into).collect(),
+            price_margin_percent: funding.price_margin_percent,
+            send_to: some(funding.send_to),
         }
     }
 }
@@ -167,6 +233,7 @@ impl From<admin::Wallet> for Wallet {
             wal: wallet.wal.map(convert),
             sui: wallet.sui.map(convert),
             problem: some(wallet.problem),
+            is_main: wallet.is_main,
         }
     }
 }

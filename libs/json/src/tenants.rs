@@ -146,7 +146,7 @@ struct NextExpiry {
     files: u64,
     /// Whether the vault renews its files automatically.
     renews: bool,
-    /// The estimated cost of renewing the files at the last price paid, in FROST.
+    /// The estimated cost of renewing the files at current prices, in FROST.
     estimated_renewal_frost: u64,
 }
 

@@ -1,7 +1,8 @@
 //! The text of `wcdn usage` about renewals and the wallets that pay for them.
 
 use wcdn_proto::pb::admin::v1::{
-    BudgetShortfall, CoinBalance, Funding, RenewalForecast, RenewalMonth, RepackSaving, Wallet,
+    BudgetShortfall, CoinBalance, Funding, RenewalForecast, RenewalMonth, RepackSaving,
+    ShrunkBudget, StoragePrices, Wallet,
 };
 
 use crate::{table::Table, text};
@@ -15,6 +16,7 @@ pub(super) fn summary_rows(
     funding: Option<&Funding>,
 ) -> Vec<Row> {
     let mut rows = Vec::from_iter(forecast.map(|it| ("renewals", yearly_cost(it))));
+    rows.extend(forecast.and_then(|it| it.prices.as_ref()).map(|it| ("prices", prices(it))));
     rows.extend(funding.map(|it| ("funded", funded_until(it))));
     let savings = forecast.map(|it| it.repack_savings.as_slice()).unwrap_or_default();
     rows.extend(savings.iter().map(|saving| ("saving", repack_saving(saving))));
@@ -28,7 +30,7 @@ pub(super) fn wallet_table(wallets: &[Wallet]) -> Table<3> {
     let mut table = Table::new(["WALLET", "WAL", "SUI"]);
     for wallet in wallets {
         table.row([
-            (&wallet.address).into(),
+            format!("{}{}", wallet.address, if wallet.is_main { " (main)" } else { "" }).into(),
             balance(wallet.wal, text::wal).into(),
             balance(wallet.sui, text::sui).into(),
         ]);
@@ -49,7 +51,16 @@ fn yearly_cost(forecast: &RenewalForecast) -> String {
     if forecast.months.is_empty() {
         return "unknown".to_owned();
     }
-    format!("{} in the next 12 months, at the last price paid", text::wal(forecast.year_frost))
+    format!("{} in the next 12 months", text::wal(forecast.year_frost))
+}
+
+fn prices(StoragePrices { source, storage_frost, write_frost }: &StoragePrices) -> String {
+    let source = match source.as_str() {
+        "chain" => "read from the chain",
+        "purchase" => "estimated from the last purchase",
+        _ => "assumed, because no real price is known yet",
+    };
+    format!("{storage_frost} FROST per encoded MiB and epoch, and {write_frost} once; {source}")
 }
 
 fn repack_saving(RepackSaving { vault, saving_frost }: &RepackSaving) -> String {
@@ -63,7 +74,11 @@ fn funded_until(funding: &Funding) -> String {
     match text::date(funding.funded_until_ms) {
         Some(date) if funding.outlasts_forecast => format!("until {date} or later"),
         Some(date) if funding.funded_until_ms <= text::Moment::now().unix_ms() => {
-            format!("until {date}; renewals that are due now cannot be paid for")
+            let verb = if funding.price_margin_percent > 0 { "may not" } else { "cannot" };
+            format!("until {date}; renewals that are due now {verb} be paid for")
+        }
+        Some(date) if funding.price_margin_percent > 0 => {
+            format!("until {date}, even if prices rise by {}%", funding.price_margin_percent)
         }
         Some(date) => format!("until {date}"),
         None => format!("unknown: {}", funding.problem),
@@ -82,14 +97,29 @@ fn forecast_problems(forecast: &RenewalForecast) -> Vec<String> {
         }
     }
     problems.extend(forecast.budget_shortfalls.iter().map(budget_problem));
+    problems.extend(forecast.shrunk_budgets.iter().map(shrunk_budget));
     problems
 }
 
-fn budget_problem(shortfall: &BudgetShortfall) -> String {
-    let budget = match shortfall.owner.as_str() {
+fn budget_name(owner: &str) -> String {
+    match owner {
         "" => "the deployment's daily budget".to_owned(),
         owner => format!("the daily budget of owner {owner:?}"),
-    };
+    }
+}
+
+fn shrunk_budget(budget: &ShrunkBudget) -> String {
+    format!(
+        "prices have risen since {}; raise {} from {} to {} to buy the same storage",
+        text::date(budget.since_ms).unwrap_or_default(),
+        budget_name(&budget.owner),
+        text::wal(budget.max_frost_per_day),
+        text::wal(budget.equivalent_frost_per_day),
+    )
+}
+
+fn budget_problem(shortfall: &BudgetShortfall) -> String {
+    let budget = budget_name(&shortfall.owner);
     format!(
         "add {} to {budget} of {}, or files may expire on {}",
         text::wal(shortfall.add_frost_per_day),
@@ -104,7 +134,11 @@ fn funding_problems(funding: &Funding) -> Vec<String> {
     let amounts = Vec::from_iter(wal.into_iter().chain(sui)).join(" and ");
     let mut problems = Vec::new();
     if !amounts.is_empty() {
-        problems.push(format!("add {amounts} to the wallet for the renewals of the next 60 days"));
+        let wallet = match funding.send_to.as_str() {
+            "" => "the wallet".to_owned(),
+            address => format!("the main wallet {address}"),
+        };
+        problems.push(format!("add {amounts} to {wallet} for the renewals of the next 60 days"));
     }
     for wallet in funding.wallets.iter().filter(|wallet| !wallet.problem.is_empty()) {
         problems.push(format!("the balance of {} is unknown: {}", wallet.address, wallet.problem));

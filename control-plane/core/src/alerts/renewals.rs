@@ -11,7 +11,7 @@ use super::{
     readings::MetricReadings,
 };
 use crate::renewal::{
-    BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, WalletShortfall, Wallets, text,
+    BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, Wallets, funding, text,
 };
 
 pub(super) async fn read_losses(
@@ -83,16 +83,10 @@ fn record_renewals(outlook: &Outlook, readings: &mut MetricReadings) {
 }
 
 fn record_wallet_shortfalls(outlook: &Outlook, wallets: &Wallets, readings: &mut MetricReadings) {
-    let shortfall = match wallets.last_known_total() {
-        Some(funds) => outlook.wallet_shortfall(funds),
-        None if wallets.list().is_empty() => WalletShortfall::default(),
+    let summaries = match wallets.last_known_holdings() {
+        Some(holdings) => funding::shortfalls(&holdings, outlook),
+        None if wallets.list().is_empty() => BTreeMap::new(),
         None => return,
     };
-    let mut summaries = BTreeMap::new();
-    for (coin, missing) in [("WAL", shortfall.frost), ("SUI", shortfall.mist)] {
-        if missing > 0 {
-            summaries.insert(coin.to_owned(), text::wallet_shortfall(missing, coin));
-        }
-    }
     readings.set_problems(AlertMetric::WalletShortfalls, GroupBy::Coin, summaries);
 }

@@ -12,7 +12,9 @@ use super::{
 };
 use crate::{
     origins::Monitor,
-    renewal::{BudgetShortfall, Census, EpochStatus, Group, Outlook, RenewalPlanner, text},
+    renewal::{
+        BudgetShortfall, Census, EpochStatus, Group, Outlook, RenewalPlanner, ShrunkBudget, text,
+    },
     uploads::spool::ReserveFailure,
 };
 
@@ -49,6 +51,7 @@ async fn run_checks(
             "Run wcdn doctor again in a few minutes.",
         )),
     }
+    checks.extend(planner.shrunk_budgets().await?.iter().map(shrunk_budget_warning));
     checks.extend(check_losses(store).await?);
     checks.push(check_alert_channels(store).await?);
     Ok(checks)
@@ -110,6 +113,13 @@ fn check_renewals(outlook: &Outlook) -> Vec<Check> {
         checks.push(subject().pass("no renewal is failing or at risk"));
     }
     checks
+}
+
+fn shrunk_budget_warning(budget: &ShrunkBudget) -> Check {
+    CheckBuilder::new("prices", budget.owner.as_deref().unwrap_or_default()).warn(
+        text::shrunk_budget(budget),
+        "Raise the budget; see docs/guides/budgets.md. Any change of its value ends this warning.",
+    )
 }
 
 /// A renewal problem whose cause is on the control plane.

@@ -10,7 +10,7 @@ use wcdn_store::{
 use super::check::CheckBuilder;
 use crate::{
     origins::Monitor,
-    renewal::{Cost, FundedUntil, Funds, Outlook, RenewalPlanner, Wallet, text},
+    renewal::{Cost, FundedUntil, Funds, Holdings, Outlook, RenewalPlanner, Wallet, funding, text},
 };
 
 /// Part of the error that is recorded when a publisher returns 500, which is how it reports that it cannot pay.
@@ -30,8 +30,8 @@ pub(super) async fn check(
     let blocked = store.in_time(store.blocked_uploads()).await?;
     let subject = CheckBuilder::new("wallet", "");
     let mut checks = Vec::new();
-    if let Some(funds) = wallets.total() {
-        checks.push(check_funds(funds, planner.smallest_purchase().await?, outlook));
+    if let Some(holdings) = wallets.holdings() {
+        checks.push(check_funds(&holdings, planner.smallest_purchase(), outlook));
     } else if let Some(error) = find_payment_error(&blocked, outlook) {
         checks.push(subject.fail(format!("files cannot be stored: {error}"), FUND_STEP));
     } else if wallets.list().is_empty() && has_walrus_publisher(health) {
@@ -50,8 +50,9 @@ pub(super) async fn check(
     Ok(checks)
 }
 
-/// Checks the sum of all wallets. It is empty if it cannot pay for the `smallest` purchase.
-fn check_funds(funds: Funds, smallest: Cost, outlook: Option<&Outlook>) -> Check {
+/// Checks the funds that the publishers can spend. They count as empty if they cannot pay for the `smallest` purchase.
+fn check_funds(holdings: &Holdings, smallest: Cost, outlook: Option<&Outlook>) -> Check {
+    let funds = holdings.total();
     let wal = text::amount(funds.wal.spendable, "WAL");
     let sui = text::amount(funds.sui.spendable, "SUI");
     let mut message = format!("{wal} and {sui} are spendable");
@@ -60,12 +61,9 @@ fn check_funds(funds: Funds, smallest: Cost, outlook: Option<&Outlook>) -> Check
         if let FundedUntil::Date(time_ms) = outlook.funded_until(Some(funds)) {
             message = format!("{message}; renewals are funded until {}", text::date(time_ms));
         }
-        let shortfall = outlook.wallet_shortfall(funds);
-        for (coin, missing) in [("WAL", shortfall.frost), ("SUI", shortfall.mist)] {
-            if missing > 0 {
-                message = format!("{message}; {}", text::wallet_shortfall(missing, coin));
-                is_short = true;
-            }
+        for shortfall in funding::shortfalls(holdings, outlook).into_values().rev() {
+            message = format!("{message}; {shortfall}");
+            is_short = true;
         }
     }
     let subject = CheckBuilder::new("wallet", "");

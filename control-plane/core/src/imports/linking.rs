@@ -12,7 +12,7 @@ use wcdn_store::{
 };
 
 use super::{Importer, ImporterInner, presence::ContentPresence};
-use crate::{price::PriceModel, refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
+use crate::{refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
 
 /// Content on Walrus that a vault can link to.
 #[derive(Debug, Clone, Copy)]
@@ -104,12 +104,12 @@ impl ImporterInner {
         (end_epoch.unwrap_or(0), quilt_bytes)
     }
 
-    /// Estimates the cost of storing a blob for the vault's term at list prices, in FROST.
+    /// Estimates the cost of storing a blob for the vault's term, in FROST.
     fn renewal_cost(&self, vault: &Vault, bytes: u64) -> u64 {
         let epochs =
             if vault.settings.epochs > 0 { vault.settings.epochs } else { self.default_epochs };
         let encoded = self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
-        PriceModel::default().estimate(encoded, renewal_epochs(epochs))
+        self.committees.prices().current().estimate(encoded, renewal_epochs(epochs))
     }
 
     /// Adds a linked version of `bytes` bytes.

@@ -14,7 +14,7 @@ use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES, vaults:
 
 use self::unstorable::PurchaseLimits;
 pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
-use super::{PriceModel, Publishing, estimate::SplitEstimate, plan::covers_requested_epochs};
+use super::{Publishing, estimate::SplitEstimate, plan::covers_requested_epochs};
 use crate::{
     auth::Caller, files, ops::parse, price::storage_units, records::Records, refusal::Refusal,
     uploads::UploadPipeline, vaults,
@@ -120,7 +120,7 @@ pub async fn estimate_cost(
         };
         groups.entry(blob).or_default().push(file.size);
     }
-    let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+    let price = publishing.0.price();
     let batches = settings.is_none_or(|it| it.batches);
     let owner = vault.as_ref().map_or(OwnerKey::NONE, |vault| vault.owner_key());
     let mut costs = Vec::new();

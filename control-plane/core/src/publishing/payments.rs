@@ -66,7 +66,7 @@ impl PublishingLeader {
         let shared = &*self.shared;
         // Intake has rejected blobs that are too large to encode.
         let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
-        let price = *shared.price.lock();
+        let price = shared.price();
         let timeout_ms = u64::try_from(
             (self.publish_timeout(upload.length) + ABANDONED_ATTEMPT_MARGIN).as_millis(),
         )
@@ -127,11 +127,10 @@ impl PublishingLeader {
         upload: &PublishRequest,
         earlier: &UnconfirmedPurchases,
         certificate: &mut PublishConfirmation,
+        is_new_purchase: bool,
     ) {
         let publisher = certificate.publisher.as_str();
-        let reused = earlier
-            .for_publisher(publisher)
-            .filter(|it| is_reused_purchase(certificate.cost_frost, it.frost));
+        let reused = earlier.for_publisher(publisher).filter(|_| !is_new_purchase);
         let all = self.load_purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
@@ -146,26 +145,5 @@ impl PublishingLeader {
     async fn is_blob_unregistered(&self, blob: &BlobId) -> bool {
         let status = self.shared.committees.blob_status(blob).await;
         matches!(status, Some(BlobStatus::Nonexistent | BlobStatus::Deletable { .. }))
-    }
-}
-
-/// Checks whether the cost reported for a retry is too low for a new purchase.
-///
-/// A publisher that reuses a purchase reports 0, or only the cost of the epochs that it had to add.
-pub(super) fn is_reused_purchase(reported: u64, estimate: u64) -> bool {
-    reported <= estimate / 2
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_reused_purchase;
-
-    #[test]
-    fn a_top_up_is_a_reuse_and_a_purchase_below_the_list_price_is_not() {
-        let estimate = 26 * 100_000 + 20_000;
-        assert!(is_reused_purchase(0, estimate) && is_reused_purchase(100_000, estimate));
-        assert!(
-            !is_reused_purchase(26 * 71_464, estimate) && !is_reused_purchase(estimate, estimate)
-        );
     }
 }

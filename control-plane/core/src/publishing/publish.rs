@@ -8,12 +8,12 @@ use tokio::{
     time::{Instant, timeout},
 };
 use wcdn_proto::OriginName;
-use wcdn_walrus::{PublisherError, StoreOptions, Stored, StreamingBody};
+use wcdn_walrus::{PublisherError, Purchase, PurchaseContent, StoreOptions, Stored, StreamingBody};
 
 use super::{
     PublishingLeader,
     classify::{ClassifiedFailure, PaymentState, REASON_SPOOL_READ, REASON_TOO_LARGE},
-    payments::{STICKY_RETRIES, is_reused_purchase},
+    payments::STICKY_RETRIES,
     publishers::PublisherCandidate,
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
@@ -89,8 +89,11 @@ impl PublishingLeader {
             // An earlier upload of the same bytes may have paid, too.
             let is_retry = upload.attempts + tried > 0 || earlier.has_publisher(&publisher.name);
             match self.try_publisher(publisher, upload, is_retry).await {
-                Ok(mut certificate) => {
-                    self.add_estimated_costs(upload, &earlier, &mut certificate).await;
+                Ok(Purchase { stored, is_new, .. }) => {
+                    let name = publisher.name.clone();
+                    let mut certificate =
+                        PublishConfirmation::from_publisher_response(name, stored);
+                    self.add_estimated_costs(upload, &earlier, &mut certificate, is_new).await;
                     return Ok(certificate);
                 }
                 Err(classified) => {
@@ -127,43 +130,39 @@ impl PublishingLeader {
         publisher: &PublisherCandidate,
         upload: &PublishRequest,
         is_retry: bool,
-    ) -> Result<PublishConfirmation, ClassifiedFailure> {
+    ) -> Result<Purchase, ClassifiedFailure> {
         let PublisherCandidate { name, .. } = publisher;
         let (shared, started, request_timeout) =
             (&*self.shared, Instant::now(), self.publish_timeout(upload.length));
         let requested_at_ms = wcdn_store::now_ms();
+        let price = shared.price();
         let result =
             timeout(request_timeout, Box::pin(self.send_to_publisher(publisher, upload, is_retry)))
                 .await;
         let classified = match result {
-            Ok(Ok(stored)) if stored.blob_id() == upload.blob => {
-                let certificate =
-                    PublishConfirmation::from_publisher_response(name.clone(), stored);
-                let cost = certificate.cost_frost;
-                let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
-                let estimate = shared.price.lock().estimate(encoded, upload.epochs);
-                let is_reused = is_reused_purchase(cost, estimate);
-                // Only a new purchase ends exactly one term after the current epoch.
-                let epoch = certificate.end_epoch.saturating_sub(upload.epochs);
-                let report = if is_reused {
-                    EpochReport::ExistingStorage(epoch)
-                } else {
-                    EpochReport::Purchase(epoch)
+            Ok(Ok(purchase)) if purchase.stored.blob_id() == upload.blob => {
+                let (end_epoch, cost) = match purchase.stored {
+                    Stored::NewlyCreated { end_epoch, cost, .. } => (end_epoch, cost),
+                    Stored::AlreadyCertified { end_epoch, .. } => (end_epoch, 0),
                 };
-                shared.committees.report_epoch(report, requested_at_ms);
-                if !(is_retry && is_reused) {
-                    let before = shared.price.lock().observed;
-                    shared.price.lock().record_purchase(cost, encoded, upload.epochs);
-                    let after = shared.price.lock().observed;
-                    if let Some(price) = after.filter(|_| after != before) {
-                        self.store().save_observed_price(price).await;
-                    }
+                let epoch = end_epoch.saturating_sub(upload.epochs);
+                // Only a new purchase ends exactly one term after the current epoch, and shows the price.
+                if purchase.is_new {
+                    shared.committees.report_epoch(EpochReport::Purchase(epoch), requested_at_ms);
+                    let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
+                    let prices = shared.committees.prices();
+                    prices.record_purchase(price, cost, encoded, upload.epochs).await;
+                } else {
+                    let report = EpochReport::ExistingStorage(epoch);
+                    shared.committees.report_epoch(report, requested_at_ms);
                 }
                 shared.publishers.record_success(name, &shared.metrics);
                 shared.metrics.record_success(name, started.elapsed(), cost);
-                return Ok(certificate);
+                return Ok(purchase);
             }
-            Ok(Ok(stored)) => ClassifiedFailure::blob_id_mismatch(&stored.blob_id(), &upload.blob),
+            Ok(Ok(purchase)) => {
+                ClassifiedFailure::blob_id_mismatch(&purchase.stored.blob_id(), &upload.blob)
+            }
             Ok(Err(SendError::Publisher(error))) => ClassifiedFailure::from_publisher_error(&error),
             Ok(Err(SendError::Spool(error))) => {
                 tracing::error!(blob = %upload.blob, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
@@ -188,7 +187,7 @@ impl PublishingLeader {
         PublisherCandidate { client, .. }: &PublisherCandidate,
         upload: &PublishRequest,
         is_again: bool,
-    ) -> Result<Stored, SendError> {
+    ) -> Result<Purchase, SendError> {
         let options = StoreOptions {
             epochs: Some(upload.epochs),
             // A repeated request for a permanent blob reports it as already certified, and costs nothing.
@@ -200,11 +199,11 @@ impl PublishingLeader {
             PublishContent::Spooled(name) => (name, 0),
             PublishContent::Part { entry, offset } => (entry, *offset),
             PublishContent::Files(files) => {
-                return Ok(client.store_quilt(files.clone(), options).await?.stored);
+                return Ok(client.purchase(PurchaseContent::Quilt(files.clone()), options).await?);
             }
         };
         let (sender, pieces) = StreamingBody::new(upload.length);
-        let storing = client.store_pieces(pieces, options);
+        let storing = client.purchase(PurchaseContent::Blob(pieces), options);
         let reading =
             stream_from_spool(&self.shared.spool, name, start..start + upload.length, sender);
         let (stored, read) = tokio::join!(storing, reading);

@@ -184,6 +184,7 @@ impl PublishingLeader {
                 .record_outlook(&outlook, planner.wallets().last_known_total());
         }
         self.shared.metrics.renewal.record_census(taken_at_ms);
+        planner.record_budget_prices(self.fence).await?;
         planner.is_census_quick().await
     }
 

@@ -1,4 +1,4 @@
-//! The cost of future renewals, at the last price that was paid. Performs no I/O.
+//! The cost of future renewals, at current prices. Performs no I/O.
 
 use std::collections::BTreeMap;
 

@@ -8,8 +8,8 @@ use super::{
     census::{Census, Group, Health, Role},
     forecast::Forecast,
     plan::{Plan, Urgency, WARNING_MS},
+    refills::{Funds, Holdings, TopUp, WalletShortfall},
     reserves::reserves_for,
-    wallets::Funds,
 };
 
 /// A census with its plan.
@@ -28,13 +28,6 @@ pub enum FundedUntil {
     Date(u64),
     /// Every renewal up to this time, the end of the forecast, can be paid.
     AtLeast(u64),
-}
-
-/// The wallets' shortfall for the renewals that start within 60 days.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct WalletShortfall {
-    pub frost: u64,
-    pub mist: u64,
 }
 
 impl Outlook {
@@ -75,11 +68,12 @@ impl Outlook {
         Forecast::new(&self.plan, self.paying_groups())
     }
 
-    /// Returns how long `funds` and the deployment's budget last.
+    /// Returns how long `funds` and the deployment's budget last. The funds must also cover the margin for price changes.
     pub fn funded_until(&self, funds: Option<Funds>) -> FundedUntil {
         let Some(Funds { wal, sui }) = funds else { return FundedUntil::Unknown };
         let forecast = self.forecast();
-        let wallet_ms = forecast.first_unpaid_ms(wal.spendable, sui.spendable);
+        let frost = self.plan.inputs.price.remove_margin(wal.spendable);
+        let wallet_ms = forecast.first_unpaid_ms(frost, sui.spendable);
         let budget_ms = self.plan.first_unaffordable_ms();
         let first_ms = wallet_ms.into_iter().chain(budget_ms).min();
         first_ms.map_or(FundedUntil::AtLeast(forecast.horizon_ms), FundedUntil::Date)
@@ -88,9 +82,19 @@ impl Outlook {
     pub fn wallet_shortfall(&self, funds: Funds) -> WalletShortfall {
         let cost = self.forecast().cost_within(WARNING_MS);
         WalletShortfall {
-            frost: cost.frost.saturating_sub(funds.wal.spendable),
+            frost: self
+                .plan
+                .inputs
+                .price
+                .add_margin(cost.frost)
+                .saturating_sub(funds.wal.spendable),
             mist: cost.mist().saturating_sub(funds.sui.spendable),
         }
+    }
+
+    /// Returns the amounts to send, so that the wallets have no shortfall.
+    pub(crate) fn top_up(&self, holdings: &Holdings) -> TopUp {
+        holdings.top_up(self.wallet_shortfall(holdings.total()))
     }
 
     /// Returns the budget that new uploads must leave to urgent renewals.
@@ -134,7 +138,6 @@ mod tests {
         stuck.key.health = Health::Stuck;
         let groups = vec![group("ann", 60, 50), group("bob", 60, 2), group("bob", 70, 9), stuck];
         let mut inputs = at(59, 6, 0);
-        inputs.price.record_purchase(BLOB_FROST, 1, 26);
         inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
         inputs.budgets.owners.insert("cy".to_owned(), BLOB_FROST - 1);
         let outlook = outlook(inputs, groups);
@@ -152,5 +155,22 @@ mod tests {
         let start_ms = at(59, 0, 0).now_ms;
         assert_eq!(on(34, 0).funded_until(Some(funds)), FundedUntil::Date(start_ms));
         assert_eq!(on(34, 0).funded_until(None), FundedUntil::Unknown);
+    }
+
+    #[test]
+    fn the_margin_raises_the_funds_that_are_needed_but_not_the_forecast() {
+        let mut inputs = at(58, 0, 0);
+        inputs.price.margin_percent = 50;
+        let outlook = outlook(inputs, vec![group("ann", 60, 2)]);
+        assert_eq!(outlook.forecast().cost_within(WARNING_MS).frost, 2 * BLOB_FROST);
+        for (frost, missing, epoch) in [(3 * BLOB_FROST - 1, 1, 59), (3 * BLOB_FROST, 0, 84)] {
+            let wal = Balance { spendable: frost, unspendable: 0 };
+            let funds = Funds { wal, sui: Balance { spendable: u64::MAX, unspendable: 0 } };
+            assert_eq!(outlook.wallet_shortfall(funds).frost, missing);
+            assert_eq!(
+                outlook.funded_until(Some(funds)),
+                FundedUntil::Date(at(epoch, 0, 0).now_ms)
+            );
+        }
     }
 }

@@ -73,11 +73,14 @@ pub(super) fn reserves_for<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::renewal::plan::tests::{BLOB_FROST, at, group};
+    use crate::{
+        price::PriceModel,
+        renewal::plan::tests::{BLOB_FROST, at, group},
+    };
 
     fn reserve(group: &Group) -> u64 {
         let mut inputs = at(59, 6, 10 * BLOB_FROST);
-        inputs.price.record_purchase(BLOB_FROST, 1, 26);
+        inputs.price = PriceModel::bought(BLOB_FROST, 26);
         reserves_for(&inputs, std::iter::once(group)).deployment
     }
 

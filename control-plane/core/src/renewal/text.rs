@@ -1,12 +1,13 @@
 //! The sentences in which files, sites, alerts and `wcdn doctor` report renewal problems.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeMap};
 
+use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     alerts::BlockedUploads, files::model::RenewalStatus, publishing::expiry::ExpiryLoss,
 };
 
-use super::{census::Census, plan::BudgetShortfall};
+use super::{census::Census, plan::BudgetShortfall, shrunk_budgets::ShrunkBudget};
 
 /// FROST in a WAL, and MIST in a SUI.
 const UNITS_PER_COIN: u64 = 1_000_000_000;
@@ -59,10 +60,7 @@ pub(crate) fn failing(files: u64, census: &Census) -> String {
 }
 
 pub(crate) fn budget_shortfall(shortfall: &BudgetShortfall) -> String {
-    let budget = match &shortfall.owner {
-        Some(owner) => format!("the daily budget of owner {owner:?}"),
-        None => "the deployment's daily budget".to_owned(),
-    };
+    let budget = budget_name(shortfall.owner.as_deref());
     format!(
         "{budget} is too small to renew the files that expire on {}; add {} per day to its {}",
         date(shortfall.expires_at_ms),
@@ -71,11 +69,47 @@ pub(crate) fn budget_shortfall(shortfall: &BudgetShortfall) -> String {
     )
 }
 
-pub(crate) fn wallet_shortfall(units: u64, coin: &str) -> String {
-    let missing = amount(round_up(units), coin);
+pub(crate) fn shrunk_budget(budget: &ShrunkBudget) -> String {
     format!(
-        "the publishers' wallets cannot pay for the renewals of the next 60 days; add {missing}"
+        "{} of {} buys less storage than on {}, because prices have risen; the same storage now needs {}",
+        budget_name(budget.owner.as_deref()),
+        amount(budget.max_frost_per_day, "WAL"),
+        date(budget.since_ms),
+        amount(round_up(budget.equivalent_frost_per_day), "WAL"),
     )
+}
+
+fn budget_name(owner: Option<&str>) -> String {
+    match owner {
+        Some(owner) => format!("the daily budget of owner {owner:?}"),
+        None => "the deployment's daily budget".to_owned(),
+    }
+}
+
+/// Describes each coin that must be added, keyed by its name.
+pub(crate) fn wallet_shortfalls(funding: &admin::Funding) -> BTreeMap<String, String> {
+    let wallet = match funding.send_to.as_str() {
+        "" => String::new(),
+        address => format!(" to the main wallet {address}"),
+    };
+    let margin = match funding.price_margin_percent {
+        0 => String::new(),
+        percent => format!(" if prices rise by {percent}%"),
+    };
+    let mut shortfalls = BTreeMap::new();
+    for (coin, missing, margin) in
+        [("WAL", funding.add_frost, margin.as_str()), ("SUI", funding.add_mist, "")]
+    {
+        if let Some(missing @ 1..) = missing {
+            let message = format!(
+                "the publishers' wallets cannot pay for the renewals of the next 60 days{margin}; \
+                 add {}{wallet}",
+                amount(round_up(missing), coin)
+            );
+            shortfalls.insert(coin.to_owned(), message);
+        }
+    }
+    shortfalls
 }
 
 /// Describes unacknowledged losses, unless there are none.
@@ -128,6 +162,7 @@ mod tests {
             "the daily budget of owner \"ann\" is too small to renew the files that expire on 2027-01-01; \
              add 0.1651 WAL per day to its 0.1700 WAL"
         );
-        assert!(wallet_shortfall(1, "SUI").ends_with("add 0.0001 SUI"));
+        let funding = admin::Funding { add_mist: Some(1), ..Default::default() };
+        assert!(wallet_shortfalls(&funding)["SUI"].ends_with("add 0.0001 SUI"));
     }
 }

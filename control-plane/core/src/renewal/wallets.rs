@@ -15,9 +15,9 @@ use prometheus_client::{
 use tokio::time::timeout;
 use wcdn_config::Config;
 use wcdn_proto::ObjectId;
-use wcdn_walrus::{Balance, FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
+use wcdn_walrus::{FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
 
-use super::forecast::Cost;
+use super::refills::{Funds, Holdings};
 use crate::jobs::{Job, Jobs};
 
 /// A handle to the latest balances. Clones share the same state.
@@ -32,19 +32,14 @@ pub struct Wallet {
     pub funds: Result<Funds, String>,
 }
 
-/// Balances in FROST and in MIST.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Funds {
-    pub wal: Balance,
-    pub sui: Balance,
-}
-
 #[derive(Debug)]
 struct WalletsInner {
     /// The full node and the coin type of WAL, unless the network has none.
     chain: Option<(FullNode, String)>,
     wallets: Mutex<Vec<Wallet>>,
-    last_known: Mutex<Option<Funds>>,
+    main_wallets: Vec<ObjectId>,
+    refill_frost: u64,
+    last_known: Mutex<Option<Holdings>>,
     balances: Family<BalanceLabels, Gauge>,
 }
 
@@ -58,13 +53,6 @@ struct BalanceLabels {
 const READ_INTERVAL: Duration = Duration::from_secs(300);
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
-
-impl Funds {
-    /// Checks whether the spendable balances pay for a purchase and its gas.
-    pub(crate) fn covers(self, cost: Cost) -> bool {
-        self.wal.spendable >= cost.frost && self.sui.spendable >= cost.mist()
-    }
-}
 
 impl Wallets {
     pub fn new(config: &Config, headers: Headers, registry: &mut Registry) -> Self {
@@ -83,12 +71,13 @@ impl Wallets {
             }
         }
         let balances = Family::<BalanceLabels, Gauge>::default();
-        let help =
-            "Total balance of storing.wallets, in FROST and MIST; absent while it is unknown";
+        let help = "Funds in storing.wallets, in FROST and MIST, with only the whole refills of a main wallet; absent while unknown";
         registry.register("wallet_balance", help, balances.clone());
         Self(Arc::new(WalletsInner {
             chain: full_node.zip(wal_type),
             wallets: Mutex::new(wallets),
+            main_wallets: config.storing.main_wallets().to_vec(),
+            refill_frost: config.storing.refill_frost,
             last_known: Mutex::default(),
             balances,
         }))
@@ -107,14 +96,38 @@ impl Wallets {
         self.0.wallets.lock().clone()
     }
 
-    /// Sums the wallets. Returns `None` if there are none, or the latest read of one failed.
+    /// Sums the funds that the publishers can use. Returns `None` if there is no wallet, or the latest read of one failed.
     pub fn total(&self) -> Option<Funds> {
-        total(&self.0.wallets.lock())
+        Some(self.holdings()?.total())
     }
 
     /// Returns the last total that was known, so that an outage of the full node does not resolve an alert.
     pub fn last_known_total(&self) -> Option<Funds> {
-        *self.0.last_known.lock()
+        Some(self.last_known_holdings()?.total())
+    }
+
+    /// Returns all balances, unless there is no wallet, or the latest read of one failed.
+    pub(crate) fn holdings(&self) -> Option<Holdings> {
+        let wallets = self.list();
+        let refill_frost = self.0.refill_frost;
+        let mut holdings = Holdings { paying: Vec::new(), main: Vec::new(), refill_frost };
+        for Wallet { address, funds } in &wallets {
+            let funds = *funds.as_ref().ok()?;
+            if self.is_main(address) {
+                holdings.main.push((*address, funds));
+            } else {
+                holdings.paying.push(funds);
+            }
+        }
+        (!wallets.is_empty()).then_some(holdings)
+    }
+
+    pub(crate) fn last_known_holdings(&self) -> Option<Holdings> {
+        self.0.last_known.lock().clone()
+    }
+
+    pub(crate) fn is_main(&self, address: &ObjectId) -> bool {
+        self.0.main_wallets.contains(address)
     }
 
     /// Reads all balances now.
@@ -123,11 +136,11 @@ impl Wallets {
             Wallet { address, funds: self.read(&address).await }
         };
         let wallets = join_all(self.list().into_iter().map(read)).await;
-        let total = total(&wallets);
         *self.0.wallets.lock() = wallets;
-        self.export(total);
-        if total.is_some() {
-            *self.0.last_known.lock() = total;
+        let holdings = self.holdings();
+        self.export(holdings.as_ref().map(Holdings::total));
+        if holdings.is_some() {
+            *self.0.last_known.lock() = holdings;
         }
     }
 
@@ -164,17 +177,4 @@ impl Wallets {
             self.0.balances.get_or_create(&BalanceLabels { unit, state }).set(amount);
         }
     }
-}
-
-fn total(wallets: &[Wallet]) -> Option<Funds> {
-    let add = |sum: Balance, more: Balance| Balance {
-        spendable: sum.spendable.saturating_add(more.spendable),
-        unspendable: sum.unspendable.saturating_add(more.unspendable),
-    };
-    let mut sum = Funds::default();
-    for wallet in wallets {
-        let funds = wallet.funds.as_ref().ok()?;
-        sum = Funds { wal: add(sum.wal, funds.wal), sui: add(sum.sui, funds.sui) };
-    }
-    (!wallets.is_empty()).then_some(sum)
 }

@@ -41,10 +41,8 @@ pub(super) fn assess(facts: Option<&Result<FundingFacts, Unreadable>>) -> Answer
     if facts.is_wallet_empty {
         answer.add(Level::Critical, "the publishers' wallets are out of WAL or SUI");
     }
-    for (coin, missing) in [("WAL", funding.add_frost), ("SUI", funding.add_mist)] {
-        if let Some(missing @ 1..) = missing {
-            answer.add(Level::Critical, text::wallet_shortfall(missing, coin));
-        }
+    for shortfall in text::wallet_shortfalls(funding).into_values().rev() {
+        answer.add(Level::Critical, shortfall);
     }
     for shortfall in &facts.budget_shortfalls {
         answer.add(Level::Critical, shortfall);

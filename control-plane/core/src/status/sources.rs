@@ -121,7 +121,7 @@ impl StatusSources {
         let is_nothing_renewed = !census.groups.iter().any(Group::renews);
         let files_expiring = store.in_time(store.files_expiring()).await?;
         let outlook = planner.outlook(census).await?;
-        let smallest = planner.smallest_purchase().await?;
+        let smallest = planner.smallest_purchase();
         let blocked = store.in_time(store.blocked_uploads()).await?;
         let budget = store.in_time(store.deployment_budget(self.max_frost_per_day, now_ms()));
         let budget = budget.await?;

@@ -907,8 +907,12 @@ export type Funding = {
   fundedUntil?: string | null;
   /** Whether `fundedUntil` is only the end of the forecast, because the funds last even longer. */
   outlastsForecast: boolean;
+  /** The price rise, in percent, that `fundedUntil` and the amounts to add allow for. */
+  priceMarginPercent?: number;
   /** Reason why `fundedUntil` and the amounts to add are unknown. */
   problem?: string | null;
+  /** The main wallet to which to send those amounts. Null if no main wallet is known. */
+  sendTo?: string | null;
   /** The wallets in `storing.wallets`. */
   wallets: Wallet[];
 };
@@ -1876,7 +1880,7 @@ export type NewWebhook = {
 export type NextExpiry = {
   /** The Walrus epoch at whose start the files expire. */
   endEpoch: number;
-  /** The estimated cost of renewing the files at the last price paid, in FROST. */
+  /** The estimated cost of renewing the files at current prices, in FROST. */
   estimatedRenewalFrost: number;
   /** The estimated time of that. */
   expiresAt?: string | null;
@@ -2325,7 +2329,7 @@ export type Removal = {
   change?: Change | null;
 };
 
-/** The renewals of the next 365 days, at the last price paid, and the files that need attention. */
+/** The renewals of the next 365 days, at current prices, and the files that need attention. */
 export type RenewalForecast = {
   /** The daily budgets that are too small for the renewals that start within 60 days. */
   budgetShortfalls: BudgetShortfall[];
@@ -2339,8 +2343,11 @@ export type RenewalForecast = {
   filesFailing: number;
   /** The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast. */
   months: RenewalMonth[];
+  prices?: StoragePrices | null;
   /** Up to 20 vaults that would renew for less with `repack` on, the largest saving first. */
   repackSavings?: RepackSaving[];
+  /** The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin. */
+  shrunkBudgets?: ShrunkBudget[];
   /** Reason why the forecast is missing or its dates are uncertain. */
   warning?: string | null;
   /** The sum of `months`, in FROST (10⁻⁹ WAL). */
@@ -2497,6 +2504,18 @@ export type SetPool = {
   pool: Pool;
 };
 
+/** A daily budget that buys less storage than when it was set. */
+export type ShrunkBudget = {
+  /** The budget that would buy the same storage now, in FROST, rounded up to 0.0001 WAL. */
+  equivalentFrostPerDay: number;
+  /** The budget, in FROST. */
+  maxFrostPerDay: number;
+  /** The owner that has the budget. Null for the deployment's budget. */
+  owner?: string | null;
+  /** Time when the budget was set. */
+  since?: string | null;
+};
+
 /** A silence: a temporary rule that mutes notifications for matching alerts. */
 export type Silence = {
   createdBy: string;
@@ -2619,6 +2638,16 @@ export type Status = {
   jobs: JobStatus[];
   nodesLive: number;
   version: string;
+};
+
+/** The prices of one storage unit, which is a MiB after encoding. */
+export type StoragePrices = {
+  /** Where they come from: `chain`, `purchase` for the last purchase, or `default`. */
+  source: string;
+  /** The price for each epoch, in FROST. */
+  storageFrost: number;
+  /** The one-time fee, in FROST. */
+  writeFrost: number;
 };
 
 /** The site, vault or owner to suspend. Set exactly one of the three. */
@@ -3084,6 +3113,8 @@ export type VersionPart = {
 export type Wallet = {
   /** The Sui address. */
   address: string;
+  /** Whether this is a main wallet, which only refills the others. Only its whole refills count as funds. */
+  isMain?: boolean;
   /** Reason why the balances are unknown. */
   problem?: string | null;
   sui?: CoinBalance | null;

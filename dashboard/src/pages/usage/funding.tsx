@@ -13,7 +13,7 @@ import { words } from "./words";
 const { funding: text } = words;
 
 export function FundingPanel({ funding }: { funding: Funding }) {
-  const { wallets } = funding;
+  const { wallets, priceMarginPercent } = funding;
   const hasUnspendable = wallets.some(({ wal, sui }) => wal?.unspendable || sui?.unspendable);
   return (
     <Panel title={text.title}>
@@ -28,7 +28,9 @@ export function FundingPanel({ funding }: { funding: Funding }) {
       {wallets.length > 0 && (
         <Table label={text.wallets} items={wallets} columns={COLUMNS} getId={(it) => it.address} />
       )}
-      <PanelFoot>{text.note}</PanelFoot>
+      <PanelFoot>
+        {text.note} {priceMarginPercent ? text.margin(priceMarginPercent) : null}
+      </PanelFoot>
     </Panel>
   );
 }
@@ -76,9 +78,14 @@ const COLUMNS: readonly Column<Wallet>[] = [
   {
     id: "address",
     header: text.wallet,
-    cell: ({ address, problem }) => (
+    cell: ({ address, problem, isMain }) => (
       <>
         <CopyableId value={address} />
+        {isMain && (
+          <small className="block whitespace-normal text-xs text-muted-foreground">
+            {text.mainWallet}
+          </small>
+        )}
         {problem && <UntrustedText text={problem} className="block text-xs text-warn" />}
       </>
     ),

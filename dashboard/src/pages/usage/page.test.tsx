@@ -96,6 +96,14 @@ describe("the Usage page", () => {
     expect(screen.queryByRole("region", { name: "Funding" })).toBeNull();
   });
 
+  it("names the source of the prices, and a budget that they have outgrown", async () => {
+    const prices = { source: "purchase", storageFrost: 1, writeFrost: 2 };
+    const shrunkBudgets = [{ owner: "acme", maxFrostPerDay: 2e9, equivalentFrostPerDay: 6.5e9 }];
+    await visitWith(({ renewals }) => ({ renewals: { ...renewals, prices, shrunkBudgets } }));
+    await screen.findByText(/daily budget of acme was set to 2\b.* now needs 6\.50? WAL/);
+    screen.getByText(/estimated from the last purchase/);
+  });
+
   it("shows what a vault would save with repacking", async () => {
     const repackSavings = [{ vault: "archive", savingFrost: 2.5e8 }];
     await visitWith(({ renewals }) => ({ renewals: { ...renewals, repackSavings } }));

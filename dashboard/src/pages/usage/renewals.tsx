@@ -11,7 +11,7 @@ import { words } from "./words";
 const { forecast: text } = words;
 
 export function RenewalsPanel({ renewals }: { renewals: RenewalForecast }) {
-  const { warning, months } = renewals;
+  const { warning, months, prices, shrunkBudgets = [] } = renewals;
   const due = months.filter(({ costFrost }) => costFrost > 0);
   return (
     <Panel title={text.title}>
@@ -20,13 +20,22 @@ export function RenewalsPanel({ renewals }: { renewals: RenewalForecast }) {
           <Notice tone="warn">{formatSentence(warning)}</Notice>
         </PanelBody>
       )}
+      {shrunkBudgets.map(({ owner, maxFrostPerDay, equivalentFrostPerDay }) => (
+        <PanelBody key={owner ?? ""}>
+          <Notice tone="warn">
+            {text.shrunkBudget(owner, formatWal(maxFrostPerDay), formatWal(equivalentFrostPerDay))}
+          </Notice>
+        </PanelBody>
+      ))}
       {months.length > 0 && due.length === 0 && (
         <PanelBody className="text-muted-foreground">{text.none}</PanelBody>
       )}
       {due.length > 0 && (
         <>
           <Table label={text.title} items={due} columns={COLUMNS} getId={(it) => it.month} />
-          <PanelFoot>{text.note}</PanelFoot>
+          <PanelFoot>
+            {text.note} {prices && text.priceSources[prices.source]}
+          </PanelFoot>
         </>
       )}
     </Panel>

@@ -29,6 +29,8 @@ export const words = selectTranslation({
       unknown: "Funding is unknown",
       wallets: "Publisher wallets",
       wallet: "Wallet",
+      mainWallet: "Main wallet: send funds here. Only its whole refills count.",
+      margin: (percent: number) => `The date allows for a price rise of ${percent}%.`,
       unspendable: (amount: string) => `and ${amount} unspendable`,
       convert:
         "Some funds arrived as a Sui address balance, which the publisher cannot spend. To convert them, see docs/production/mainnet.md#convert-an-address-balance.",
@@ -37,7 +39,14 @@ export const words = selectTranslation({
     forecast: {
       title: "Renewals in the next 12 months",
       none: "No renewals are due in the next 12 months.",
-      note: "Shows the month in which each renewal starts. Costs are estimated at the last price paid.",
+      note: "Shows the month in which each renewal starts.",
+      priceSources: {
+        chain: "Costs use the current prices on the chain.",
+        purchase: "Costs are estimated from the last purchase.",
+        default: "Costs use assumed prices, because no real price is known yet.",
+      } as Record<string, string>,
+      shrunkBudget: (owner: string | null | undefined, budget: string, equivalent: string) =>
+        `Prices have risen since the daily budget of ${owner ?? "the network"} was set to ${budget}. The same storage now needs ${equivalent}.`,
     },
     savings: {
       title: "Savings from repacking",

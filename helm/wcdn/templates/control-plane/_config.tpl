@@ -74,6 +74,10 @@
 {{- $token := list (dict "publisher" .Values.region "file" "/run/secrets/publisher/jwt") -}}
 {{- $storing := deepCopy ($config.storing | default dict) -}}
 {{- $_ := set $storing "tokens" (concat $token ($storing.tokens | default list)) -}}
+{{- $balance := .Values.publisher.payers.balance | int64 -}}
+{{- if and (ne $balance 6) (not (hasKey $storing "refill_frost")) -}}
+{{- $_ := set $storing "refill_frost" (mul $balance 1000000000) -}}
+{{- end -}}
 {{- /* Other publishers may accept larger blobs than the region's own. */ -}}
 {{- if not (or $config.publisher (hasKey $storing "max_blob")) -}}
 {{- $_ := set $storing "max_blob" (printf "%s MiB" (include "wcdn.controlPlane.largestBlob" .)) -}}

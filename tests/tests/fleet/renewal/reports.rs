@@ -1,5 +1,7 @@
 //! The usage summary, alerts, `wcdn doctor`, files and sites report what renewals cost, and when they fail.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::standin::{faults::Faults, full_node::FullNodeFaults};
@@ -151,6 +153,47 @@ async fn a_wallet_that_runs_out_within_60_days_raises_an_alert_with_the_amount_t
     assert!(health["funding"]["state"] == "unknown" && health["fundedUntil"].is_null(), "{health}");
     let warnings = checks_with_status(&operator, "warn").await;
     assert_eq!(warnings.iter().filter(|name| *name == "wallet").count(), 2, "{warnings:?}");
+}
+
+#[tokio::test]
+async fn a_price_rise_shows_without_a_purchase_in_the_forecast_and_in_each_visible_budget() {
+    let (fleet, operator) = start().await;
+    let ann = tenant(&fleet, &operator, "ann").await;
+    let bob = tenant(&fleet, &operator, "bob").await;
+    let file = ann.rest.upload_to("ann", "a", &bytes(1, 100)).await;
+    ann.rest.sees(&file, "certified", 0).await;
+    operator.run("owners limit ann --budget 2").await;
+    let chain = &fleet.cluster.standin().unwrap().chain;
+    let first = chain.prices();
+    let year_frost = renewals(&ann).await["yearFrost"].as_u64().unwrap();
+
+    // The budget's price is recorded in the background, at one of these steps.
+    let factor = AtomicU64::new(1);
+    eventually("the budget has shrunk", async || {
+        let factor = factor.fetch_add(1, Relaxed) + 1;
+        chain.change(|state| {
+            state.prices.storage = factor * first.storage;
+            state.prices.write = factor * first.write;
+        });
+        !renewals(&ann).await["shrunkBudgets"][0].is_null()
+    })
+    .await;
+    let factor = factor.into_inner();
+    let is_current = async || renewals(&ann).await["yearFrost"] == factor * year_frost;
+    eventually("the forecast follows the prices", is_current).await;
+
+    let forecast = renewals(&ann).await;
+    assert_eq!(forecast["prices"]["source"], "chain");
+    let budget = &forecast["shrunkBudgets"][0];
+    assert!(budget["equivalentFrostPerDay"].as_u64() > Some(2 * ONE_WAL), "{budget}");
+    assert_eq!(renewals(&bob).await["shrunkBudgets"], json!([]));
+    let usage = operator.run("usage").await;
+    assert_contains(&usage, "read from the chain");
+    assert_contains(&usage, "raise the daily budget of owner \"ann\" from 2.0000 WAL to ");
+    assert!(checks_with_status(&operator, "warn").await.iter().any(|name| name == "prices"));
+
+    operator.run("owners limit ann --budget 3").await;
+    assert_eq!(renewals(&ann).await["shrunkBudgets"], json!([]));
 }
 
 #[tokio::test]

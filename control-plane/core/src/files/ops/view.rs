@@ -21,7 +21,6 @@ use crate::{
         urls::{BaseUrls, UrlRestrictions},
     },
     log::Log,
-    price::PriceModel,
     renewal::text,
     sites::site_url,
     uploads::UploadSpec,
@@ -98,7 +97,7 @@ impl FileView {
             batch: vault.batch,
             renew: vault.renew,
             frost_per_mib: if uses_walrus {
-                PriceModel::default().estimate(1 << 20, epochs)
+                self.committees.prices().current().estimate(1 << 20, epochs)
             } else {
                 0
             },

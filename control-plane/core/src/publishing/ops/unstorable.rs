@@ -41,17 +41,12 @@ impl PurchaseLimits {
         let store = &context.records.store;
         let owner_budget = store.in_time(store.whole_budget_of_owner(owner)).await?;
         let deployment_budget = context.config.max_frost_per_day;
-        // This runs for every upload, and the price matters only with a budget.
-        let observed_price = match owner_budget > 0 || deployment_budget > 0 {
-            true => store.in_time(store.observed_price()).await?,
-            false => None,
-        };
         Ok(Self {
             max_blob: context.config.max_blob,
             part_size: context.uploads.part_size.bytes(),
             owner_budget,
             deployment_budget,
-            price: PriceModel::new(observed_price),
+            price: context.price(),
             encoding: context.encoding,
             epochs,
         })
@@ -207,7 +202,7 @@ async fn unstorable_warning(
 mod tests {
     use super::*;
 
-    /// The list price of a small blob for 26 epochs.
+    /// The price of a small blob for 26 epochs.
     const SMALL_BLOB_FROST: u64 = 63 * 2_620_000;
 
     fn limits(owner_budget: u64, deployment_budget: u64) -> PurchaseLimits {
@@ -216,7 +211,7 @@ mod tests {
             part_size: 0,
             owner_budget,
             deployment_budget,
-            price: PriceModel::default(),
+            price: PriceModel::at(100_000, 20_000),
             encoding: Encoding::PUBLIC,
             epochs: 26,
         }

@@ -167,7 +167,7 @@ impl<'a> TaskPlanner<'a> {
     }
 
     fn max_units(&self, key: &MergeKey) -> Option<u64> {
-        let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(key.epochs));
+        let unit_frost = self.leader.shared.price().unit_frost(renewal_epochs(key.epochs));
         self.plan.inputs.budgets.max_units(&key.owner, unit_frost)
     }
 }

@@ -271,7 +271,7 @@ impl<'a> Round<'a> {
                 continue;
             }
             let epochs = renewal_epochs(payer.epochs);
-            let price = *shared.price.lock();
+            let price = shared.price();
             let purchase = Purchase {
                 blob: &claim_id,
                 payer: &payer.vault,

@@ -3,7 +3,7 @@
 use super::*;
 use crate::renewal::census::{GroupKey, Health};
 
-/// The list price of one storage unit for 26 epochs.
+/// The price of one storage unit for 26 epochs.
 pub(in crate::renewal) const BLOB_FROST: u64 = 2_620_000;
 
 const EPOCH_MS: u64 = 14 * DAY_MS;
@@ -19,7 +19,7 @@ pub(in crate::renewal) fn at(epoch: u32, day: u64, budget: u64) -> PlanInputs {
         confirmed_at_ms: now_ms,
     };
     let budgets = Budgets { deployment: budget, owners: BTreeMap::new() };
-    let price = PriceModel::default();
+    let price = PriceModel::at(100_000, 20_000);
     PlanInputs { clock, now_ms, price, budgets, at_once: 4, reserve_bytes: 1 << 30 }
 }
 

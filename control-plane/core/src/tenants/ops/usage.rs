@@ -17,7 +17,6 @@ use crate::{
     auth::Caller,
     committee::CommitteeTracker,
     ops::parse,
-    price::PriceModel,
     records::Records,
     refusal::Refusal,
     renewal::{Outlook, RenewalPlanner, funding},
@@ -76,9 +75,14 @@ pub async fn summary(
     }
     let outlook = outlook.map(|it| Outlook { census: Arc::clone(&census), ..it });
     let payer = vault.as_ref().map_or(&owner, |vault| &vault.settings.owner);
-    let forecast = renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), payer);
+    // A forecast and the prices that it names must agree.
+    let price = outlook.as_ref().map_or_else(|| planner.price(), |it| it.plan.inputs.price);
+    let forecast = admin::RenewalForecast {
+        prices: Some(price.to_wire()),
+        shrunk_budgets: renewals::visible_budgets(planner.shrunk_budgets().await?, &scope, payer),
+        ..renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), payer)
+    };
 
-    let price = PriceModel::new(store.in_time(store.observed_price()).await?);
     let mut expiries = renewals::next_expiries(&census, price);
     for expiry in &mut expiries {
         expiry.expires_at_ms = committees.epoch_start_ms(expiry.end_epoch).unwrap_or(0);

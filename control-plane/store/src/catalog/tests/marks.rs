@@ -203,6 +203,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("warm_blobs", DERIVED, "vault blob size is_quilt measure_at_ms files seq changed_ms"),
     ("expiry_losses", HISTORY, "vault vault_name files last_at_ms"),
     ("observed_price", STATUS, "id frost epochs"),
+    ("budget_prices", HISTORY, "owner max_frost unit_frost since_ms"),
     ("features", SafeToLose("each start copies it from the configuration"), "name"),
     // The fleet
     ("cordons", Snapshot, "cause"),

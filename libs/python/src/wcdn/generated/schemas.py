@@ -1157,8 +1157,12 @@ class Funding(TypedDict):
     """Time until which the wallets and the deployment's budget pay for renewals. Null if unknown."""
     outlastsForecast: bool
     """Whether `fundedUntil` is only the end of the forecast, because the funds last even longer."""
+    priceMarginPercent: NotRequired[int]
+    """The price rise, in percent, that `fundedUntil` and the amounts to add allow for."""
     problem: NotRequired[str | None]
     """Reason why `fundedUntil` and the amounts to add are unknown."""
+    sendTo: NotRequired[str | None]
+    """The main wallet to which to send those amounts. Null if no main wallet is known."""
     wallets: list[Wallet]
     """The wallets in `storing.wallets`."""
 
@@ -2143,7 +2147,7 @@ class NextExpiry(TypedDict):
     endEpoch: int
     """The Walrus epoch at whose start the files expire."""
     estimatedRenewalFrost: int
-    """The estimated cost of renewing the files at the last price paid, in FROST."""
+    """The estimated cost of renewing the files at current prices, in FROST."""
     expiresAt: NotRequired[str | None]
     """The estimated time of that."""
     files: int
@@ -2606,7 +2610,7 @@ class Removal(TypedDict):
 
 
 class RenewalForecast(TypedDict):
-    """The renewals of the next 365 days, at the last price paid, and the files that need attention."""
+    """The renewals of the next 365 days, at current prices, and the files that need attention."""
 
     budgetShortfalls: list[BudgetShortfall]
     """The daily budgets that are too small for the renewals that start within 60 days."""
@@ -2620,8 +2624,11 @@ class RenewalForecast(TypedDict):
     """Number of files that have not expired, and whose last renewal failed."""
     months: list[RenewalMonth]
     """The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast."""
+    prices: NotRequired[StoragePrices | None]
     repackSavings: NotRequired[list[RepackSaving]]
     """Up to 20 vaults that would renew for less with `repack` on, the largest saving first."""
+    shrunkBudgets: NotRequired[list[ShrunkBudget]]
+    """The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin."""
     warning: NotRequired[str | None]
     """Reason why the forecast is missing or its dates are uncertain."""
     yearFrost: int
@@ -2786,6 +2793,19 @@ class SetPool(TypedDict):
     pool: Pool
 
 
+class ShrunkBudget(TypedDict):
+    """A daily budget that buys less storage than when it was set."""
+
+    equivalentFrostPerDay: int
+    """The budget that would buy the same storage now, in FROST, rounded up to 0.0001 WAL."""
+    maxFrostPerDay: int
+    """The budget, in FROST."""
+    owner: NotRequired[str | None]
+    """The owner that has the budget. Null for the deployment's budget."""
+    since: NotRequired[str | None]
+    """Time when the budget was set."""
+
+
 class Silence(TypedDict):
     """A silence: a temporary rule that mutes notifications for matching alerts."""
 
@@ -2874,6 +2894,17 @@ class Status(TypedDict):
     """Background jobs of all control planes, sorted by name."""
     nodesLive: int
     version: str
+
+
+class StoragePrices(TypedDict):
+    """The prices of one storage unit, which is a MiB after encoding."""
+
+    source: str
+    """Where they come from: `chain`, `purchase` for the last purchase, or `default`."""
+    storageFrost: int
+    """The price for each epoch, in FROST."""
+    writeFrost: int
+    """The one-time fee, in FROST."""
 
 
 class Suspension(TypedDict):
@@ -3167,6 +3198,8 @@ class Wallet(TypedDict):
 
     address: str
     """The Sui address."""
+    isMain: NotRequired[bool]
+    """Whether this is a main wallet, which only refills the others. Only its whole refills count as funds."""
     problem: NotRequired[str | None]
     """Reason why the balances are unknown."""
     sui: NotRequired[CoinBalance | None]

@@ -8,7 +8,7 @@ use wcdn_store::{publishing::expiry::Cohort, vaults::model::VaultScope};
 use crate::{
     analytics::ops::format_month,
     price::PriceModel,
-    renewal::{BudgetShortfall, Census, EpochStatus, Group, Outlook, Role, text},
+    renewal::{BudgetShortfall, Census, EpochStatus, Group, Outlook, Role, ShrunkBudget, text},
 };
 
 /// Maximum number of vaults whose next expiry is listed.
@@ -39,6 +39,27 @@ pub(super) fn visible_census(census: &Census, scope: &VaultScope, owner: &str) -
         }
     }
     Census { taken_at_ms: census.taken_at_ms, groups }
+}
+
+/// Selects the budgets that `scope` may see. An empty `owner` matches all.
+pub(super) fn visible_budgets(
+    budgets: Vec<ShrunkBudget>,
+    scope: &VaultScope,
+    owner: &str,
+) -> Vec<admin::ShrunkBudget> {
+    let is_visible = |budget: &ShrunkBudget| match (scope, &budget.owner) {
+        (_, Some(other)) if !owner.is_empty() && other != owner => false,
+        (VaultScope::All, _) => true,
+        (VaultScope::Only { owners, .. }, Some(owner)) => owners.contains(owner),
+        (VaultScope::Only { .. }, None) => false,
+    };
+    let to_wire = |budget: ShrunkBudget| admin::ShrunkBudget {
+        owner: budget.owner.unwrap_or_default(),
+        max_frost_per_day: budget.max_frost_per_day,
+        equivalent_frost_per_day: text::round_up(budget.equivalent_frost_per_day),
+        since_ms: budget.since_ms,
+    };
+    budgets.into_iter().filter(is_visible).map(to_wire).collect()
 }
 
 /// Selects the groups of one vault.
