@@ -1,5 +1,6 @@
 //! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract, and a ledger of other objects.
 
+pub(super) mod blob_object;
 mod epochs;
 mod history;
 pub(super) mod layout;
@@ -50,6 +51,13 @@ pub struct Prices {
     pub storage: u64,
     /// One-time fee for each purchase.
     pub write: u64,
+}
+
+impl Prices {
+    /// Returns the cost of storing one MiB of encoded data for `epochs`.
+    pub const fn unit_cost(self, epochs: u32) -> u64 {
+        self.storage.saturating_mul(epochs as u64).saturating_add(self.write)
+    }
 }
 
 /// The state of the chain at one checkpoint.
@@ -104,7 +112,7 @@ pub struct ChainNode {
 /// ID of the staking object, from which all other state is reached.
 pub const STAKING_OBJECT: ObjectId = ObjectId::from_bytes([0x57; 32]);
 
-/// ID of the system object, which has the committee's keys and the prices. Walrus SDKs read it; WCDN does not.
+/// ID of the system object, which has the committee's keys and the prices.
 pub const SYSTEM_OBJECT: ObjectId = ObjectId::from_bytes([0x53; 32]);
 
 /// ID of the package that defines the types of the staking object and of `Blob` objects.
@@ -116,7 +124,8 @@ pub const FIRST_EPOCH: u32 = 34;
 /// The longest storage period that Walrus sells, in epochs.
 pub(super) const MAX_EPOCHS_AHEAD: u32 = 53;
 
-const FIRST_PRICES: Prices = Prices { storage: 100_000, write: 20_000 };
+/// The prices with which a new simulator starts. Mainnet's have the same ratio.
+pub const FIRST_PRICES: Prices = Prices { storage: 100_000, write: 180_000 };
 
 /// Time between two checkpoints without transactions.
 const CHECKPOINT_INTERVAL_MS: u64 = 250;
@@ -260,7 +269,7 @@ impl State {
             (object_type, Owner::Object(SYSTEM_OBJECT), layout::encode_system_field(self, id))
         } else {
             let number = (0..self.nodes.len()).find(|number| node_id(*number) == *id)?;
-            let contents = layout::encode_staking_pool(id, &self.nodes[number]);
+            let contents = layout::encode_staking_pool(self, id, &self.nodes[number]);
             (type_name("staking_pool::StakingPool"), Owner::Object(STAKING_OBJECT), contents)
         };
         Some(ChainObject {

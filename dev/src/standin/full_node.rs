@@ -52,7 +52,7 @@ use super::{
 pub struct FullNode {
     url: BaseUrl,
     chain: Arc<Chain>,
-    /// The publisher, whose wallet is the only one with funds.
+    /// The publisher, which has the only funded wallets, and the `Blob` objects of its purchases.
     publisher: Arc<Daemon>,
     faults: Mutex<FullNodeFaults>,
     rate_limit: Mutex<Option<usize>>,

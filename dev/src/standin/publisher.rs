@@ -30,9 +30,10 @@ use self::{concurrency::ConcurrencyLimiter, token::UsedTokens, wallet::Wallets};
 use super::{
     Daemon,
     answer::{Aip, Refusal, event, internal, json_response, malformed},
-    chain::MAX_EPOCHS_AHEAD,
+    chain::{MAX_EPOCHS_AHEAD, blob_object::BlobObject},
     faults::Faults,
     form,
+    funds::MAIN_WALLET_ADDRESS,
     path_id::IdPathParam,
     store::{Encoded, KeepError, Term},
 };
@@ -128,6 +129,12 @@ impl Parameters {
             return Err(malformed("MALFORMED_REQUEST", "the only encoding type is RS2").into());
         }
         Ok(())
+    }
+
+    /// Returns the address that receives the `Blob` object.
+    fn object_owner(&self) -> ObjectId {
+        let requested = self.send_object_to.as_deref().and_then(|address| address.parse().ok());
+        requested.unwrap_or(MAIN_WALLET_ADDRESS)
     }
 
     /// Returns the storage period of a purchase in `epoch`.
@@ -254,36 +261,57 @@ impl Daemon {
             return Err(internal().into());
         }
         let storing = self.store.put(blob, term).await;
-        let object = storing.map_err(|error| failed(&error))?.to_string();
+        let object_id = storing.map_err(|error| failed(&error))?;
+        let object = BlobObject {
+            id: object_id,
+            owner: parameters.object_owner(),
+            blob: id,
+            size: length as u64,
+            storage: storage_id(&object_id),
+            storage_size: purchase.encoded,
+            term,
+        };
+        self.store.lifetimes.set_object(object);
         self.memory.wallets.consume_registration(&id, &purchase);
         if faults.silent {
             pending::<()>().await;
         }
-        let encoded = purchase.encoded;
         let mut created = json!({
-            "blobObject": {
-                "id": object,
-                "registeredEpoch": term.start_epoch,
-                "blobId": id.to_string(),
-                "size": length,
-                "encodingType": "RS2",
-                "certifiedEpoch": term.start_epoch,
-                "storage": {
-                    "id": format!("0x{}", object.trim_start_matches("0x").chars().rev().collect::<String>()),
-                    "startEpoch": term.start_epoch,
-                    "endEpoch": term.end_epoch,
-                    "storageSize": encoded,
-                },
-                "deletable": !parameters.permanent,
-            },
+            "blobObject": object_json(&object),
             "resourceOperation": purchase.operation,
             "cost": purchase.cost,
         });
         if parameters.share {
-            created["sharedBlobObject"] = Value::from(object);
+            created["sharedBlobObject"] = Value::from(object.id.to_string());
         }
         Ok(json!({"newlyCreated": created}))
     }
+}
+
+/// Returns the ID of the `Storage` object inside a `Blob` object: the same hex digits in reverse order.
+fn storage_id(object: &ObjectId) -> ObjectId {
+    let mut bytes = object.as_bytes().map(|byte| byte.rotate_left(4));
+    bytes.reverse();
+    ObjectId::from_bytes(bytes)
+}
+
+fn object_json(object: &BlobObject) -> Value {
+    let term = object.term;
+    json!({
+        "id": object.id.to_string(),
+        "registeredEpoch": term.start_epoch,
+        "blobId": object.blob.to_string(),
+        "size": object.size,
+        "encodingType": "RS2",
+        "certifiedEpoch": term.start_epoch,
+        "storage": {
+            "id": object.storage.to_string(),
+            "startEpoch": term.start_epoch,
+            "endEpoch": term.end_epoch,
+            "storageSize": object.storage_size,
+        },
+        "deletable": !term.is_permanent,
+    })
 }
 
 /// Almost the same bytes.

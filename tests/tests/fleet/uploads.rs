@@ -25,7 +25,7 @@ use wcdn_walrus::{Encoding, blob_id};
 
 use crate::{
     apart::{again, kill},
-    uploads::payments::paid_frost,
+    uploads::payments::{PRICE, paid_frost},
 };
 
 pub(crate) fn id_of(encoding: Encoding, content: &Bytes) -> BlobId {
@@ -191,7 +191,7 @@ async fn daily_spending_stays_within_the_budget() {
         topology.regions = 1;
         // One file, and not two, at what they may cost.
         topology.control.storing.epochs = 1;
-        topology.control.storing.max_frost_per_day = 2 * 120_000;
+        topology.control.storing.max_frost_per_day = 2 * PRICE;
     })
     .await;
     uploader.has_vault(json!({"name": "photos"})).await;
@@ -204,7 +204,7 @@ async fn daily_spending_stays_within_the_budget() {
     let last = uploader.upload("last", &bytes(4, 5_000)).await;
     uploader.is_told(&last, "storing.max_frost_per_day").await;
     let stats = fleet.client.get(&format!("{}/_stats", fleet.publisher())).await.json();
-    assert!(stats["paid_frost"].as_u64().unwrap() <= 2 * 120_000, "{stats}");
+    assert!(stats["paid_frost"].as_u64().unwrap() <= 2 * PRICE, "{stats}");
 }
 
 #[tokio::test]
@@ -212,8 +212,9 @@ async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
     let (mut fleet, uploader) = fleet(|topology| {
         topology.regions = 1;
         topology.control.storing.at_once = 1;
-        // An epoch costs 120,000 for the small file, and ten times as much for the large one: both once, and one of them again.
-        topology.control.storing.max_frost_per_day = 2_000_000;
+        // An epoch costs `PRICE` for the small file, and ten times as much for the large one. The budget pays for both, and for
+        // the small one's renewal. The large one's renewal, for two epochs, exceeds the whole budget.
+        topology.control.storing.max_frost_per_day = 13 * PRICE;
     })
     .await;
     // The files are in their last epoch from the start, so renewal stays off until both are stored.

@@ -10,6 +10,12 @@ const UNUSED_FIELD_BYTES: [u8; 32] = [0x0f; 32];
 /// Filler for BLS public keys. The simulated nodes sign nothing.
 const BLS_KEY: [u8; 96] = [0xb1; 96];
 
+/// Capacity of the network in bytes.
+const CAPACITY: u64 = 1 << 50;
+
+/// The stake of each node: a million WAL.
+const STAKE_FROST: u64 = 1_000_000_000_000_000;
+
 #[derive(Debug, Default)]
 pub(in crate::standin) struct BcsWriter(pub(in crate::standin) Vec<u8>);
 
@@ -123,7 +129,7 @@ pub(super) fn encode_system_field(state: &State, id: &ObjectId) -> Vec<u8> {
     }
     out.u16(state.n_shards).u32(state.epoch).bytes(&BLS_KEY);
     // Total and used capacity, storage price and write price.
-    out.u64(1 << 50).u64(0).u64(state.prices.storage).u64(state.prices.write);
+    out.u64(CAPACITY).u64(0).u64(state.prices.storage).u64(state.prices.write);
     // A ring buffer with the used capacity and the rewards of each future epoch.
     out.u32(0).u32(MAX_EPOCHS_AHEAD).put_length(MAX_EPOCHS_AHEAD as usize);
     for ahead in 0..MAX_EPOCHS_AHEAD {
@@ -135,15 +141,22 @@ pub(super) fn encode_system_field(state: &State, id: &ObjectId) -> Vec<u8> {
 }
 
 /// Encodes `staking_pool::StakingPool`, whose ID is also the node's ID.
-pub(super) fn encode_staking_pool(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
+pub(super) fn encode_staking_pool(state: &State, id: &ObjectId, node: &ChainNode) -> Vec<u8> {
     let mut out = BcsWriter::default();
     out.put(id.as_bytes());
-    // State (active), activation time, stake, rewards.
-    out.u8(0).u64(1).u64(2).u64(3);
+    // The state (active), and the node's votes on prices and capacity.
+    out.u8(0).u64(state.prices.storage).u64(state.prices.write).u64(CAPACITY);
     out.bytes(node.name.as_bytes()).put(id.as_bytes()).bytes(node.address.as_bytes());
     out.bytes(&BLS_KEY).u8(0).bytes(&node.network_key);
-    // Metadata, prices and the remaining fields.
-    out.put(UNUSED_FIELD_BYTES).put(UNUSED_FIELD_BYTES);
+    // The ID of the metadata, the activation epoch, the latest epoch, the stake and its shares.
+    out.put(UNUSED_FIELD_BYTES).u32(1).u32(state.epoch).u64(STAKE_FROST).u64(STAKE_FROST);
+    // No pending withdrawals of either kind, no pending commission rate, and no commission.
+    out.put_length(0).put_length(0).put_length(0).u16(0);
+    // An empty table of exchange rates, no pending stake, no rewards and no collected commission.
+    out.put(UNUSED_FIELD_BYTES).u64(0).put_length(0).u64(0).u64(0);
+    // The addresses that receive the commission and that may vote, and an empty bag of extra fields.
+    out.u8(0).put(UNUSED_FIELD_BYTES).u8(0).put(UNUSED_FIELD_BYTES);
+    out.put(UNUSED_FIELD_BYTES).u64(0);
     out.0
 }
 

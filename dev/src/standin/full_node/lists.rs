@@ -12,7 +12,10 @@ use super::{
     Call,
     objects::{OBJECT_FIELDS, ReadMask, parse_id, to_message, validate_mask},
 };
-use crate::standin::chain::ledger::{MoveValue, Owner};
+use crate::standin::chain::{
+    blob_object::BlobObject,
+    ledger::{MoveValue, Owner},
+};
 
 const DEFAULT_PAGE_SIZE: u32 = 50;
 const MAX_PAGE_SIZE: u32 = 1_000;
@@ -69,7 +72,14 @@ impl Call {
         let start = page_start(owner, request.page_token)?;
         let mask = ReadMask { requested: request.read_mask.as_ref(), default: DEFAULT_OBJECT_MASK };
         let wanted_type = request.object_type.as_ref();
-        let objects = (self.state.ledger.owned_by(Owner::Address(owner), start))
+        let purchased = self.node.publisher.store.lifetimes.objects_of(owner);
+        let purchased = purchased.iter().filter(|object| object.id >= start);
+        let purchased: Vec<_> = purchased.map(BlobObject::encode).collect();
+        let mut owned: Vec<_> = self.state.ledger.owned_by(Owner::Address(owner), start).collect();
+        owned.extend(&purchased);
+        owned.sort_by_key(|object| object.id);
+        let objects = owned
+            .into_iter()
             .filter(|object| wanted_type.is_none_or(|wanted| *wanted == object.object_type))
             .map(|object| (object.id, to_message(object, mask)));
         let (objects, next_page_token) = self.page(owner, request.page_size, objects);

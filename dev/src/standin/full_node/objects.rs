@@ -79,9 +79,17 @@ impl Call {
         let id = parse_id("object_id", request.object_id.as_deref())?;
         let stored = (self.state.ledger.get(&id).cloned())
             .or_else(|| self.state.ledger.walrus.object(&id))
+            .or_else(|| self.purchased_object(&id))
             .filter(|object| request.version.is_none_or(|version| version == object.version))
             .ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         Ok(to_message(&stored, ReadMask { requested: mask, default: DEFAULT_READ_MASK }))
+    }
+
+    /// Returns a `Blob` object that the publisher bought, also on a lagging replica. These are saved with their blobs, and
+    /// are not in the ledger, whose history would need a copy for each purchase.
+    fn purchased_object(&self, id: &ObjectId) -> Option<ChainObject> {
+        let store = &self.node.publisher.store;
+        Some(store.lifetimes.get(&store.of_object(id)?).object?.encode())
     }
 }
 

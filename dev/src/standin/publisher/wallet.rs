@@ -61,8 +61,7 @@ impl Daemon {
             let operation = json!({"reuseRegistration": {"encodedLength": encoded}});
             return Ok(StoragePurchase { wallet, cost: 0, encoded, operation });
         }
-        let prices = self.chain.prices();
-        let price = prices.storage.saturating_mul(u64::from(epochs)).saturating_add(prices.write);
+        let price = self.chain.prices().unit_cost(epochs);
         let cost = encoded.div_ceil(1 << 20).saturating_mul(price);
         self.pay(id, cost)?;
         registered.insert((wallet, *id), end);

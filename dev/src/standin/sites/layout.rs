@@ -5,10 +5,13 @@
 use wcdn_proto::{BlobId, ObjectId};
 
 use super::{PACKAGE, SiteDefinition, SiteFile, SiteRedirect};
-use crate::standin::chain::{
-    WALRUS_PACKAGE,
-    layout::{BcsWriter, field_type},
-    ledger::{ChainObject, MoveValue, NameRecord, Owner},
+use crate::standin::{
+    chain::{
+        blob_object::BlobObject,
+        layout::{BcsWriter, field_type},
+        ledger::{ChainObject, MoveValue, NameRecord, Owner},
+    },
+    store::Term,
 };
 
 /// Version 2 of the mainnet package, which added the `redirects` module.
@@ -26,9 +29,6 @@ const BYTES_TAG: [u8; 2] = [0x06, 0x01];
 
 /// The first byte of the type tag of a struct.
 const STRUCT_TAG: u8 = 0x07;
-
-/// The encoding type RS2 of a `Blob` object.
-const RS2: u8 = 1;
 
 /// The key of a dynamic field, which determines the field's ID.
 #[derive(Debug)]
@@ -170,13 +170,10 @@ pub(super) fn blob(site: ObjectId, owner: ObjectId, purchase: &Purchase) -> Chai
     let Purchase { blob, size, start_epoch, end_epoch } = *purchase;
     let id = hash_id(&[b"blob", site.as_bytes(), blob.as_bytes()]);
     let storage = hash_id(&[b"storage", id.as_bytes()]);
-    let mut out = BcsWriter::default();
-    out.put(id.as_bytes()).u32(start_epoch).put(blob.as_bytes()).u64(size).u8(RS2);
-    out.u8(1).u32(start_epoch);
     // The reserved size differs from the blob's, so that a reader that confuses the two is caught.
-    out.put(storage.as_bytes()).u32(start_epoch).u32(end_epoch).u64(size * 5 + (64 << 20));
-    out.u8(true.into());
-    ChainObject::new(id, format!("{WALRUS_PACKAGE}::blob::Blob"), Owner::Address(owner), out.0)
+    let storage_size = size * 5 + (64 << 20);
+    let term = Term { start_epoch, end_epoch, is_permanent: false };
+    BlobObject { id, owner, blob, size, storage, storage_size, term }.encode()
 }
 
 /// Returns the BLAKE2b-256 digest of the concatenated parts as an ID.

@@ -4,10 +4,10 @@ use std::{collections::HashMap, io, path::PathBuf, sync::Arc};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use wcdn_walrus::BlobId;
+use wcdn_walrus::{BlobId, ObjectId};
 
 use crate::standin::{
-    chain::{Chain, FIRST_EPOCH, MAX_EPOCHS_AHEAD},
+    chain::{Chain, FIRST_EPOCH, MAX_EPOCHS_AHEAD, blob_object::BlobObject},
     saved,
 };
 
@@ -30,10 +30,12 @@ pub(in crate::standin) struct Lifetime {
     pub(in crate::standin) bought_until: Option<u32>,
     /// The epoch since which the blob has been certified without a gap.
     pub(in crate::standin) certified_epoch: Option<u32>,
+    /// The object of the publisher's latest certified purchase. As on Sui, it outlasts its term.
+    pub(in crate::standin) object: Option<BlobObject>,
 }
 
 /// The storage period of one purchase.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::standin) struct Term {
     pub(in crate::standin) start_epoch: u32,
     pub(in crate::standin) end_epoch: u32,
@@ -46,6 +48,7 @@ const DEFAULT_LIFETIME: Lifetime = Lifetime {
     deletable_until: Some(FIRST_EPOCH + MAX_EPOCHS_AHEAD),
     bought_until: None,
     certified_epoch: Some(FIRST_EPOCH),
+    object: None,
 };
 
 impl Lifetimes {
@@ -91,6 +94,18 @@ impl Lifetimes {
             *until = Some(term.end_epoch).max(*until);
             lifetime.certified_epoch.get_or_insert(term.start_epoch);
         });
+    }
+
+    /// Records the object of a purchase by the publisher.
+    pub(in crate::standin) fn set_object(&self, object: BlobObject) {
+        self.update(object.blob, |lifetime| lifetime.object = Some(object));
+    }
+
+    /// Returns the objects of the publisher's purchases that belong to `owner`, in any order.
+    pub(in crate::standin) fn objects_of(&self, owner: ObjectId) -> Vec<BlobObject> {
+        let by_blob = self.by_blob.lock();
+        let objects = by_blob.values().filter_map(|lifetime| lifetime.object);
+        objects.filter(|object| object.owner == owner).collect()
     }
 
     /// Moves the end of a blob's deletable purchases, if it has any.
@@ -140,6 +155,7 @@ impl Lifetime {
             deletable_until: unexpired(self.deletable_until),
             bought_until: unexpired(self.bought_until),
             certified_epoch: unexpired(self.end_epoch()).and(self.certified_epoch),
+            object: self.object,
         }
     }
 }

@@ -10,7 +10,7 @@ use super::*;
 use crate::{
     skip_epochs::{Arrival, EpochSkipper},
     standin::{
-        chain::{STAKING_OBJECT, SYSTEM_OBJECT},
+        chain::{FIRST_PRICES, STAKING_OBJECT, SYSTEM_OBJECT},
         funds::{GAS_PER_BLOB_MIST, WAL_COIN_TYPE, WALLET_ADDRESS},
     },
 };
@@ -118,6 +118,8 @@ async fn the_epoch_and_end_epochs_survive_a_restart() {
     let ends = [expired, lasting, old].map(|id| after.standin.end_epoch(&id));
     assert_eq!(ends, [None, Some(39), Some(87)]);
     assert!(!home.path().join(expired.to_string()).exists());
+    let object = |walrus: &Walrus| walrus.standin.store.lifetimes.get(&lasting).object.unwrap();
+    assert_eq!(object(&after), object(&before));
     let again = buy(&after, "long", 3).await;
     assert_eq!(again, Stored::AlreadyCertified { blob: lasting, end_epoch: 39 });
 }
@@ -141,9 +143,10 @@ async fn purchases_drain_the_balances_that_the_full_node_reports() {
     let walrus = walrus(|_| {}).await;
     let node = full_node(&walrus);
     let balance = async |coin: &str| node.balance(&WALLET_ADDRESS, coin).await.unwrap();
+    let cost = FIRST_PRICES.unit_cost(1);
     let unset = balance(WAL_COIN_TYPE).await.spendable;
     buy(&walrus, "first", 1).await;
-    assert_eq!(balance(WAL_COIN_TYPE).await.spendable, unset - 120_000);
+    assert_eq!(balance(WAL_COIN_TYPE).await.spendable, unset - cost);
 
     let funds =
         json!({"wallet_frost": 500_000, "wallet_mist": GAS_PER_BLOB_MIST, "unspendable_frost": 7});
@@ -152,7 +155,7 @@ async fn purchases_drain_the_balances_that_the_full_node_reports() {
     buy(&walrus, "second", 1).await;
     let no_gas = walrus.publisher.store("third".into(), permanent(1)).await;
     assert!(matches!(no_gas, Err(PublisherError::Internal { .. })), "{no_gas:?}");
-    assert_eq!(balance(WAL_COIN_TYPE).await, Balance { spendable: 380_000, unspendable: 7 });
+    assert_eq!(balance(WAL_COIN_TYPE).await, Balance { spendable: 500_000 - cost, unspendable: 7 });
     assert_eq!(
         balance(SUI_COIN_TYPE).await,
         Balance { spendable: 0, unspendable: GAS_PER_BLOB_MIST }

@@ -11,7 +11,7 @@ const PERMANENT: StoreOptions =
     StoreOptions { epochs: Some(3), permanent: true, send_object_to: None, reuse_resources: false };
 
 /// What each MiB on storage nodes costs for that time.
-const PRICE: u64 = 320_000;
+const PRICE: u64 = chain::FIRST_PRICES.unit_cost(3);
 
 /// What was paid, and how often.
 async fn paid(walrus: &Walrus) -> (u64, u64) {

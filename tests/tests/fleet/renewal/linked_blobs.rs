@@ -2,13 +2,14 @@
 
 use http::Method;
 use serde_json::{Value, json};
+use wcdn_dev::standin::chain::FIRST_PRICES;
 use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, eventually};
 
 use crate::uploads::{Uploader, fleet, id_of, purchases};
 
 /// Cost of a small blob for the vault's term of nine epochs, in FROST.
-const TERM_COST: u64 = 920_000;
+const TERM_COST: u64 = FIRST_PRICES.unit_cost(9);
 
 /// Stores a blob as another Walrus user would.
 async fn store(fleet: &Fleet, seed: u64, query: &str) -> BlobId {

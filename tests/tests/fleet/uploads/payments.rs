@@ -4,14 +4,14 @@ use std::sync::mpsc;
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use wcdn_dev::Topology;
+use wcdn_dev::{Topology, standin::chain::FIRST_PRICES};
 use wcdn_proto::Span;
 use wcdn_tests::{bytes, client::Client, eventually, script::ScriptedOrigin};
 
 use crate::uploads::{Uploader, fault, fleet, id_of, purchases};
 
-/// Cost of a small blob for one epoch, in FROST. Until the first purchase the budget reserves twice as much.
-const PRICE: u64 = 120_000;
+/// Cost of a small blob for one epoch, in FROST.
+pub(crate) const PRICE: u64 = FIRST_PRICES.unit_cost(1);
 
 /// Returns the total that the simulated publisher has paid.
 pub(crate) async fn paid_frost(publisher: &str) -> u64 {
@@ -22,7 +22,7 @@ pub(crate) async fn paid_frost(publisher: &str) -> u64 {
 /// Sets a budget that has capacity for one reservation.
 fn small_budget(topology: &mut Topology) {
     topology.control.storing.epochs = 1;
-    topology.control.storing.max_frost_per_day = 2 * PRICE;
+    topology.control.storing.max_frost_per_day = 2 * PRICE - 1;
 }
 
 async fn get(uploader: &Uploader, path: &str) -> Value {
