@@ -105,7 +105,7 @@ mod tests {
     fn terms(batch: bool) -> Option<UploadTerms> {
         Some(UploadTerms {
             batch,
-            frost_per_mib: 2_620_000,
+            frost_per_mib: 2_780_000,
             batch_bytes: 16 << 20,
             ..UploadTerms::default()
         })
@@ -129,7 +129,7 @@ mod tests {
             StoragePurchases::new(versions.iter().copied(), terms).describe()
         };
         assert_eq!(describe(&[&paid, &paid], terms(false)), "0.2000 WAL");
-        let estimate = "about 0.3650 WAL (estimated at list prices; 1 file not stored yet)";
+        let estimate = "about 0.3751 WAL (estimated at list prices; 1 file not stored yet)";
         assert_eq!(describe(&[&paid, &open], terms(false)), estimate);
         assert_eq!(describe(&[&paid, &open], None), "0.2000 WAL so far; not known yet for 1 file");
         assert!(describe(&[&open], None).starts_with("not known yet"));
@@ -159,7 +159,7 @@ mod tests {
                 (0..files).map(|n| version(n, size, VersionState::Received, 0)).collect();
             StoragePurchases::new(versions.iter(), terms(batch)).batching_savings()
         };
-        assert_eq!(saves(20, 13, false), Some((3_301_200_000, 165_060_000)));
+        assert_eq!(saves(20, 13, false), Some((3_502_800_000, 175_140_000)));
         assert_eq!(
             [saves(20, 13, true), saves(2, 13, false), saves(20, 50 << 20, false)],
             [None; 3]

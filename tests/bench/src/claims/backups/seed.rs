@@ -43,7 +43,7 @@ pub(super) async fn add_files(database: &Path, count: u32) -> anyhow::Result<()>
            cost_frost, certified_at_ms, served, cid, vault, chunk_hashes, walrus_length) \
          SELECT blob, s3_size, randomblob(32), (SELECT owner FROM vaults), media_type, 3, '', {TERM}, 0, \
            changed_at_ms, served_at_ms, 0, 'publisher-1', '', blob, 'publisher-1', '0x' || lower(hex(randomblob(32))), \
-           {FIRST_END_EPOCH} + s3_size % {TERM}, 165060000, served_at_ms, 'us-west' || char(10), \
+           {FIRST_END_EPOCH} + s3_size % {TERM}, 175140000, served_at_ms, 'us-west' || char(10), \
            'bafkreia' || {CID_DIGITS} || 'a', vault, x'', s3_size FROM versions JOIN files ON id = file; \
          UPDATE vaults SET files = {count}, bytes = (SELECT SUM(s3_size) FROM files); \
          DELETE FROM renewal_census; {create_indexes} COMMIT; PRAGMA journal_mode = WAL"
