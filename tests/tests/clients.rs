@@ -34,6 +34,8 @@ mod tusky;
 mod typescript;
 #[path = "clients/user_uploads.rs"]
 mod user_uploads;
+#[path = "clients/walrus_sdk.rs"]
+mod walrus_sdk;
 #[path = "clients/walrus_sites.rs"]
 mod walrus_sites;
 
