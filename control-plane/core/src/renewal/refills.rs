@@ -46,8 +46,8 @@ const REFILL_MIST: u64 = 500_000_000;
 /// Assumed gas for one refill.
 const REFILL_GAS_MIST: u64 = 10_000_000;
 
-/// Number of WAL refills whose gas a main wallet can keep. With more SUI, it makes another SUI refill.
-const MAX_PREPAID_REFILLS: u64 = REFILL_MIST / REFILL_GAS_MIST;
+/// What a SUI refill takes from the main wallet.
+const SUI_REFILL_COST_MIST: u64 = REFILL_MIST + REFILL_GAS_MIST;
 
 impl Funds {
     /// Checks whether the spendable balances pay for a purchase and its gas.
@@ -88,14 +88,15 @@ impl Holdings {
         let wal_refills = wal_refills.saturating_add(missing.frost.div_ceil(self.refill_frost));
         let sui_refills = sui_refills.saturating_add(missing.mist.div_ceil(REFILL_MIST));
         let gas_mist = wal_refills.saturating_mul(REFILL_GAS_MIST);
-        let needed_mist = match missing.mist {
-            0 => gas_mist,
-            // The SUI refills start at once, and must leave gas for the WAL refills.
-            _ => sui_refills
-                .saturating_mul(REFILL_MIST + REFILL_GAS_MIST)
-                .saturating_add(wal_refills.min(MAX_PREPAID_REFILLS) * REFILL_GAS_MIST)
-                .max(gas_mist),
-        };
+        let mut needed_mist =
+            funds.sui.spendable.max(sui_refills.saturating_mul(SUI_REFILL_COST_MIST));
+        if gas_mist >= SUI_REFILL_COST_MIST {
+            // So much gas stays in the main wallet only once the sub-wallets need no more SUI.
+            let due_mist = self.due_sui_refills().saturating_mul(SUI_REFILL_COST_MIST);
+            needed_mist = needed_mist.max(due_mist.saturating_add(gas_mist));
+        }
+        let lacking_gas_mist = gas_mist.saturating_sub(self.gas_left(needed_mist));
+        let needed_mist = needed_mist.saturating_add(lacking_gas_mist);
         TopUp {
             frost: wal_refills
                 .saturating_mul(self.refill_frost)
@@ -108,8 +109,20 @@ impl Holdings {
     /// Returns the numbers of WAL and SUI refills that a main wallet can make.
     fn refills(&self, main: Funds) -> (u64, u64) {
         let mist = main.sui.spendable;
-        let wal_refills = (main.wal.spendable / self.refill_frost).min(mist / REFILL_GAS_MIST);
-        (wal_refills, mist / (REFILL_MIST + REFILL_GAS_MIST))
+        let paid_refills = self.gas_left(mist) / REFILL_GAS_MIST;
+        ((main.wal.spendable / self.refill_frost).min(paid_refills), mist / SUI_REFILL_COST_MIST)
+    }
+
+    /// Returns the SUI that a main wallet keeps for WAL refills. The SUI refills that are due may come first.
+    fn gas_left(&self, mist: u64) -> u64 {
+        mist - self.due_sui_refills().min(mist / SUI_REFILL_COST_MIST) * SUI_REFILL_COST_MIST
+    }
+
+    /// Returns the number of SUI refills that the sub-wallets need now. The publisher's threshold is the size of a WAL refill.
+    fn due_sui_refills(&self) -> u64 {
+        let lacking_mist = |funds: &Funds| self.refill_frost.saturating_sub(funds.sui.spendable);
+        let refills = self.paying.iter().map(|funds| lacking_mist(funds).div_ceil(REFILL_MIST));
+        refills.fold(0, u64::saturating_add)
     }
 }
 
@@ -141,6 +154,8 @@ mod tests {
             ((13_000, 19), (6_050, 100)),
             ((100_000, 0), (50, 100)),
             ((0, 1_020), (50, 1_100)),
+            ((6_000, 510), (50, 600)),
+            ((6_000, 13 * 510), (6_050, 6_600)),
         ] {
             let holdings = holdings(funds(main.0 * MILLI, main.1 * MILLI));
             assert_eq!(holdings.total(), funds(total.0 * MILLI, total.1 * MILLI), "{main:?}");
