@@ -25,6 +25,8 @@ mod ledger;
 mod model;
 #[path = "renewal_model/player.rs"]
 mod player;
+#[path = "renewal_model/prices.rs"]
+mod prices;
 #[path = "renewal_model/priorities.rs"]
 mod priorities;
 #[path = "renewal_model/privacy.rs"]
@@ -127,6 +129,20 @@ async fn months_with_shortages_alert_before_and_after_every_loss() {
     assert!(outcome.renewals > 0, "{outcome:?}");
     for vault in ["logs", "scans", "archive"] {
         assert!(outcome.lost_vaults.contains(vault), "{vault}: {outcome:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_forecast_holds_and_following_the_alerts_through_a_price_rise_loses_no_file() {
+    let actions = Box::pin(prices::run(0, 10)).await;
+    assert!(actions.transfers > 2 && actions.budget_raises > 0, "{actions:?}");
+}
+
+#[tokio::test]
+async fn extended_following_the_alerts_through_years_of_moving_prices_loses_no_file() {
+    for seed in [seeds(0, 1..3), seeds(1, 1..3)].concat() {
+        let actions = Box::pin(prices::run(seed, 52)).await;
+        assert!(actions.transfers > 2 && actions.budget_raises > 0, "seed {seed}: {actions:?}");
     }
 }
 

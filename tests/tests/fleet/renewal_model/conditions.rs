@@ -47,7 +47,7 @@ impl Conditions {
     pub(super) const HEALTHY: Self = Self { chain: None, purchases: None, price_percent: 100 };
 
     pub(super) fn prices(self) -> Prices {
-        Prices { storage: 1_000 * self.price_percent, write: 200 * self.price_percent }
+        Prices { storage: 1_000 * self.price_percent, write: 1_800 * self.price_percent }
     }
 
     /// Returns the cost in FROST of storing a small blob or quilt.

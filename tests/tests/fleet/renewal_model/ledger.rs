@@ -69,8 +69,8 @@ impl Ledger {
 }
 
 impl Spending {
-    /// Asserts that the day kept to both budgets. Only a purchase reveals a new price, so the deployment's budget may be
-    /// exceeded by the rise from `known_percent`, the price of the previous purchase.
+    /// Asserts that the day kept to both budgets. A purchase can come before the next read of the chain, so the deployment's
+    /// budget may be exceeded by the rise from `known_percent`.
     ///
     /// A recovery loses the day's spending records, so each of the day's `databases` has whole budgets.
     pub(super) fn assert_within_budgets(

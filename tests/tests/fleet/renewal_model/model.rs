@@ -51,7 +51,7 @@ pub(super) struct Model {
     time: u64,
     /// Whether the last step may have left work for the next day's budget.
     is_busy: bool,
-    /// The price of the last purchase that the control plane has seen.
+    /// The lowest price that the control plane may still take for the current one.
     known_price_percent: u64,
     steps_in_outage: u64,
 }
@@ -194,10 +194,12 @@ impl Model {
         // An interrupted request counts against the budget even if it bought nothing, and its price is never seen.
         let was_interrupted = interruptions.has_restarted || interruptions.has_recovered;
         self.is_busy = spending.total > 0 || was_interrupted;
-        if was_interrupted {
-            self.known_price_percent = self.known_price_percent.min(price_percent);
-        } else if spending.total > 0 {
+        // A frozen full node gives a restarted control plane the price from the start of the outage.
+        let is_frozen = deployment.conditions.chain.is_some_and(|outage| outage.is_frozen);
+        if spending.total > 0 && !was_interrupted && !is_frozen {
             self.known_price_percent = price_percent;
+        } else {
+            self.known_price_percent = self.known_price_percent.min(price_percent);
         }
     }
 

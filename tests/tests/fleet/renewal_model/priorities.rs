@@ -14,7 +14,7 @@ const TERM: u32 = 4;
 const END: u32 = FIRST_EPOCH + TERM;
 
 /// A daily budget in FROST that pays for one blob.
-const BUDGET: u64 = 500_000;
+const BUDGET: u64 = 690_000;
 
 /// Returns the time of a day of an epoch.
 fn at(epoch: u32, day: u64) -> u64 {

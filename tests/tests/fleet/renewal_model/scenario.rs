@@ -17,10 +17,10 @@ const DURATION: u64 = 5 * 365 * DAY;
 
 /// The term of the site, and the daily budget in FROST, which pays for two blobs with that term.
 const DEFAULT_EPOCHS: u32 = 26;
-pub(super) const BUDGET: u64 = 6_100_000;
+pub(super) const BUDGET: u64 = 6_480_000;
 
 /// The daily budget of the owner of the vault `scans`, which pays for one of its blobs.
-pub(super) const OWNER_BUDGET: u64 = 3_500_000;
+pub(super) const OWNER_BUDGET: u64 = 3_710_000;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Action {
