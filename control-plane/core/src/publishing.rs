@@ -27,6 +27,7 @@ mod request;
 mod schedule;
 pub(crate) mod sources;
 mod split;
+mod term;
 mod tusky;
 mod unsent;
 mod worker;

@@ -20,7 +20,7 @@ pub mod selected;
 pub(crate) mod serve_pending;
 pub(crate) mod served;
 pub mod split_ids;
-mod stored_content;
+pub mod stored_content;
 pub(crate) mod tags;
 pub(crate) mod version_numbers;
 

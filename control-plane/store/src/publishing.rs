@@ -78,6 +78,9 @@ pub(crate) async fn enqueue_received_blob(
 
     let mut update = Statement::new(tx, "UPDATE blobs SET retained = '', epochs = ");
     RequestedEpochs::exactly(epochs).push_merged(&mut update);
+    let own_epochs = i64::from(blob.epochs);
+    update.push(", extend_epochs = CASE WHEN ABS(epochs) < ").bind(own_epochs);
+    update.push(" THEN ").bind(own_epochs).push(" ELSE extend_epochs END");
     update.set("length", sql(blob.length));
     update.set("digest", blob.digest.to_vec());
     update.set("cid", cid);

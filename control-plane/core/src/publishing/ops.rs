@@ -10,11 +10,15 @@ use wcdn_proto::{
     Scope,
     pb::admin::v1::{self as admin, VersionState},
 };
-use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES, vaults::model::Vault};
+use wcdn_store::{
+    files::{model::FileName, stored_content::CertifiedCopy},
+    sites::model::MAX_DEPLOY_FILES,
+    vaults::model::Vault,
+};
 
 use self::unstorable::PurchaseLimits;
 pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
-use super::{Publishing, estimate::SplitEstimate, plan::covers_requested_epochs};
+use super::{Publishing, estimate::SplitEstimate, term::Term};
 use crate::{
     auth::Caller, files, ops::parse, price::storage_units, records::Records, refusal::Refusal,
     uploads::UploadPipeline, vaults,
@@ -73,8 +77,8 @@ pub async fn estimate_cost(
         name => Some(vaults::ops::find(records, caller, name).await?),
     };
     let settings = vault.as_ref().map(|vault| &vault.settings);
-    let epochs =
-        publishing.effective_epochs(parse::epochs(epochs)?, settings.map_or(0, |it| it.epochs));
+    let own_epochs = parse::epochs(epochs)?;
+    let epochs = publishing.effective_epochs(own_epochs, settings.map_or(0, |it| it.epochs));
     let (store, is_deploy, mut stored) =
         (&records.store, files.iter().all(|file| file.name.is_empty()), HashMap::new());
     // A key that cannot read files must not learn which content the vault has.
@@ -90,9 +94,13 @@ pub async fn estimate_cost(
         stored = store.in_turn(vault.owner_key(), read).await?;
     }
     // An upload extends storage that ends too soon, but a deploy does not send such files.
-    let now = publishing.0.committees.epoch();
-    let ends_soon =
-        |end| !is_deploy && now.is_none_or(|now| !covers_requested_epochs(end, now, epochs));
+    let current_epoch = publishing.0.committees.epoch();
+    let ends_soon = |copy: CertifiedCopy| {
+        let earlier_epochs = copy.epochs.longest_with_default(publishing.0.config.epochs);
+        let relies_on_renewal = copy.is_renewed && own_epochs <= earlier_epochs;
+        let term = Term { epochs, current_epoch, relies_on_renewal };
+        !is_deploy && !term.is_covered_until(copy.end_epoch)
+    };
     // File sizes by the blob that is bought again for them, or by `None` for new content.
     let mut groups: HashMap<_, Vec<u64>> = HashMap::new();
     let max_file_bytes = intake.size_limit(caller.key.settings.max_file);
@@ -115,7 +123,7 @@ pub async fn estimate_cost(
         }
         let blob = match known {
             None => None,
-            Some(Some((blob, end))) if ends_soon(end) && file.size > 0 => Some(blob),
+            Some(Some(copy)) if ends_soon(copy) && file.size > 0 => Some(copy.blob),
             Some(_) => continue,
         };
         groups.entry(blob).or_default().push(file.size);

@@ -192,17 +192,6 @@ impl BatchingLimits {
     }
 }
 
-/// Returns whether a stored blob's remaining term covers most of the requested one. It is then not bought again;
-/// otherwise a user who uploads the same bytes with every build would pay in every epoch.
-pub(super) fn covers_requested_epochs(
-    end_epoch: u32,
-    current_epoch: u32,
-    requested_epochs: u32,
-) -> bool {
-    let remaining = u64::from(end_epoch.saturating_sub(current_epoch));
-    remaining * 4 >= u64::from(requested_epochs) * 3
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use proptest::prelude::*;
@@ -232,6 +221,8 @@ pub(super) mod tests {
             media_type: String::new(),
             spool: "place".to_owned(),
             epochs: RequestedEpochs::exactly(5),
+            extend_epochs: 0,
+            is_renewed: false,
             is_batchable: batches,
             is_placeholder: false,
             is_trashed: false,
@@ -341,20 +332,6 @@ pub(super) mod tests {
         let jobs = plan(vec![of(1), of(2)], 0);
         assert_eq!(jobs, [PublishJob::Single(of(1))]);
         assert_eq!(jobs[0].lock_keys(), [of(1).id, quilt.into()]);
-    }
-
-    #[test]
-    fn storage_is_bought_again_once_a_quarter_of_the_term_has_passed() {
-        assert!(
-            covers_requested_epochs(60, 34, 26)
-                && covers_requested_epochs(54, 34, 26)
-                && !covers_requested_epochs(53, 34, 26)
-        );
-        assert!(
-            covers_requested_epochs(35, 34, 1)
-                && !covers_requested_epochs(35, 34, 2)
-                && !covers_requested_epochs(30, 34, 1)
-        );
     }
 
     proptest! {

@@ -15,7 +15,6 @@ use wcdn_store::{
     publishing::{pending::PendingBlob, split::SplitPart},
 };
 
-use self::remaining::Term;
 use super::{
     PublishingLeader,
     publish::{PublishFailure, RetrySchedule},
@@ -67,8 +66,7 @@ impl PublishingLeader {
     pub(super) async fn store_split_file(&self, whole: PendingBlob, slot: JobSlot<'_>) {
         let part_bytes = self.shared.uploads.part_bytes(whole.length);
         let parts = self.usable_parts(&whole, part_bytes).await;
-        let epochs = whole.epochs.longest_with_default(self.shared.config.epochs);
-        let term = Term { epochs, current_epoch: self.shared.committees.epoch() };
+        let term = self.term_of(&whole);
         let mut ranges = remaining::ranges(&parts, whole.length, part_bytes, term);
         if let Some(first) = parts.first().filter(|_| ranges.is_empty()) {
             if whole.end_epoch.is_some() {
@@ -99,7 +97,7 @@ impl PublishingLeader {
             slots.push(slot);
             let mut round = Vec::new();
             for (range, slot) in ranges.into_iter().zip(slots) {
-                round.push(Box::pin(self.store_part(&whole, range, epochs, slot)));
+                round.push(Box::pin(self.store_part(&whole, range, term.epochs, slot)));
             }
             join_all(round).await
         };

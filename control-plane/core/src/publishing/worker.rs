@@ -25,7 +25,7 @@ use wcdn_store::{
 use super::{
     AUDIT_AUTHOR, BLOB_TIME_LIMIT, PublishingLeader,
     fetching::reserved::ReservedBlob,
-    plan::{PublishJob, covers_requested_epochs},
+    plan::PublishJob,
     publish::{PublishFailure, RetrySchedule},
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
@@ -95,15 +95,9 @@ impl PublishingLeader {
     /// Stores an upload as its own blob or, if it is already in a quilt, stores that quilt again.
     async fn store_single_blob(&self, blob: PendingBlob) {
         let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
-        if let Some(end) = blob.end_epoch {
-            // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long enough.
-            let current_epoch = self.shared.committees.epoch();
-            if let Some(current_epoch) = current_epoch
-                && covers_requested_epochs(end, current_epoch, epochs)
-            {
-                self.keep_existing_copy(&blob).await;
-                return self.keep_other_members(&blob, current_epoch).await;
-            }
+        if self.is_covered(&blob) {
+            self.keep_existing_copy(&blob).await;
+            return self.keep_other_members(&blob).await;
         }
         if Box::pin(self.store_in_repacked_quilt(&blob, epochs)).await {
             return;
@@ -235,13 +229,11 @@ impl PublishingLeader {
 
     /// Keeps the existing copies of the other files in a blob's quilt that were uploaded again. Each would otherwise need its own
     /// planning round.
-    async fn keep_other_members(&self, blob: &PendingBlob, current_epoch: u32) {
+    async fn keep_other_members(&self, blob: &PendingBlob) {
         let Some(quilt) = &blob.quilt else { return };
         let members = || self.store().pending_members(quilt);
         for member in self.store().retry_forever("pending blobs in quilt", members).await {
-            let epochs = member.epochs.longest_with_default(self.shared.config.epochs);
-            let is_covered = |end| covers_requested_epochs(end, current_epoch, epochs);
-            if member.backend.is_empty() && member.end_epoch.is_some_and(is_covered) {
+            if member.backend.is_empty() && self.is_covered(&member) {
                 self.keep_existing_copy(&member).await;
             }
         }

@@ -207,6 +207,7 @@ table_rows! {
         split_of: Option<Binary>,
         split_offset: i64,
         split_epochs: i64,
+        extend_epochs: i64,
     }
 
     struct FormerPatchRow in "former_patches" {

@@ -9,12 +9,21 @@ use crate::{
     ROWS, Store, StoreError,
     db::{statement::Statement, states::with_states},
     number,
-    publishing::{blob_key::BlobKey, content_id_upper_bound},
+    publishing::{RequestedEpochs, blob_key::BlobKey, content_id_upper_bound, pending::is_renewed},
     vaults::model::VaultId,
 };
 
-/// The blob, quilt or split file that holds certified content, and its end epoch.
-type CertifiedCopy = (BlobId, u32);
+/// The copy of certified content on Walrus.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CertifiedCopy {
+    /// The blob, quilt or split file that holds the content.
+    pub blob: BlobId,
+    pub end_epoch: u32,
+    /// The term that earlier uploads requested.
+    pub epochs: RequestedEpochs,
+    /// Whether the vault renews, and the renewal of this copy is not failing.
+    pub is_renewed: bool,
+}
 
 impl Store {
     /// Returns the size of a blob or a split file, or the sizes of a quilt's files that have not been deleted.
@@ -34,21 +43,23 @@ impl Store {
         vault: &VaultId,
         names: Option<&[FileName]>,
     ) -> Result<HashMap<Vec<u8>, Option<CertifiedCopy>>, StoreError> {
+        type Row = (Vec<u8>, Vec<u8>, i64, i64, i64);
         let (mut tx, mut digests) = (self.begin_index_scan_snapshot().await?, HashMap::new());
         let pages = names.map_or(vec![None], |names| names.chunks(ROWS).map(Some).collect());
         for names in pages {
             let mut select = Statement::new(
                 &tx,
-                with_states!(
+                with_states!(concat!(
                     "SELECT COALESCE(r.plain_digest, b.digest), \
                      CASE WHEN b.is_split = 1 THEN SUBSTR(b.id, 1, 32) ELSE b.content END, \
-                     CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
-                     FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
+                     CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END, b.epochs, ",
+                    is_renewed!(),
+                    " FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
                      AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
                      AND b.state <= {blob.certified} AND LENGTH(b.digest) > 0 \
                      AND (b.length = 0 OR (SELECT v.server_side_encryption FROM vaults v WHERE v.id = f.vault) \
                      = CASE WHEN r.key_id IS NULL THEN 0 ELSE 1 END) AND f.vault = "
-                ),
+                )),
             );
             select.bind(vault.as_str());
             if let Some(names) = names {
@@ -56,10 +67,17 @@ impl Store {
                     .push(" AND f.name IN ")
                     .list(names.iter().map(|name| name.as_str().as_bytes()));
             }
-            let rows: Vec<(Vec<u8>, Vec<u8>, i64)> = select.build_as().fetch_all(&mut *tx).await?;
-            digests.extend(rows.into_iter().map(|(digest, content, end)| {
+            let rows: Vec<Row> = select.build_as().fetch_all(&mut *tx).await?;
+            digests.extend(rows.into_iter().map(|(digest, content, end, epochs, is_renewed)| {
                 let blob = ContentId::try_from(&content[..]).ok().map(|it| it.blob());
-                (digest, blob.zip(u32::try_from(end).ok()))
+                let copy =
+                    blob.zip(u32::try_from(end).ok()).map(|(blob, end_epoch)| CertifiedCopy {
+                        blob,
+                        end_epoch,
+                        epochs: RequestedEpochs::from_db_value(epochs),
+                        is_renewed: is_renewed != 0,
+                    });
+                (digest, copy)
             }));
         }
         Ok(digests)

@@ -158,6 +158,9 @@ fn push_term_assignments(update: &mut Statement, term: PurchasedTerm) {
     update.push(", split_epochs = CASE WHEN split_of IS NULL THEN 0 ELSE ");
     update.bind(i64::from(term.epochs)).push(" END");
 
+    update.push(", extend_epochs = CASE WHEN extend_epochs > ").bind(i64::from(term.epochs));
+    update.push(" THEN extend_epochs ELSE 0 END");
+
     update.push(", spool = CASE WHEN ");
     term.push_is_too_short(update);
     update.push(" THEN spool ELSE '' END");

@@ -39,6 +39,10 @@ pub struct PendingBlob {
     /// The name of the spool entry.
     pub spool: String,
     pub epochs: RequestedEpochs,
+    /// The term that the upload set itself, if no earlier upload set one as long; otherwise 0.
+    pub extend_epochs: u32,
+    /// Whether the bytes are on Walrus, their vault renews, and their renewal is not failing.
+    pub is_renewed: bool,
     /// Whether the upload may join a quilt.
     pub is_batchable: bool,
     /// Whether `id` is a placeholder, so that the upload can only be stored in a quilt, or in parts.
@@ -67,6 +71,13 @@ impl PendingBlob {
     /// Returns whether the upload is stored as several blobs.
     pub fn is_split(&self) -> bool {
         is_split(&self.id.blob(), &self.digest)
+    }
+
+    /// Returns whether renewal can take the place of a purchase. It cannot if the upload asks for a longer term than before.
+    pub fn can_rely_on_renewal(&self, default_epochs: u32) -> bool {
+        self.is_renewed
+            && (self.extend_epochs == 0
+                || self.epochs.default_covers(self.extend_epochs, default_epochs))
     }
 }
 
@@ -106,6 +117,8 @@ from_row! {
         state: i64,
         spool: String,
         epochs: i64,
+        extend_epochs: i64,
+        is_renewed: i64,
         batches: i64,
         received_at_ms: i64,
         attempts: i64,
@@ -134,17 +147,30 @@ macro_rules! backend {
 
 pub(super) use backend;
 
+/// SQL that is 1 if the row `b` is certified, its vault renews, and its renewal is not failing. Use it inside `with_states!`.
+macro_rules! is_renewed {
+    () => {
+        "CAST(CASE WHEN b.state = {blob.certified} AND b.renewal_problem = '' \
+         THEN COALESCE((SELECT v.renews FROM vaults v WHERE v.id = b.vault), 0) ELSE 0 END AS BIGINT)"
+    };
+}
+
+pub(crate) use is_renewed;
+
 /// Selects pending rows.
 macro_rules! select {
     ($($and:tt)*) => {
         with_states!(concat!(
             "SELECT b.id, b.length, b.digest, b.media_type, b.state, b.spool, b.epochs, \
              b.batches, b.received_at_ms, b.attempts, b.asked, b.content, b.end_epoch, b.remote, \
+             b.extend_epochs, \
              CASE WHEN b.vault <> '' THEN b.vault ELSE COALESCE((SELECT f.vault FROM versions r \
              JOIN files f ON f.id = r.file WHERE r.blob = b.id \
              ORDER BY r.created_at_ms LIMIT 1), '') END AS vault, \
              CASE WHEN b.vault <> '' THEN 0 ELSE (SELECT COUNT(DISTINCT f.vault) FROM versions r \
              JOIN files f ON f.id = r.file WHERE r.blob = b.id) END AS legacy_vaults, ",
+            $crate::publishing::pending::is_renewed!(),
+            " AS is_renewed, ",
             backend!(),
             " AS backend, CAST(CASE WHEN ",
             is_trashed!(),
@@ -180,6 +206,8 @@ impl Row {
             media_type: self.media_type,
             spool: self.spool,
             epochs: RequestedEpochs::from_db_value(self.epochs),
+            extend_epochs: u32::try_from(self.extend_epochs).unwrap_or(u32::MAX),
+            is_renewed: self.is_renewed != 0,
             // Bytes that several vaults share stay out of quilts.
             is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
             is_placeholder: is_placeholder(&id.blob(), &self.digest),
@@ -356,12 +384,15 @@ impl Store {
         self.transaction(fence, |mut tx| async {
             budget::settle_reservation(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms())
                 .await?;
-            sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
-                .bind(blob.id.to_vec())
-                .bind(&blob.spool)
-                .bind(blob.epochs.to_db_value())
-                .execute(&mut *tx)
-                .await?;
+            sqlx::query(
+                "UPDATE blobs SET spool = '', extend_epochs = 0 \
+                 WHERE id = $1 AND spool = $2 AND epochs = $3",
+            )
+            .bind(blob.id.to_vec())
+            .bind(&blob.spool)
+            .bind(blob.epochs.to_db_value())
+            .execute(&mut *tx)
+            .await?;
             Ok(Commit(tx, ()))
         })
         .await

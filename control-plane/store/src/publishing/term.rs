@@ -24,6 +24,11 @@ impl RequestedEpochs {
         if self.includes_default { self.explicit.max(configured) } else { self.explicit }
     }
 
+    /// Returns whether an uploader uses the configured default, and that is at least `epochs`.
+    pub(super) fn default_covers(self, epochs: u32, configured: u32) -> bool {
+        self.includes_default && configured >= epochs
+    }
+
     /// Decodes the `epochs` column.
     pub(crate) fn from_db_value(value: i64) -> Self {
         let explicit = u32::try_from(value.unsigned_abs()).unwrap_or(u32::MAX);

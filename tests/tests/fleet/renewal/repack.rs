@@ -322,13 +322,33 @@ async fn an_upload_that_extends_a_sparse_quilt_repacks_it() {
     let kept = &files[0];
     operator.run(&format!("files delete {} --wait", files[1].id)).await;
 
-    operator.run("vaults update photos --epochs 20").await;
-    operator.rest.upload_to("photos", &kept.name, &kept.content).await;
+    operator.cli.write(&kept.name, &kept.content);
+    operator.run(&format!("upload {} --vault photos --epochs 20", kept.name)).await;
     let current = network.wait_for_repack(kept, kept.patch).await;
     network.skip_epochs(TERM);
     assert!(network.is_on_walrus(current));
     assert!(!network.is_on_walrus(files[1].patch));
     network.assert_served("photos", kept).await;
+}
+
+#[tokio::test]
+async fn an_unchanged_upload_is_estimated_as_free_while_renewal_keeps_its_quilt() {
+    let network = Box::pin(Network::start(|_| {})).await;
+    let operator = &network.operator;
+    network.create_vault("photos", false).await;
+    let file = network.store("photos", &[(1, 1_000)]).await.remove(0);
+    operator.cli.write(&file.name, &file.content);
+    let blobs = async |flags: &str| {
+        let command = format!("upload {} --vault photos --dry-run {flags}", file.name);
+        operator.run_json(&command).await["estimate"]["blobs"].take()
+    };
+    operator.run("vaults update photos --renew=false").await;
+    network.skip_epochs(TERM / 2);
+    eventually("the copy is too short without renewal", async || blobs("").await == 1).await;
+    operator.run("vaults update photos --renew").await;
+    assert_eq!(blobs("").await, 0);
+    assert_eq!(blobs("--epochs 4").await, 0);
+    assert_eq!(blobs("--epochs 5").await, 1);
 }
 
 #[tokio::test]

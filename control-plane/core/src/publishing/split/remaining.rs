@@ -5,22 +5,13 @@ use std::ops::Range;
 use wcdn_proto::pb::admin::v1::VersionState;
 use wcdn_store::publishing::split::SplitPart;
 
-use crate::publishing::plan::covers_requested_epochs;
-
-/// The storage that an upload needs.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Term {
-    pub(super) epochs: u32,
-    pub(super) current_epoch: Option<u32>,
-}
+use crate::publishing::term::Term;
 
 impl Term {
     /// Returns whether a part needs no purchase. One that this upload bought counts until it expires, however long the others take.
     fn is_met_by(self, part: &SplitPart) -> bool {
-        let covers = |epoch| covers_requested_epochs(part.end_epoch, epoch, self.epochs);
         part.state == VersionState::Certified
-            && (part.progress.bought_epochs >= self.epochs
-                || self.current_epoch.is_some_and(covers))
+            && (part.progress.bought_epochs >= self.epochs || self.is_covered_until(part.end_epoch))
     }
 }
 
@@ -56,7 +47,7 @@ mod tests {
     use super::*;
     use crate::price::storage_units;
 
-    const TERM: Term = Term { epochs: 4, current_epoch: Some(10) };
+    const TERM: Term = Term { epochs: 4, current_epoch: Some(10), relies_on_renewal: false };
 
     fn part(offset: u64, end_epoch: u32, bought_epochs: u32) -> SplitPart {
         let blob = BlobId::from_bytes([1; 32]);
@@ -84,6 +75,16 @@ mod tests {
         let expired = SplitPart { state: VersionState::Expired, ..part(30, 10, 4) };
         let parts = [part(0, 11, 4), part(10, 11, 0), part(20, 13, 0), expired];
         assert_eq!(ranges(&parts, 40, 10, TERM), [10..20, 30..40]);
+    }
+
+    #[test]
+    fn only_parts_in_their_last_epoch_are_bought_if_the_file_renews() {
+        let parts = [part(0, 12, 0), part(10, 11, 0)];
+        assert_eq!(ranges(&parts, 20, 10, TERM), [0..10, 10..20]);
+        assert_eq!(
+            ranges(&parts, 25, 10, Term { relies_on_renewal: true, ..TERM }),
+            [10..20, 20..25]
+        );
     }
 
     #[test]

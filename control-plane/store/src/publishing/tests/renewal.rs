@@ -16,6 +16,7 @@ on_both!(
     an_unrecorded_quilt_size_is_estimated_from_its_files,
     an_expired_object_is_recoverable_while_an_edge_may_have_it,
     a_recoverable_file_can_be_restored_from_the_trash,
+    an_upload_relies_on_renewal_unless_that_fails_or_it_asks_for_a_longer_term,
 );
 
 async fn claim(scene: &Scene, n: u8, frost: u64) -> Option<ExceededBudget> {
@@ -186,4 +187,38 @@ async fn a_recoverable_file_can_be_restored_from_the_trash(on: Backend) {
     store.set_trashed(&files[1], false, &by).await.unwrap().unwrap_err();
     store.run("UPDATE vaults SET renews = 1").await;
     store.set_trashed(&files[1], false, &by).await.unwrap().unwrap();
+}
+
+async fn an_upload_relies_on_renewal_unless_that_fails_or_it_asks_for_a_longer_term(on: Backend) {
+    let scene = scene(on, true, false).await;
+    scene.store.run("UPDATE vaults SET epochs = 0").await;
+    scene.upload("a", 1, 0).await;
+    assert!(!scene.open().await[0].can_rely_on_renewal(26), "it is not stored yet");
+    scene.certify_for(26, 1, &[(1, ContentId::Blob(blob(1)))], 40, 7).await;
+    for (change, epochs, expected) in [
+        (None, 0, true),
+        (None, 26, true),
+        (None, 30, false),
+        (None, 30, true),
+        (Some("UPDATE vaults SET epochs = 40"), 0, true),
+        (Some("UPDATE blobs SET renewal_problem = 'no funds'"), 0, false),
+        (Some("UPDATE blobs SET renewal_problem = ''"), 0, true),
+        (Some("UPDATE vaults SET renews = 0"), 0, false),
+    ] {
+        if let Some(change) = change {
+            scene.store.run(change).await;
+        }
+        scene.upload("a", 1, epochs).await;
+        let upload = scene.open().await.remove(0);
+        assert_eq!(upload.can_rely_on_renewal(26), expected, "{change:?}, {epochs} epochs");
+        let copies = scene.store.stored_digests(&scene.vault.id, None).await.unwrap();
+        assert_eq!(copies[&vec![1; 32]].unwrap().is_renewed, upload.is_renewed);
+        scene.store.finish_already_stored_upload(scene.fence, &upload).await.unwrap();
+    }
+
+    scene.store.run("UPDATE vaults SET renews = 1").await;
+    scene.upload("a", 1, 50).await;
+    scene.give_up(1, "no funds").await;
+    scene.upload("a", 1, 50).await;
+    assert!(!scene.open().await[0].can_rely_on_renewal(26), "the longer term is still owed");
 }

@@ -79,6 +79,12 @@ async fn another_owner_gets_its_own_pending_row_and_the_same_owner_reuses_a_whol
     let own = scene.file_in("second", "c").await.current.stored;
     assert_eq!((own.state, own.end_epoch, own.cost_frost), (VersionState::Certified, 40, 0));
     assert_eq!(scene.version("a").await.stored.cost_frost, 7);
+
+    // Only the renewal of the upload's own vault counts, and the copy may be shorter than the upload's own term.
+    scene.store.run("UPDATE vaults SET renews = 1 WHERE name = 'photos'").await;
+    let open = scene.open().await;
+    let second = open.iter().find(|it| it.vault == scene.vault.id.as_str()).unwrap();
+    assert_eq!((second.is_renewed, second.extend_epochs), (false, 2));
 }
 
 async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backend) {
