@@ -77,7 +77,9 @@ pub(crate) async fn enqueue_received_blob(
     let content = if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() };
 
     let mut update = Statement::new(tx, "UPDATE blobs SET retained = '', epochs = ");
-    RequestedEpochs::exactly(epochs).push_merged(&mut update);
+    RequestedEpochs::exactly(epochs).push_merged(&mut update, "epochs");
+    update.push(", own_epochs = ");
+    RequestedEpochs::exactly(blob.epochs).push_merged(&mut update, "own_epochs");
     let own_epochs = i64::from(blob.epochs);
     update.push(", extend_epochs = CASE WHEN ABS(epochs) < ").bind(own_epochs);
     update.push(" THEN ").bind(own_epochs).push(" ELSE extend_epochs END");

@@ -208,6 +208,7 @@ table_rows! {
         split_offset: i64,
         split_epochs: i64,
         extend_epochs: i64,
+        own_epochs: Option<i64>,
     }
 
     struct FormerPatchRow in "former_patches" {

@@ -88,9 +88,9 @@ async fn insert_expired_row(
     let inserted = sqlx::query(with_states!(
         "INSERT INTO blobs (id, length, digest, owner, vault, media_type, state, spool, epochs, \
          batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, \
-         object, end_epoch, cost_frost, certified_at_ms, served, extend_epochs) \
+         object, end_epoch, cost_frost, certified_at_ms, served, extend_epochs, own_epochs) \
          VALUES ($1, $2, $3, $4, $5, $6, \
-         {blob.expired}, '', $7, 0, $8, $8, 0, '', '', $3, '', '', 0, 0, 0, '', $9) \
+         {blob.expired}, '', $7, 0, $8, $8, 0, '', '', $3, '', '', 0, 0, 0, '', $9, $9) \
          ON CONFLICT (id) DO NOTHING"
     ))
     .bind(key.to_vec())
@@ -215,7 +215,7 @@ async fn copy_row(
          retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
          publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
          preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, split_offset, \
-         split_epochs, extend_epochs, split_of) \
+         split_epochs, extend_epochs, own_epochs, split_of) \
          SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
          CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
          problem, CASE WHEN NOT ",
@@ -224,7 +224,7 @@ async fn copy_row(
          ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
          ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
          served, preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, \
-         split_offset, split_epochs, extend_epochs, $7 FROM blobs b WHERE id = $5"
+         split_offset, split_epochs, extend_epochs, own_epochs, $7 FROM blobs b WHERE id = $5"
     )))
     .bind(copy.to_vec())
     .bind(vault.id.as_str())

@@ -1,6 +1,8 @@
 //! The storage term that a blob's uploaders requested, and its encoding in `blobs.epochs`.
 //!
 //! The column's magnitude is the longest explicit term. A value below 1 means that an uploader also uses the configured default.
+//!
+//! `blobs.own_epochs` has the same encoding, but counts only the terms that uploads set themselves. Its default is the vault's term.
 
 use crate::db::statement::Statement;
 
@@ -41,16 +43,28 @@ impl RequestedEpochs {
         if self.includes_default { -explicit } else { explicit }
     }
 
-    /// Appends the value of the `epochs` column that satisfies both this request and the row's earlier ones.
-    pub(super) fn push_merged(self, statement: &mut Statement) {
+    /// Appends the value of `column` that satisfies both this request and the row's earlier ones. NULL stays NULL.
+    pub(super) fn push_merged(self, statement: &mut Statement, column: &'static str) {
         let explicit = i64::from(self.explicit);
-        statement.push("CASE WHEN ABS(epochs) < ").bind(explicit);
-        statement.push(" THEN ").bind(explicit).push(" ELSE ABS(epochs) END");
-        statement.push(if self.includes_default {
-            " * -1"
+        statement.push("CASE WHEN ABS(").push(column).push(") < ").bind(explicit);
+        statement.push(" THEN ").bind(explicit).push(" ELSE ABS(").push(column).push(") END");
+        if self.includes_default {
+            statement.push(" * -1");
         } else {
-            " * CASE WHEN epochs > 0 THEN 1 ELSE -1 END"
-        });
+            statement.push(" * CASE WHEN ").push(column).push(" > 0 THEN 1 ELSE -1 END");
+        }
+    }
+}
+
+/// Returns the term that renewal buys for a row, from its columns `own_epochs` and `epochs`, and its vault's column `epochs`.
+///
+/// An older row does not show whether its term came from the upload or from the vault, so it gets the longer of the two.
+pub(super) fn renewal_term(own: Option<i64>, requested: i64, vault: i64, configured: u32) -> u32 {
+    let term = |value, default| RequestedEpochs::from_db_value(value).longest_with_default(default);
+    let vault_term = term(vault, configured);
+    match own {
+        Some(own) => term(own, vault_term),
+        None => term(requested, configured).max(vault_term),
     }
 }
 

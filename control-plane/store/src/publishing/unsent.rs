@@ -104,11 +104,11 @@ async fn insert_ciphertext_row(
         "INSERT INTO blobs (id, length, digest, cid, chunk_hashes, spool, next_at_ms, vault, owner, \
          media_type, state, content, epochs, batches, received_at_ms, cost_frost, estimated_cost_frost, \
          attempts, asked, problem, publisher, object, end_epoch, certified_at_ms, served, \
-         extend_epochs) \
+         extend_epochs, own_epochs) \
          SELECT $1, $2, $3, $4, $5, $6, $7, v.id, v.owner, 'application/octet-stream', {blob.received}, \
          CASE WHEN LENGTH(b.content) = 32 AND b.batches = 0 THEN $1 ELSE $8 END, b.epochs, b.batches, \
          b.received_at_ms, b.cost_frost, b.estimated_cost_frost, 0, '', '', '', '', 0, 0, '', \
-         b.extend_epochs \
+         b.extend_epochs, b.own_epochs \
          FROM blobs b CROSS JOIN vaults v WHERE b.id = $9 AND b.spool = $10 \
          AND b.state <> {blob.certified} AND v.id = $11 ON CONFLICT (id) DO NOTHING"
     ))

@@ -67,7 +67,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          asked problem publisher object cost_frost certified_at_ms served remote cid \
          needs_operator estimated_cost_frost retained chunk_hashes walrus_length renewal_problem \
          renewal_failed_ms renewal_retry_ms recoverable missing planned_quilt preload_skipped \
-         is_split split_of split_offset split_epochs extend_epochs"),
+         is_split split_of split_offset split_epochs extend_epochs own_epochs"),
     ("former_patches", CatalogWith("UPDATE OF content ON blobs"), "patch blob"),
     ("blocks", CatalogWith("INSERT ON blocks"),
         "content reason blocked_by blocked_at_ms cid matching_cid match_at_ms"),

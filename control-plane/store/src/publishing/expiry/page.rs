@@ -16,8 +16,8 @@ use crate::{
     files::served::is_served_by_id,
     number,
     publishing::{
-        CORRUPT_BLOB_ERROR, RequestedEpochs, blob_key::BlobKey, content_id_upper_bound,
-        expiry::parts::IS_USEFUL_SQL, live_version::is_live_version,
+        CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound,
+        expiry::parts::IS_USEFUL_SQL, live_version::is_live_version, term::renewal_term,
     },
 };
 
@@ -49,6 +49,8 @@ from_row! {
         length: i64,
         walrus_length: i64,
         epochs: i64,
+        own_epochs: Option<i64>,
+        vault_epochs: i64,
         certified_at_ms: i64,
         renewal_problem: String,
         renewal_failed_ms: i64,
@@ -207,7 +209,7 @@ impl Store {
 }
 
 impl ExpiryPage {
-    /// Groups the files by blob, in ID order. `default_epochs` is the term of uploads that chose none.
+    /// Groups the files by blob, in ID order. `default_epochs` is the term of vaults that set none.
     pub fn blobs(&self, default_epochs: u32) -> Vec<StoredBlob> {
         let mut rows_by_blob = BTreeMap::<BlobId, Vec<&Row>>::new();
         for row in &self.rows {
@@ -289,8 +291,7 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
             epochs: 0,
             files: 0,
         });
-        let epochs =
-            RequestedEpochs::from_db_value(row.epochs).longest_with_default(default_epochs);
+        let epochs = renewal_term(row.own_epochs, row.epochs, row.vault_epochs, default_epochs);
         holder.epochs = holder.epochs.max(epochs);
         if row.is_later_part == 0 {
             holder.files += number(row.files);
@@ -354,7 +355,9 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
         // can belong to a site.
         "SELECT b.content, b.length, b.walrus_length, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 \
          FROM versions s CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
-         THEN v.epochs ELSE b.epochs END AS epochs, b.split_of, \
+         THEN v.epochs ELSE b.epochs END AS epochs, v.epochs AS vault_epochs, b.split_of, \
+         CASE WHEN b.split_of IS NULL THEN b.own_epochs \
+         ELSE (SELECT w.own_epochs FROM blobs w WHERE w.id = b.split_of) END AS own_epochs, \
          CAST(CASE WHEN b.split_of IS NULL THEN 0 ELSE COALESCE((SELECT 1 FROM blobs p \
          WHERE p.split_of = b.split_of AND p.split_offset < b.split_offset AND p.missing >= b.missing \
          AND p.end_epoch = b.end_epoch AND (p.renewal_problem = '') = (b.renewal_problem = '') \

@@ -50,7 +50,7 @@ async fn a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews(on: Bac
     store.run(CERTIFY).await;
     store
         .run(
-            "UPDATE blobs SET epochs = CASE owner WHEN 'off' THEN 50 WHEN 'long' THEN 9 ELSE 3 END",
+            "UPDATE vaults SET epochs = CASE name WHEN 'off' THEN 50 WHEN 'long' THEN 9 ELSE 3 END",
         )
         .await;
     assert_eq!(pages(&store, 1).await, [[]]);

@@ -8,6 +8,7 @@ use crate::{
 };
 
 on_both!(
+    renewal_follows_the_vaults_term_unless_the_upload_set_its_own,
     another_owner_gets_its_own_pending_row_and_the_same_owner_reuses_a_whole_blob,
     a_shared_row_of_an_older_version_is_split_by_the_next_upload,
     a_move_takes_its_row_along_unless_it_exposes_private_neighbours,
@@ -95,7 +96,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     scene.upload("old", 1, 0).await;
     scene.store.run("UPDATE versions SET blob = SUBSTR(blob, 1, 32)").await;
     scene.store.run("DELETE FROM blobs WHERE LENGTH(id) > 32").await;
-    scene.store.run("UPDATE blobs SET vault = '', epochs = 53").await;
+    scene.store.run("UPDATE blobs SET vault = '', epochs = 53, own_epochs = NULL").await;
     scene.store.run("UPDATE vaults SET renews = 1 WHERE name = 'photos'").await;
     let renewals = scene
         .store
@@ -252,4 +253,34 @@ async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on:
         assert_eq!(scene.store.spool_usage("somebody", None, 0, 0).await.unwrap().0, retained);
         assert_eq!(scene.version("a").await.stored.problem.is_empty(), retained == 0);
     }
+}
+
+async fn renewal_follows_the_vaults_term_unless_the_upload_set_its_own(on: Backend) {
+    let mut scene = scene(on, true, false).await;
+    // Blob 1 follows the vault, 2 has its own term, 3 has an upload of each kind, and 4 predates the column.
+    for (name, n, epochs) in [("a", 1, 0), ("b", 2, 3), ("c", 3, 7), ("d", 3, 0), ("e", 4, 4)] {
+        scene.upload(name, n, epochs).await;
+    }
+    scene.store.run("UPDATE blobs SET own_epochs = NULL WHERE own_epochs = 4").await;
+    scene.store.run("UPDATE blobs SET state = 3, spool = '', end_epoch = 40").await;
+    let store = scene.store.clone();
+    let terms = async || {
+        let page = store.expiry_page(crate::publishing::expiry::Cohort::Certified(40), None, 10);
+        Vec::from_iter(page.await.unwrap().blobs(26).iter().map(|it| it.holders[0].epochs))
+    };
+    for (change, expected) in [
+        ("UPDATE vaults SET epochs = 5", [5, 3, 7, 5]),
+        ("UPDATE vaults SET epochs = 20", [20, 3, 20, 20]),
+        ("UPDATE vaults SET epochs = 0", [26, 3, 26, 26]),
+        ("UPDATE vaults SET epochs = 2", [2, 3, 7, 4]),
+    ] {
+        store.run(change).await;
+        assert_eq!(terms().await, expected, "{change}");
+    }
+    scene.switch("second", "somebody", VaultAccessPolicy::Public).await;
+    store.run("UPDATE vaults SET epochs = 9 WHERE name = 'second'").await;
+    for name in ["a", "b"] {
+        scene.move_file("photos", name, &scene.vault).await.unwrap();
+    }
+    assert_eq!(terms().await, [9, 3, 7, 4]);
 }

@@ -71,7 +71,7 @@ async fn merged_terms_keep_their_stored_encoding(on: Backend) {
         [(5_i64, 3, 5), (5, 9, 9), (5, 0, -5), (0, 0, 0), (0, 3, -3), (-5, 9, -9), (-5, 0, -5)]
     {
         let mut select = Statement::new(&tx, "SELECT ");
-        RequestedEpochs::exactly(requested).push_merged(&mut select);
+        RequestedEpochs::exactly(requested).push_merged(&mut select, "epochs");
         select.push(" FROM (SELECT ").bind(stored).push(" AS epochs) AS b");
         let merged = select.build_scalar::<i64>().fetch_one(&mut *tx).await.unwrap();
         assert_eq!(merged, expected, "stored {stored}, requested {requested}");

@@ -91,7 +91,8 @@ async fn insert_unknown_small_blobs(
     }
     let mut insert = Statement::new(
         tx,
-        "WITH n (id, upper_id, length, digest, cid, media_type, spool, epochs, hashes) AS (VALUES ",
+        "WITH n (id, upper_id, length, digest, cid, media_type, spool, epochs, own_epochs, hashes) \
+         AS (VALUES ",
     );
     insert.rows(small.into_values(), |row, new| {
         let (blob, (start, end)) = (&new.blob, BlobKey::key_range(&new.blob.id));
@@ -99,14 +100,15 @@ async fn insert_unknown_small_blobs(
         row.bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default());
         row.bind(blob_media_type(vault, new)).bind(&blob.spool);
         row.bind(i64::from(if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs }));
+        row.bind(i64::from(blob.epochs));
         row.bind(&blob.chunk_hashes[..]);
     });
     insert.push(
         ") INSERT INTO blobs (id, length, digest, cid, media_type, spool, epochs, batches, attempts, asked, \
          problem, publisher, object, end_epoch, cost_frost, certified_at_ms, served, \
-         chunk_hashes, content, state, owner, vault, received_at_ms, next_at_ms) \
+         own_epochs, chunk_hashes, content, state, owner, vault, received_at_ms, next_at_ms) \
          SELECT n.id, n.length, n.digest, n.cid, n.media_type, n.spool, n.epochs, 2, 0, '', \
-         '', '', '', 0, 0, 0, '', n.hashes, ",
+         '', '', '', 0, 0, 0, '', n.own_epochs, n.hashes, ",
     );
     let now = sql(now_ms());
     insert.bind(Vec::<u8>::new()).push(", ").bind(VersionState::Received as i64).push(", ");
