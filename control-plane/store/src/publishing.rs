@@ -31,6 +31,7 @@ mod spending_id;
 pub mod split;
 mod term;
 pub(crate) mod trashed;
+pub mod unpaid;
 mod unsent;
 
 use wcdn_proto::pb::admin::v1::VersionState;

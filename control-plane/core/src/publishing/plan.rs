@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::BlobId;
-use wcdn_store::publishing::{batch_hints::BatchHints, blob_key::BlobKey, pending::PendingBlob};
+use wcdn_store::publishing::{
+    batch_hints::BatchHints, blob_key::BlobKey, pending::PendingBlob, unpaid::UnpaidBatch,
+};
 use wcdn_walrus::Encoding;
 
 use super::deadline::deadline_ms;
@@ -18,6 +20,8 @@ pub(super) enum PublishJob {
     NewQuilt(Vec<PendingBlob>),
     /// Store a quilt that was planned earlier.
     PlannedQuilt(BlobId),
+    /// Build one quilt from the files of several planned ones that wait, and store it.
+    MergedQuilt { vault: String, batches: Vec<UnpaidBatch> },
     /// Send a blob to Tusky, or check whether Tusky has stored it.
     Tusky(PendingBlob),
     /// Certify an empty file without buying storage.
@@ -76,6 +80,10 @@ impl PublishJob {
             Self::Empty(blob) | Self::Encrypt(blob) => vec![blob.id],
             Self::NewQuilt(blobs) => blobs.iter().map(|blob| blob.id).collect(),
             Self::PlannedQuilt(quilt) => vec![(*quilt).into()],
+            Self::MergedQuilt { batches, .. } => batches
+                .iter()
+                .flat_map(|batch| batch.files.keys().copied().chain([BlobKey::from(batch.quilt)]))
+                .collect(),
         }
     }
 }

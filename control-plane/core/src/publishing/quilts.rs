@@ -3,6 +3,8 @@
 //! Each file's patch ID depends on all files in the quilt, so the members are recorded before a publisher is contacted.
 //! After a crash the same quilt is requested again, and is not paid for twice.
 
+mod merge;
+
 use std::collections::BTreeMap;
 
 use bytes::Bytes;

@@ -223,6 +223,10 @@ impl PublishingLeader {
             // The next turn reads a page without these uploads.
             return Turn::Jobs(Vec::new());
         }
+        if let Some(job) = Box::pin(self.plan_merge(&vault.id, &due, &in_flight)).await {
+            // The next turn plans the other uploads.
+            return Turn::Jobs(vec![job]);
+        }
         plan_turn(self.shared.current_batching(), vault, due, has_more, &in_flight, now_ms())
     }
 }

@@ -74,6 +74,9 @@ impl PublishingLeader {
             PublishJob::Single(blob) => self.store_single_blob(blob).boxed(),
             PublishJob::NewQuilt(files) => self.build_and_store_quilt(files).boxed(),
             PublishJob::PlannedQuilt(quilt) => self.store_planned_quilt(quilt).boxed(),
+            PublishJob::MergedQuilt { vault, batches } => {
+                self.store_merged_quilt(vault, batches).boxed()
+            }
             PublishJob::Empty(blob) => self.certify_empty_file(blob).boxed(),
             PublishJob::Encrypt(blob) => self.encrypt_unsent(blob).boxed(),
             PublishJob::Tusky(blob) => self.store_at_tusky(blob).boxed(),
@@ -254,8 +257,9 @@ impl PublishingLeader {
         }
         let (config, now) = (&self.shared.config, now_ms());
         let attempts = blobs.iter().map(|blob| blob.attempts).max().unwrap_or(0);
-        let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
-        let age = Duration::from_millis(now.saturating_sub(oldest));
+        // The files of a merged batch differ in age, and each gets the whole retry window.
+        let newest = blobs.iter().map(|blob| blob.received_at_ms).max().unwrap_or(now);
+        let age = Duration::from_millis(now.saturating_sub(newest));
         let is_exhausted = age >= config.give_up_after.duration()
             && attempts.saturating_add(*attempts_made)
                 >= min_attempts(config.give_up_after.duration());

@@ -48,7 +48,7 @@ const UNCONFIRMED_RETENTION_MS: u64 = 30 * 86_400_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnconfirmedPurchase {
     pub publisher: String,
-    /// Requests to the publisher, starting with the first one that may have been paid.
+    /// Requests to the publisher, starting with the first one that may have been paid; 0 after [`FailedAttemptCost::NotRegistered`].
     pub attempts: u32,
     /// The estimated cost; 0 after [`FailedAttemptCost::NotRegistered`], and once it has been added to the cost of a file.
     pub frost: u64,
@@ -116,7 +116,7 @@ impl Store {
                 FailedAttemptCost::NotRegistered => {
                     budget::release_hold(&mut tx, blob, publisher).await?;
                     Some(
-                        "UPDATE unconfirmed_purchases SET frost = 0 \
+                        "UPDATE unconfirmed_purchases SET frost = 0, attempts = 0 \
                          WHERE blob = $1 AND publisher = $2",
                     )
                 }

@@ -138,3 +138,26 @@ async fn the_estimate_of_a_longer_term_counts_each_existing_quilt() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn batches_that_waited_for_a_budget_share_one_quilt() {
+    let network =
+        Network::start(Database::Sqlite, |it| it.control.storing.quilt_delay = Span::millis(50))
+            .await;
+    let ann = network.tenant("ann").await;
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
+    network.operator.run("owners limit ann --budget 0.000000001").await;
+    let mut files = Vec::new();
+    for n in 0..4 {
+        let file = ann.rest.upload_to("ann", &n.to_string(), &bytes(n, 3_000)).await;
+        ann.rest.is_told(&file, "owner's daily storage budget").await;
+        files.push(file);
+    }
+    network.operator.run("owners limit ann --budget 0").await;
+    for (n, file) in (0..).zip(&files) {
+        let stored = ann.rest.sees(file, "certified", 1).await;
+        let path = format!("/cdn/{}", stored["blobId"].as_str().unwrap());
+        assert_eq!(network.fleet.get(&path).await.body, bytes(n, 3_000));
+    }
+    assert_eq!(network.purchases().await.0, 1);
+}

@@ -4,6 +4,7 @@ use super::*;
 use crate::testing::StoreExt as _;
 
 on_both!(
+    a_batch_counts_as_unpaid_only_if_no_request_can_have_been_paid,
     server_errors_count_once_for_each_blob_and_publisher,
     a_hold_is_released_when_nothing_was_bought,
     a_reused_purchase_counts_once_and_is_recorded_as_an_estimate,
@@ -140,4 +141,43 @@ async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
         .await
         .unwrap();
     assert_eq!(scene.version("a").await.stored.cost_frost, 30, "an estimate is charged once");
+}
+
+async fn a_batch_counts_as_unpaid_only_if_no_request_can_have_been_paid(on: Backend) {
+    use FailedAttemptCost::{NotRegistered, ServerError, Unknown, Unpaid};
+    let scene = scene(on, false, true).await;
+    let (store, vault) = (&scene.store, scene.vault.id.as_str());
+    let unpaid = async || {
+        let batches = store.unpaid_batches(vault, 26).await.unwrap();
+        Vec::from_iter(batches.iter().map(|batch| batch.quilt.as_bytes()[0]))
+    };
+    // Each quilt has one file, and the same ID. The first only waits for a budget.
+    let outcomes = [None, Some(Unpaid), Some(ServerError), Some(NotRegistered), Some(Unknown)];
+    for (n, outcome) in (1..).zip(outcomes) {
+        scene.upload(&n.to_string(), n, 0).await;
+        let patch = ContentId::Patch(QuiltPatchId::new(blob(n), 1, 2).unwrap());
+        store.assign_patch_ids(scene.fence, vault, &[(key(n), Some(patch))]).await.unwrap();
+        if let Some(outcome) = outcome {
+            scene.fail(n, "one", 10, outcome).await;
+        }
+    }
+    assert!(unpaid().await.is_empty(), "none is postponed yet");
+    let keys = [1, 2, 3, 4, 5].map(key);
+    store.postpone_blobs(scene.fence, &keys, "waiting", false, now_ms() + DAY_MS).await.unwrap();
+    assert_eq!(unpaid().await, [1, 2, 4]);
+
+    scene.give_up(5, "timeout").await;
+    store.retry_uploads(&scene.vault.id, None, &Author::internal("test")).await.unwrap();
+    store.postpone_blobs(scene.fence, &keys, "waiting", false, now_ms()).await.unwrap();
+    assert_eq!(unpaid().await, [1, 2, 4], "a purchase that was written off can still be reused");
+
+    store
+        .run(
+            "INSERT INTO pins (content, note, pinned_by, pinned_at_ms) \
+             SELECT content, '', 'test', 1 FROM blobs WHERE spool = 'place of 2'",
+        )
+        .await;
+    assert_eq!(unpaid().await, [1, 4]);
+    store.run("UPDATE vaults SET server_side_encryption = 1").await;
+    assert!(unpaid().await.is_empty());
 }
