@@ -69,6 +69,7 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
             assert!(control_plane.contains(&format!("\n{key} = true\n")), "{key}");
         }
         assert!(control_plane.contains("\nmax_blob = \"101 MiB\"\n"));
+        assert!(control_plane.contains("\nquilt_delay = \"5m\"\n"));
         assert!(files["publisher.env"].contains("\nPUBLISHER_MAX_BODY=101\n"));
     }
 }

@@ -270,7 +270,7 @@ fn plan_turn(
 
 #[cfg(test)]
 mod tests {
-    use wcdn_store::publishing::RequestedEpochs;
+    use wcdn_store::publishing::{RequestedEpochs, batch_hints::BatchHints};
 
     use super::*;
     use crate::publishing::plan::tests::{BATCHING, blob};
@@ -306,6 +306,46 @@ mod tests {
         let in_flight = BTreeSet::from([blob(0, 50, true).id]);
         let busy = plan_turn(BATCHING, &vault("a", 3_600), small(3), false, &in_flight, 0);
         assert_eq!(busy, Turn::Jobs(Vec::new()), "the job in progress may fail");
+    }
+
+    /// The limits of a deployment from `init`, which sets `storing.quilt_delay` to five minutes.
+    const INIT: BatchingLimits =
+        BatchingLimits { delay_ms: 300_000, max_bytes: 16 << 20, max_files: 600, ..BATCHING };
+
+    /// Uploads 120 photos, 30 seconds apart. Returns the number of batches and the longest wait in milliseconds.
+    fn upload_photos(limits: BatchingLimits, hint: fn(u64) -> BatchHints) -> (usize, u64) {
+        let mut vault = vault("a", 0);
+        let mut pending = Vec::new();
+        let mut waits = Vec::new();
+        for second in 0..4_000 {
+            let now_ms = u64::from(second) * 1_000;
+            // A photo that arrives at a deadline misses that batch, which is the worst case.
+            let turn = plan_turn(limits, &vault, pending.clone(), false, &BTreeSet::new(), now_ms);
+            if let Turn::Jobs(jobs) = turn {
+                assert_eq!(jobs, [PublishJob::NewQuilt(pending.clone())]);
+                waits.push(now_ms - pending[0].received_at_ms);
+                pending.clear();
+            }
+            if second % 30 == 0 && (1..=120).contains(&(second / 30)) {
+                pending.push(PendingBlob { received_at_ms: now_ms, ..blob(second, 100_000, true) });
+                vault.last_due_at_ms = now_ms;
+                vault.hints = hint(now_ms);
+            }
+        }
+        assert!(pending.is_empty());
+        (waits.len(), waits.into_iter().max().unwrap())
+    }
+
+    #[test]
+    fn occasional_uploads_share_batches_with_the_delay_of_init_unless_a_client_waits() {
+        let none = |_| BatchHints::default();
+        assert_eq!(upload_photos(INIT, none), (12, 300_000));
+        let auto = BatchingLimits { delay_ms: 5_000, grows_delay: true, ..INIT };
+        assert_eq!(upload_photos(auto, none), (120, 5_000));
+        let waiting = |wait_ms| BatchHints { wait_ms, ..BatchHints::default() };
+        assert_eq!(upload_photos(INIT, waiting), (120, 4_000));
+        let deployed = |last_ms| BatchHints { last_ms, ..BatchHints::default() };
+        assert_eq!(upload_photos(INIT, deployed), (120, 1_000));
     }
 
     #[test]
