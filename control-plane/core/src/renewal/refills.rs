@@ -46,7 +46,7 @@ const REFILL_MIST: u64 = 500_000_000;
 /// Assumed gas for one refill.
 const REFILL_GAS_MIST: u64 = 10_000_000;
 
-/// What a SUI refill takes from the main wallet.
+/// The cost of a SUI refill to the main wallet.
 const SUI_REFILL_COST_MIST: u64 = REFILL_MIST + REFILL_GAS_MIST;
 
 impl Funds {
@@ -88,15 +88,10 @@ impl Holdings {
         let wal_refills = wal_refills.saturating_add(missing.frost.div_ceil(self.refill_frost));
         let sui_refills = sui_refills.saturating_add(missing.mist.div_ceil(REFILL_MIST));
         let gas_mist = wal_refills.saturating_mul(REFILL_GAS_MIST);
-        let mut needed_mist =
-            funds.sui.spendable.max(sui_refills.saturating_mul(SUI_REFILL_COST_MIST));
-        if gas_mist >= SUI_REFILL_COST_MIST {
-            // So much gas stays in the main wallet only once the sub-wallets need no more SUI.
-            let due_mist = self.due_sui_refills().saturating_mul(SUI_REFILL_COST_MIST);
-            needed_mist = needed_mist.max(due_mist.saturating_add(gas_mist));
+        let mut needed_mist = sui_refills.saturating_mul(SUI_REFILL_COST_MIST);
+        if wal_refills > 0 {
+            needed_mist = needed_mist.max(self.due_mist().saturating_add(gas_mist));
         }
-        let lacking_gas_mist = gas_mist.saturating_sub(self.gas_left(needed_mist));
-        let needed_mist = needed_mist.saturating_add(lacking_gas_mist);
         TopUp {
             frost: wal_refills
                 .saturating_mul(self.refill_frost)
@@ -109,20 +104,16 @@ impl Holdings {
     /// Returns the numbers of WAL and SUI refills that a main wallet can make.
     fn refills(&self, main: Funds) -> (u64, u64) {
         let mist = main.sui.spendable;
-        let paid_refills = self.gas_left(mist) / REFILL_GAS_MIST;
+        // The due SUI refills may take the gas first. If they cannot be paid, a restarted publisher also pauses WAL refills.
+        let paid_refills = mist.saturating_sub(self.due_mist()) / REFILL_GAS_MIST;
         ((main.wal.spendable / self.refill_frost).min(paid_refills), mist / SUI_REFILL_COST_MIST)
     }
 
-    /// Returns the SUI that a main wallet keeps for WAL refills. The SUI refills that are due may come first.
-    fn gas_left(&self, mist: u64) -> u64 {
-        mist - self.due_sui_refills().min(mist / SUI_REFILL_COST_MIST) * SUI_REFILL_COST_MIST
-    }
-
-    /// Returns the number of SUI refills that the sub-wallets need now. The publisher's threshold is the size of a WAL refill.
-    fn due_sui_refills(&self) -> u64 {
+    /// Returns the cost of the SUI refills that the sub-wallets need now. The publisher's threshold is the size of a WAL refill.
+    fn due_mist(&self) -> u64 {
         let lacking_mist = |funds: &Funds| self.refill_frost.saturating_sub(funds.sui.spendable);
         let refills = self.paying.iter().map(|funds| lacking_mist(funds).div_ceil(REFILL_MIST));
-        refills.fold(0, u64::saturating_add)
+        refills.fold(0, u64::saturating_add).saturating_mul(SUI_REFILL_COST_MIST)
     }
 }
 
@@ -140,35 +131,39 @@ mod tests {
         Funds { wal: spendable(frost), sui: spendable(mist) }
     }
 
-    fn holdings(main: Funds) -> Holdings {
-        let paying = vec![funds(50 * MILLI, 100 * MILLI)];
-        let main = vec![(ObjectId::from_bytes([1; 32]), main)];
+    /// Returns a main wallet, and a sub-wallet with 0.05 WAL. Amounts are in thousandths.
+    fn holdings((wal, sui): (u64, u64), paying_sui: u64) -> Holdings {
+        let paying = vec![funds(50 * MILLI, paying_sui * MILLI)];
+        let main = vec![(ObjectId::from_bytes([1; 32]), funds(wal * MILLI, sui * MILLI))];
         Holdings { paying, main, refill_frost: 6_000 * MILLI }
     }
 
     #[test]
     fn only_whole_refills_with_gas_count() {
-        for (main, total) in [
-            ((2_205, 450), (50, 100)),
-            ((13_000, 450), (12_050, 100)),
-            ((13_000, 19), (6_050, 100)),
-            ((100_000, 0), (50, 100)),
-            ((0, 1_020), (50, 1_100)),
-            ((6_000, 510), (50, 600)),
-            ((6_000, 13 * 510), (6_050, 6_600)),
+        for (main, paying_sui, total) in [
+            ((2_205, 450), 6_000, (50, 6_000)),
+            ((13_000, 450), 6_000, (12_050, 6_000)),
+            ((13_000, 19), 6_000, (6_050, 6_000)),
+            ((100_000, 0), 6_000, (50, 6_000)),
+            ((0, 1_020), 100, (50, 1_100)),
+            ((6_000, 510), 5_900, (50, 6_400)),
+            ((6_000, 520), 5_900, (6_050, 6_400)),
         ] {
-            let holdings = holdings(funds(main.0 * MILLI, main.1 * MILLI));
-            assert_eq!(holdings.total(), funds(total.0 * MILLI, total.1 * MILLI), "{main:?}");
+            let expected = funds(total.0 * MILLI, total.1 * MILLI);
+            assert_eq!(holdings(main, paying_sui).total(), expected, "{main:?}");
         }
     }
 
     #[test]
-    fn a_top_up_completes_a_refill_or_pays_for_its_gas() {
-        for (main, expected) in
-            [((2_205, 450), (3_795, 0)), ((0, 0), (6_000, 10)), ((100_000, 0), (0, 10))]
-        {
+    fn a_top_up_completes_a_refill_and_pays_for_all_that_must_come_before_it() {
+        for (main, paying_sui, expected) in [
+            ((2_205, 450), 6_000, (3_795, 0)),
+            ((0, 0), 6_000, (6_000, 10)),
+            ((100_000, 0), 6_000, (0, 10)),
+            ((1_000, 360), 3_000, (5_000, 6 * 510 + 10 - 360)),
+        ] {
             let missing = WalletShortfall { frost: 1_205 * MILLI, mist: 0 };
-            let top_up = holdings(funds(main.0 * MILLI, main.1 * MILLI)).top_up(missing);
+            let top_up = holdings(main, paying_sui).top_up(missing);
             assert_eq!((top_up.frost / MILLI, top_up.mist / MILLI), expected, "{main:?}");
         }
     }
@@ -176,12 +171,14 @@ mod tests {
     proptest! {
         #[test]
         fn a_top_up_covers_the_shortfall(
-            (frost, mist) in (0_u64..1 << 40, 0_u64..1 << 32),
+            (main, paying_sui) in ((0_u64..1_000_000, 0_u64..9_000), 0_u64..7_000),
             (missing_frost, missing_mist) in (prop_oneof![Just(0), 0_u64..1 << 40], prop_oneof![Just(0), 0_u64..1 << 32]),
         ) {
-            let before = holdings(funds(frost, mist));
+            let before = holdings(main, paying_sui);
             let top_up = before.top_up(WalletShortfall { frost: missing_frost, mist: missing_mist });
-            let after = holdings(funds(frost + top_up.frost, mist + top_up.mist)).total();
+            let mut after = before.clone();
+            after.main[0].1 = after.main[0].1.plus(funds(top_up.frost, top_up.mist));
+            let after = after.total();
             prop_assert!(after.wal.spendable >= before.total().wal.spendable + missing_frost);
             prop_assert!(after.sui.spendable >= before.total().sui.spendable + missing_mist);
         }

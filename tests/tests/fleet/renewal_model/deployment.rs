@@ -356,9 +356,11 @@ impl Deployment {
             if self.conditions.reports_balances() {
                 self.simulator().change_publisher_faults(|faults| {
                     expected = faults.wallet_frost.unwrap() + faults.wallet_mist.unwrap();
-                    // Only whole refills count. Each needs gas, and moves 6 WAL or 0.5 SUI.
+                    // Only whole refills count. Each needs gas, and moves 6 WAL or 0.5 SUI. The SUI refills come first.
                     let (frost, mist) = (faults.main_wallet_frost, faults.main_wallet_mist);
-                    expected += (frost / 6_000_000_000).min(mist / 10_000_000) * 6_000_000_000;
+                    if faults.wallet_mist >= Some(6_000_000_000) {
+                        expected += (frost / 6_000_000_000).min(mist / 10_000_000) * 6_000_000_000;
+                    }
                     expected += mist / 510_000_000 * 500_000_000;
                 });
             }
