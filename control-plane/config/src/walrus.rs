@@ -160,8 +160,10 @@ impl Walrus {
 
     /// Returns the full node and the object from which prices are read, if both are known.
     pub fn price_source(&self) -> Option<(BaseUrl, ObjectId)> {
-        let (full_node, _) = self.chain()?;
-        let system = self.system_object.or(self.network.public().map(Network::system_object))?;
+        let (full_node, staking) = self.chain()?;
+        // Another staking object belongs to another deployment of Walrus, which has its own prices.
+        let public = self.network.public().filter(|network| network.staking_object() == staking);
+        let system = self.system_object.or(public.map(Network::system_object))?;
         Some((full_node, system))
     }
 
