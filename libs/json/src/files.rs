@@ -66,7 +66,8 @@ pub struct Version {
     /// Version number, starting at 1.
     pub version: u32,
     /// ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-    /// patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
+    /// patch ID). Null while a small file waits to be stored together with other files, and if `split` is true. A patch
+    /// ID can change until the file is certified.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     pub blob_id: Option<String>,
     /// True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a

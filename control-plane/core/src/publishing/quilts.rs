@@ -84,11 +84,14 @@ impl PublishingLeader {
         self.held_quilts.lock().remove(&id);
         let payer = &files[0].vault;
         let is_unchanged = files.iter().all(|file| file.vault == *payer && !file.needs_encryption);
-        if quilt.blob.id == id && is_unchanged {
+        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+        if self.must_be_divided(&id, &files).await {
+            let keep = || self.store().keep_planned_patch_ids(self.fence, &ids);
+            self.store().retry_forever("keep patch ids", keep).await;
+        } else if quilt.blob.id == id && is_unchanged {
             return self.publish_quilt(&files, parts, quilt).await;
         }
-        // A file was deleted, lost or moved to another vault, or must be encrypted, so the others form a new quilt.
-        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+        // The quilt is too large, or a file was deleted, lost or moved to another vault, or must be encrypted. The files are planned anew.
         self.store()
             .retry_forever("discard quilt", || {
                 self.store().charge_abandoned_quilt_purchases(self.fence, &id, payer, &ids)

@@ -151,13 +151,16 @@ async fn batches_that_waited_for_a_budget_share_one_quilt() {
     for n in 0..4 {
         let file = ann.rest.upload_to("ann", &n.to_string(), &bytes(n, 3_000)).await;
         ann.rest.is_told(&file, "owner's daily storage budget").await;
-        files.push(file);
+        let planned = ann.get(&format!("/files/{file}")).await["blobId"].take();
+        files.push((file, planned));
     }
     network.operator.run("owners limit ann --budget 0").await;
-    for (n, file) in (0..).zip(&files) {
+    for (n, (file, planned)) in (0..).zip(&files) {
         let stored = ann.rest.sees(file, "certified", 1).await;
-        let path = format!("/cdn/{}", stored["blobId"].as_str().unwrap());
-        assert_eq!(network.fleet.get(&path).await.body, bytes(n, 3_000));
+        for id in [&stored["blobId"], planned] {
+            let path = format!("/cdn/{}", id.as_str().unwrap());
+            assert_eq!(network.fleet.get(&path).await.body, bytes(n, 3_000));
+        }
     }
     assert_eq!(network.purchases().await.0, 1);
 }

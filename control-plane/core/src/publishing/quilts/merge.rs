@@ -114,7 +114,19 @@ impl PublishingLeader {
         for file in &mut files {
             file.attempts = attempts;
         }
+        let keys = Vec::from_iter(files.iter().map(|file| file.id));
+        let keep = || self.store().keep_planned_patch_ids(self.fence, &keys);
+        self.store().retry_forever("keep patch ids", keep).await;
         Box::pin(self.build_and_store_quilt(files)).await;
+    }
+
+    /// Checks whether an unpaid quilt exceeds the batch limits, which an operator lowers after a publisher has rejected it.
+    pub(super) async fn must_be_divided(&self, quilt: &BlobId, files: &[PendingBlob]) -> bool {
+        let bytes = files.iter().map(|file| file.length).sum();
+        let largest = files.iter().map(|file| file.length).max().unwrap_or(0);
+        files.len() > 1
+            && !self.shared.current_batching().fits_in_quilt(files.len(), bytes, largest)
+            && self.unpaid_batches(&files[0].vault).await.iter().any(|it| it.quilt == *quilt)
     }
 
     /// Returns the files of these batches, unless a batch has changed or has a file that cannot be read.
