@@ -36,6 +36,21 @@ pub(crate) struct RenewalForecast {
     /// The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin.
     #[schema(required = false)]
     shrunk_budgets: Vec<ShrunkBudget>,
+    /// Up to 20 vaults whose renewals would cost at least 10% less with a longer term, the largest saving first.
+    #[schema(required = false)]
+    term_savings: Vec<TermSaving>,
+}
+
+/// The amount that a vault would save with a longer term.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct TermSaving {
+    /// Name of the vault.
+    vault: String,
+    /// The term to set, in epochs.
+    epochs: u32,
+    /// The estimated saving in an average year, in FROST.
+    year_frost: u64,
 }
 
 /// The prices of one storage unit, which is a MiB after encoding.
@@ -168,7 +183,14 @@ impl From<admin::RenewalForecast> for RenewalForecast {
             repack_savings: forecast.repack_savings.into_iter().map(Into::into).collect(),
             prices: forecast.prices.map(Into::into),
             shrunk_budgets: forecast.shrunk_budgets.into_iter().map(Into::into).collect(),
+            term_savings: forecast.term_savings.into_iter().map(Into::into).collect(),
         }
+    }
+}
+
+impl From<admin::TermSaving> for TermSaving {
+    fn from(admin::TermSaving { vault, epochs, year_frost }: admin::TermSaving) -> Self {
+        Self { vault, epochs, year_frost }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{
     BudgetShortfall, CoinBalance, Funding, RenewalForecast, RenewalMonth, RepackSaving,
-    ShrunkBudget, StoragePrices, Wallet,
+    ShrunkBudget, StoragePrices, TermSaving, Wallet,
 };
 
 use crate::{table::Table, text};
@@ -20,6 +20,8 @@ pub(super) fn summary_rows(
     rows.extend(funding.map(|it| ("funded", funded_until(it))));
     let savings = forecast.map(|it| it.repack_savings.as_slice()).unwrap_or_default();
     rows.extend(savings.iter().map(|saving| ("saving", repack_saving(saving))));
+    let savings = forecast.map(|it| it.term_savings.as_slice()).unwrap_or_default();
+    rows.extend(savings.iter().map(|saving| ("saving", term_saving(saving))));
     let mut problems = forecast.map(forecast_problems).unwrap_or_default();
     problems.extend(funding.map(funding_problems).unwrap_or_default());
     rows.extend(problems.into_iter().map(|problem| ("warning", problem)));
@@ -67,6 +69,13 @@ fn repack_saving(RepackSaving { vault, saving_frost }: &RepackSaving) -> String 
     let amount = text::wal(*saving_frost);
     format!(
         "vault {vault:?} would save {amount} per renewal with `wcdn vaults update VAULT --repack`"
+    )
+}
+
+fn term_saving(TermSaving { vault, epochs, year_frost }: &TermSaving) -> String {
+    let amount = text::wal(*year_frost);
+    format!(
+        "vault {vault:?} would save {amount} a year with `wcdn vaults update VAULT --epochs {epochs}`"
     )
 }
 

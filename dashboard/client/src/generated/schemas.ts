@@ -2348,6 +2348,8 @@ export type RenewalForecast = {
   repackSavings?: RepackSaving[];
   /** The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin. */
   shrunkBudgets?: ShrunkBudget[];
+  /** Up to 20 vaults whose renewals would cost at least 10% less with a longer term, the largest saving first. */
+  termSavings?: TermSaving[];
   /** Reason why the forecast is missing or its dates are uncertain. */
   warning?: string | null;
   /** The sum of `months`, in FROST (10⁻⁹ WAL). */
@@ -2687,6 +2689,16 @@ export type TenantLimits = {
   warmAllowanceBytes?: number;
 };
 
+/** The amount that a vault would save with a longer term. */
+export type TermSaving = {
+  /** The term to set, in epochs. */
+  epochs: number;
+  /** Name of the vault. */
+  vault: string;
+  /** The estimated saving in an average year, in FROST. */
+  yearFrost: number;
+};
+
 /** One entry in a traffic ranking. */
 export type Top = {
   /** Number of bytes sent for this item, or 0 if only the request count is known. */
@@ -2991,7 +3003,8 @@ export type VaultPatch = {
 export type Version = {
   /**
    * ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-   * patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
+   * patch ID). Null while a small file waits to be stored together with other files, and if `split` is true. A patch
+   * ID can change until the file is certified.
    */
   blobId?: string | null;
   /**

@@ -197,6 +197,30 @@ async fn a_price_rise_shows_without_a_purchase_in_the_forecast_and_in_each_visib
 }
 
 #[tokio::test]
+async fn usage_names_the_cost_of_a_short_term_until_its_command_is_run() {
+    let (fleet, operator) = start().await;
+    let ann = tenant(&fleet, &operator, "ann").await;
+    let bob = tenant(&fleet, &operator, "bob").await;
+    operator.run("vaults update ann --epochs 2").await;
+    for (account, vault, seed) in [(&ann, "ann", 1), (&bob, "bob", 2)] {
+        let file = account.rest.upload_to(vault, "a", &bytes(seed, 100)).await;
+        account.rest.sees(&file, "certified", 0).await;
+    }
+    assert_eq!(renewals(&bob).await["termSavings"], json!([]));
+    let before = renewals(&ann).await;
+    assert_contains(&operator.run("usage").await, "`wcdn vaults update VAULT --epochs 26`");
+
+    operator.run("vaults update ann --epochs 26").await;
+    let after = renewals(&ann).await;
+    assert_eq!(after["termSavings"], json!([]));
+    let saved = before["yearFrost"].as_u64().unwrap() - after["yearFrost"].as_u64().unwrap();
+    let promised = before["termSavings"][0]["yearFrost"].as_u64().unwrap();
+    // Unlike an average year, the next one begins with a renewal, and can end with one.
+    let renewal_frost = fleet.cluster.standin().unwrap().chain.prices().storage * 26;
+    assert!(saved.abs_diff(promised) < 2 * renewal_frost, "{saved} of {promised}");
+}
+
+#[tokio::test]
 async fn payment_errors_fail_the_doctor_while_the_balance_is_unknown() {
     let (fleet, operator) = start().await;
     let faults = FullNodeFaults { status: Some(StatusCode::BAD_GATEWAY), ..Default::default() };

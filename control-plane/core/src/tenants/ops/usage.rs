@@ -1,6 +1,7 @@
 //! The usage summary: spending, limits, the next expiries, and the forecast and funding of renewals.
 
 mod renewals;
+mod term_savings;
 
 use std::sync::Arc;
 
@@ -77,7 +78,12 @@ pub async fn summary(
     let payer = vault.as_ref().map_or(&owner, |vault| &vault.settings.owner);
     // A forecast and the prices that it names must agree.
     let price = outlook.as_ref().map_or_else(|| planner.price(), |it| it.plan.inputs.price);
+    let term_savings = match &outlook {
+        Some(outlook) => term_savings::list(store, outlook, storing.epochs).await?,
+        None => Vec::new(),
+    };
     let forecast = admin::RenewalForecast {
+        term_savings,
         prices: Some(price.to_wire()),
         shrunk_budgets: renewals::visible_budgets(planner.shrunk_budgets().await?, &scope, payer),
         ..renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), payer)

@@ -397,7 +397,8 @@ class Version(TypedDict):
 
     blobId: NotRequired[str | None]
     """ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
-    patch ID). Null while a small file waits to be stored together with other files, and if `split` is true.
+    patch ID). Null while a small file waits to be stored together with other files, and if `split` is true. A patch
+    ID can change until the file is certified.
     """
     blobUrl: NotRequired[str]
     """Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
@@ -2629,6 +2630,8 @@ class RenewalForecast(TypedDict):
     """Up to 20 vaults that would renew for less with `repack` on, the largest saving first."""
     shrunkBudgets: NotRequired[list[ShrunkBudget]]
     """The daily budgets that buy less storage than when they were set, because prices have risen by more than the margin."""
+    termSavings: NotRequired[list[TermSaving]]
+    """Up to 20 vaults whose renewals would cost at least 10% less with a longer term, the largest saving first."""
     warning: NotRequired[str | None]
     """Reason why the forecast is missing or its dates are uncertain."""
     yearFrost: int
@@ -2944,6 +2947,17 @@ class TenantLimits(TypedDict):
     """The number of vaults that the subject covers, including those of sites."""
     warmAllowanceBytes: NotRequired[int]
     """The bytes that the owner may keep warm in each region. Omitted if the deployment's default applies."""
+
+
+class TermSaving(TypedDict):
+    """The amount that a vault would save with a longer term."""
+
+    epochs: int
+    """The term to set, in epochs."""
+    vault: str
+    """Name of the vault."""
+    yearFrost: int
+    """The estimated saving in an average year, in FROST."""
 
 
 class Top(TypedDict):
