@@ -29,7 +29,7 @@ export const words = selectTranslation({
       unknown: "Funding is unknown",
       wallets: "Publisher wallets",
       wallet: "Wallet",
-      mainWallet: "Main wallet: send funds here. Only its whole refills count.",
+      mainWallet: "Main wallet: send funds here",
       margin: (percent: number) => `The date allows for a price rise of ${percent}%.`,
       unspendable: (amount: string) => `and ${amount} unspendable`,
       convert:
