@@ -336,6 +336,8 @@ async fn an_unchanged_upload_is_estimated_as_free_while_renewal_keeps_its_quilt(
     let network = Box::pin(Network::start(|_| {})).await;
     let operator = &network.operator;
     network.create_vault("photos", false).await;
+    // No renewal is due after a third of this term, so none can change the estimates.
+    operator.run("vaults update photos --epochs 26").await;
     let file = network.store("photos", &[(1, 1_000)]).await.remove(0);
     operator.cli.write(&file.name, &file.content);
     let blobs = async |flags: &str| {
@@ -343,12 +345,12 @@ async fn an_unchanged_upload_is_estimated_as_free_while_renewal_keeps_its_quilt(
         operator.run_json(&command).await["estimate"]["blobs"].take()
     };
     operator.run("vaults update photos --renew=false").await;
-    network.skip_epochs(TERM / 2);
+    network.skip_epochs(8);
     eventually("the copy is too short without renewal", async || blobs("").await == 1).await;
     operator.run("vaults update photos --renew").await;
     assert_eq!(blobs("").await, 0);
-    assert_eq!(blobs("--epochs 4").await, 0);
-    assert_eq!(blobs("--epochs 5").await, 1);
+    assert_eq!(blobs("--epochs 26").await, 0);
+    assert_eq!(blobs("--epochs 27").await, 1);
 }
 
 #[tokio::test]
