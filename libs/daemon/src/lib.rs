@@ -7,7 +7,6 @@
 pub mod admin;
 pub mod api_key;
 pub mod args;
-mod causes;
 pub mod config;
 pub mod drain;
 mod failure;
@@ -32,7 +31,7 @@ pub mod tls;
 pub mod traces;
 mod version;
 
-pub use causes::with_causes;
 pub use failure::Failure;
 pub use run::run;
 pub use signals::{Reload, ReloadTrigger, Signals};
+pub use wcdn_types::with_causes;

@@ -29,6 +29,7 @@ mod backoff;
 pub mod billing;
 mod blob;
 mod breaker;
+mod causes;
 mod certified;
 pub mod chunks;
 pub mod codec;
@@ -68,6 +69,7 @@ pub mod written;
 pub use backoff::{Backoff, Jitter};
 pub use blob::{BlobId, InvalidBlobId};
 pub use breaker::{Breaker, BreakerPolicy};
+pub use causes::with_causes;
 pub use certified::CertifiedBlob;
 pub use content::{ContentId, InvalidContentId, MAX_BLOCKS, MAX_PINS};
 pub use denylist::{

@@ -12,7 +12,7 @@ use tracing_subscriber::{
     registry::LookupSpan,
 };
 
-use crate::causes::with_causes;
+use crate::with_causes;
 
 /// Wraps the JSON format of `tracing-subscriber`, which writes only an error's own message, and appends the
 /// error's sources to that message.
