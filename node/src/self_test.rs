@@ -5,17 +5,13 @@
 mod aggregators;
 
 use std::{
-    error::Error,
     sync::Arc,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 use futures_util::future::join_all;
-use tokio::time::timeout;
-use wcdn_daemon::{
-    tls::{Certificates, Validity},
-    with_causes,
-};
+use wcdn_daemon::tls::{Certificates, Validity};
+use wcdn_probe::{ProbeFailure, storage_node};
 use wcdn_types::{
     BlobId,
     pb::edge::v1::{CertificateExpiry, SelfTestRequest, SelfTestResult, StorageNodeProbe},
@@ -32,9 +28,6 @@ use crate::{
 
 /// Aggregators, and storage nodes, that one self-test contacts at most. Mainnet has about 50 and 100.
 const MAX_PROBE_TARGETS: usize = 256;
-
-/// Timeout of one request. Walrus's own client allows 10 s for a read; two in a row must fit into 20 s.
-const TIMEOUT: Duration = Duration::from_secs(9);
 
 /// Runs self-tests.
 #[derive(Debug)]
@@ -112,11 +105,10 @@ impl SelfTest {
         blob: Option<BlobId>,
     ) -> StorageNodeProbe {
         let id = blob.unwrap_or_else(|| BlobId::from_bytes(rand::random()));
-        let (has_metadata, error) = match timeout(TIMEOUT, node.hashes(self.encoding, &id)).await {
-            Ok(Ok(_)) => (true, String::new()),
-            Ok(Err(error)) if error.is_about_blob() => (false, String::new()),
-            Ok(Err(error)) => (false, format_error(&error)),
-            Err(_) => (false, timeout_message()),
+        let (has_metadata, error) = match storage_node::metadata(node, self.encoding, &id).await {
+            Ok(_) => (true, String::new()),
+            Err(ProbeFailure::NotFound) => (false, String::new()),
+            Err(failure) => (false, failure.to_string()),
         };
         StorageNodeProbe { url: node.url().to_string(), has_metadata, error }
     }
@@ -125,15 +117,4 @@ impl SelfTest {
 fn unix_ms(time: SystemTime) -> u64 {
     let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
-}
-
-fn timeout_message() -> String {
-    format!("no complete response within {TIMEOUT:?}")
-}
-
-/// Formats an error with its causes. The length is limited because remote servers choose part of the text.
-fn format_error(error: &dyn Error) -> String {
-    let text = with_causes(error);
-    // rustls appends a link to its manual.
-    text.split(": https://docs.rs/").next().unwrap_or_default().chars().take(300).collect()
 }

@@ -11,6 +11,9 @@ pub const NO_VAULT: &str = "vlt_000000000000000000000000";
 /// The request header with which a control plane marks its own reads. Its value is [`internal_read_token`].
 pub const INTERNAL_READ_HEADER: &str = "x-wcdn-internal-read";
 
+/// The assumed gas for the two transactions that store a blob, in MIST. Publishers do not report the real amount.
+pub const GAS_PER_BLOB_MIST: u64 = 10_000_000;
+
 /// Derives the token for [`INTERNAL_READ_HEADER`] from the secret that edges receive in their session.
 pub fn internal_read_token(pepper: &[u8; 32]) -> blake3::Hash {
     blake3::derive_key("wcdn 2026-12-29 internal reads", pepper).into()

@@ -2,20 +2,15 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::join_all;
-use http::{Method, Request, StatusCode};
-use http_body_util::Full;
 use tokio::time::timeout;
+use wcdn_probe::publisher;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 use wcdn_store::{
     Store,
     audit::model::AuditAction,
     now_ms,
-    origins::model::{
-        fault::with_causes,
-        target::{Kind, Target},
-    },
+    origins::model::target::{Kind, Target},
 };
 
 use super::check::CheckBuilder;
@@ -68,22 +63,12 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
 }
 
 /// Returns why a publisher is unavailable, if it is.
-///
-/// A publisher rejects HEAD on its store route with 405, or with 400 or 401 if it requires a token. A 404
-/// means that the route does not exist, as on an aggregator.
 async fn probe(health: &Monitor, target: &Target) -> Option<String> {
-    let is_walrus = target.origin.dialect.is_empty();
-    let mut request = Request::new(Full::<Bytes>::default());
-    *request.method_mut() = Method::HEAD;
-    *request.uri_mut() = target.url.join(if is_walrus { "/v1/blobs" } else { "/" });
-    match timeout(TIMEOUT, health.prober.publisher_http(target).send(request)).await {
-        Ok(Ok(response)) => match response.status() {
-            StatusCode::NOT_FOUND if is_walrus => {
-                Some("it has no /v1/blobs route, so it is not a publisher".to_owned())
-            }
-            status => status.is_server_error().then(|| format!("it returns {status}")),
-        },
-        Ok(Err(error)) => Some(with_causes(&error)),
-        Err(_) => Some(format!("no response within {TIMEOUT:?}")),
-    }
+    let http = health.prober.publisher_http(target);
+    let failure = if target.origin.dialect.is_empty() {
+        publisher::store_route(http, &target.url).await.err()
+    } else {
+        publisher::head(http, &target.url, "/").await.err()
+    };
+    failure.map(|failure| failure.to_string())
 }

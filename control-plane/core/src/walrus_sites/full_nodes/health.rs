@@ -3,6 +3,7 @@
 use std::{fmt, time::Duration};
 
 use tokio::time::Instant;
+pub(super) use wcdn_probe::full_node::MAX_CHECKPOINT_AGE;
 use wcdn_proto::{Backoff, Breaker, BreakerPolicy};
 use wcdn_walrus::{
     Network,
@@ -51,8 +52,6 @@ struct CheckResult {
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 const FAILING_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-
-pub(super) const MAX_CHECKPOINT_AGE: Duration = Duration::from_secs(60);
 
 /// About 45 seconds of checkpoints. Nodes are checked at different times, which accounts for up to a third of it.
 const MAX_CHECKPOINTS_BEHIND: u64 = 200;

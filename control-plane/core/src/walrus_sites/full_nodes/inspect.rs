@@ -1,7 +1,7 @@
 //! On-demand probes of every full node, for `wcdn doctor`.
 
 use futures_util::future::join_all;
-use wcdn_proto::ObjectId;
+use wcdn_probe::full_node;
 use wcdn_walrus::{BaseUrl, sites::SuiError};
 
 use super::{FullNodePool, FullNodeStatus, Health};
@@ -19,10 +19,6 @@ pub(crate) struct FullNodeReport {
     /// The error of a `LookupName` call, if any.
     pub(crate) lookup_name_error: Option<SuiError>,
 }
-
-/// The probes only need a valid response, so neither the name nor the object has to exist.
-const PROBE_NAME: &str = "wcdn-doctor.sui";
-const PROBE_OBJECT: ObjectId = ObjectId::from_bytes([0xff; 32]);
 
 impl FullNodePool {
     /// Checks every node now, within the rate limit. Takes at most 20 seconds.
@@ -47,8 +43,8 @@ impl FullNodePool {
             Health::Healthy | Health::BehindClock(_) | Health::BehindPeers(_)
         ) {
             let (fields, name) = tokio::join!(
-                self.probe(index, node.client.site_fields(&PROBE_OBJECT, &PROBE_OBJECT, None)),
-                self.probe(index, node.client.lookup_name(PROBE_NAME)),
+                self.probe(index, full_node::list_dynamic_fields(&node.client)),
+                self.probe(index, full_node::lookup_name(&node.client)),
             );
             report.list_fields_error = fields.map_or(Some(SuiError::RateLimited), Result::err);
             report.lookup_name_error = name.map_or(Some(SuiError::RateLimited), Result::err);
