@@ -17,7 +17,7 @@ pub(crate) use self::{
     changes::{
         BlockArgs, EventsArgs, ExplainArgs, IdArgs, PurgeArgs, ReceiptArgs, TokenArgs, UnblockArgs,
     },
-    doctor::DoctorArgs,
+    doctor::{DoctorArgs, DoctorCommand, WalrusArgs, WalrusNetwork},
     download::DownloadArgs,
     export::ExportArgs,
     files::{Destination, FilesArgs, FilesCommand, FilesListArgs, SelectorArgs, UploadArgs},

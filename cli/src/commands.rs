@@ -7,7 +7,7 @@ use futures_util::future::LocalBoxFuture;
 use crate::{
     args::{
         Args, AuditArgs, AuditCommand, BlocksArgs, BlocksCommand, CacheCommand, Command,
-        ConnectionArgs, PinsCommand, VaultsArgs, VaultsGroup,
+        ConnectionArgs, DoctorCommand, PinsCommand, VaultsArgs, VaultsGroup,
     },
     client::Client,
     config::Connection,
@@ -116,7 +116,10 @@ async fn dispatch(
         }
         Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
         Command::Status { jobs } => status::show(&mut connect().await?, output, jobs).await,
-        Command::Doctor(args) => doctor::run(&mut connect().await?, output, args).await,
+        Command::Doctor(mut args) => match args.command.take() {
+            Some(DoctorCommand::Walrus(args)) => Box::pin(doctor::walrus::run(output, *args)).await,
+            None => doctor::run(&mut connect().await?, output, args).await,
+        },
         Command::Completions { shell } => completions(output, shell),
     }
 }

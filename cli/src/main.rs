@@ -8,6 +8,7 @@ mod args;
 mod client;
 mod commands;
 mod config;
+mod contract;
 mod encryption;
 mod failure;
 mod fetching;

@@ -399,3 +399,10 @@ JSON output:
   {ok, checks: [{name, subject, status, message, nextStep}]}
 
   A check's `status` is pass, warn or fail.";
+
+pub(super) const DOCTOR_WALRUS: &str = "\
+JSON output:
+  {ok, version, network, startedAt, fullNode, aggregator, publisher, spentFrost,
+   cases: [{name, status, assumption, source, result}]}
+
+  A case's `status` is pass, skip or fail.";

@@ -1,6 +1,7 @@
 //! `wcdn doctor`: runs the deployment's checks and prints the results.
 
 mod upload;
+pub(super) mod walrus;
 
 use wcdn_json::doctor::Diagnosis;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus, DiagnoseRequest};

@@ -1,0 +1,168 @@
+//! Cases for the publisher. Every blob is new random data, so that the publisher has to pay for it.
+
+use bytes::Bytes;
+use tokio::time::Instant;
+use wcdn_probe::publisher as probe;
+use wcdn_walrus::{
+    BlobId, PublisherError, Purchase, QuiltPart, Stored, blob_id,
+    quilt::{self, NewPatch, Tags},
+};
+
+use super::{
+    case::{CaseResult, Stop, ensure},
+    purchases::{Content, Order, Trust, cost_of, list_price},
+    session::{Batch, Session, Upload},
+    storage_nodes,
+};
+use crate::text;
+
+/// The shortest term that outlasts an epoch change during the run.
+const SHORT_TERM: u32 = 2;
+
+/// The control plane's default `storing.epochs`.
+const RENEWAL_TERM: u32 = 26;
+
+/// Long enough for several rows, and short enough for the lowest price.
+const SMALL_BLOB_BYTES: usize = 20_000;
+
+pub(super) async fn route(session: &Session) -> CaseResult {
+    probe::store_route(&session.http, session.publisher_url()?).await?;
+    Ok("the route exists".to_owned())
+}
+
+pub(super) async fn upload(session: &mut Session) -> CaseResult {
+    let content = random_bytes(SMALL_BLOB_BYTES);
+    let order = Order::new(Content::Blob(content.clone()), SHORT_TERM);
+    let response = session.send_order(Order { required_trust: Trust::Chain, ..order }).await?;
+    let purchase = response.result?;
+    let id = check_id(session, &purchase, &content)?;
+    ensure(matches!(purchase.stored, Stored::NewlyCreated { .. }), || {
+        format!("alreadyCertified for the new blob {id}")
+    })?;
+    session.upload = Some(Upload { content, purchase, prices: response.prices });
+    Ok(format!("stored blob {id}"))
+}
+
+pub(super) async fn term(session: &Session) -> CaseResult {
+    check_term(session, &session.upload()?.purchase, SHORT_TERM).await
+}
+
+pub(super) async fn cost(session: &Session) -> CaseResult {
+    let Upload { content, purchase, prices } = session.upload()?;
+    let before = prices.ok_or_else(|| Stop::needs("full-node.prices"))?;
+    let cost = cost_of(purchase);
+    if !purchase.is_new {
+        return Err(Stop::Skipped("the publisher used storage that it already had".to_owned()));
+    }
+    let price = |prices| list_price(session.encoding, content.len() as u64, SHORT_TERM, prices);
+    // Storage nodes can change the prices at any moment.
+    let after = session.read_prices().await.unwrap_or(before);
+    let expected = price(before).min(price(after))..=price(before).max(price(after));
+    ensure(expected.contains(&cost), || {
+        format!("a cost of {cost} FROST, but the prices give {}", price(before))
+    })?;
+    Ok(format!("{cost} FROST, as computed"))
+}
+
+pub(super) async fn repeat(session: &mut Session) -> CaseResult {
+    let upload = session.upload()?.clone();
+    // If the epoch has changed, the original term would end later than the blob does.
+    let order = Order::new(Content::Blob(upload.content.clone()), SHORT_TERM - 1);
+    let purchase = session.buy(Order { is_repeat: true, ..order }).await?;
+    check_id(session, &purchase, &upload.content)?;
+    let cost = cost_of(&purchase);
+    ensure(cost == 0, || format!("a second purchase for {cost} FROST"))?;
+    Ok("no cost".to_owned())
+}
+
+pub(super) async fn token(session: &mut Session) -> CaseResult {
+    if session.target.token_secret.is_none() {
+        return Err(Stop::Skipped("needs --publisher-secret-file".to_owned()));
+    }
+    // Content that is already stored costs nothing if the publisher accepts it.
+    let order = Order::new(Content::Blob(session.upload()?.content.clone()), SHORT_TERM - 1);
+    match session.send_order(Order { sends_token: false, ..order }).await?.result {
+        Err(PublisherError::BadRequest { .. } | PublisherError::Token { .. }) => {
+            Ok("a request without a token was rejected".to_owned())
+        }
+        Err(error) => Err(error.into()),
+        Ok(_) => Err(Stop::Failed("200 for a request without a token".to_owned())),
+    }
+}
+
+pub(super) async fn renewal(session: &mut Session) -> CaseResult {
+    let content = session.upload()?.content.clone();
+    let order = Order::new(Content::Blob(content.clone()), RENEWAL_TERM);
+    let purchase = session.buy(Order { is_repeat: true, ..order }).await?;
+    check_id(session, &purchase, &content)?;
+    let term = check_term(session, &purchase, RENEWAL_TERM).await?;
+    storage_nodes::confirm_purchase(session, &purchase).await?;
+    Ok(format!("{term}, for {} FROST", cost_of(&purchase)))
+}
+
+pub(super) async fn batch(session: &mut Session) -> CaseResult {
+    let tags = [("content-type", "image/png"), ("salt", "0")];
+    let tags = Tags::from(tags.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    // Unsorted names, a file of several columns, and one of a single byte.
+    let files = [("b", 9_000, tags), ("a", 1, Tags::new())];
+    let files = files.map(|(name, length, tags)| QuiltPart {
+        identifier: name.to_owned(),
+        content: random_bytes(length),
+        tags,
+    });
+    let patches = files.clone().map(|QuiltPart { identifier, content, tags }| NewPatch {
+        identifier,
+        tags,
+        data: content,
+    });
+    let built = quilt::build(session.encoding, patches.into())?;
+    let content = Content::Quilt(files.to_vec(), built.blob.len() as u64);
+    let purchase = session.buy(Order::new(content, SHORT_TERM)).await?;
+    let id = check_id(session, &purchase, &built.blob)?;
+    session.batch = Some(Batch { id, files: files.into(), index: built.index });
+    Ok(format!("stored quilt {id}"))
+}
+
+pub(super) async fn split(session: &mut Session) -> CaseResult {
+    let content = random_bytes(session.target.part_size);
+    let started = Instant::now();
+    let purchase = session.buy(Order::new(Content::Blob(content.clone()), SHORT_TERM)).await?;
+    let seconds = started.elapsed().as_secs();
+    let id = check_id(session, &purchase, &content)?;
+    let size = text::bytes(content.len() as u64);
+    session.part = Some((id, content));
+    Ok(format!("stored {size} in {seconds} s"))
+}
+
+/// Returns the epoch at whose start a purchased blob expires.
+pub(super) fn end_epoch(purchase: &Purchase) -> u32 {
+    let (Stored::NewlyCreated { end_epoch, .. } | Stored::AlreadyCertified { end_epoch, .. }) =
+        purchase.stored;
+    end_epoch
+}
+
+/// Checks the publisher's blob ID against ours, and returns it.
+fn check_id(session: &Session, purchase: &Purchase, content: &Bytes) -> CaseResult<BlobId> {
+    let expected = blob_id(session.encoding, std::slice::from_ref(content))?;
+    let received = purchase.stored.blob_id();
+    ensure(received == expected, || format!("blob ID {received}, but WCDN computes {expected}"))?;
+    Ok(expected)
+}
+
+async fn check_term(session: &Session, purchase: &Purchase, epochs: u32) -> CaseResult {
+    let end = end_epoch(purchase);
+    let first = session.committee()?.epoch;
+    // The epoch may have changed during the run.
+    let last = session.read_committee().await.map_or(first, |committee| committee.epoch);
+    let seen = format!("{epochs} epochs from epoch {first} end in epoch {end}");
+    let start = end.checked_sub(epochs);
+    ensure(start.is_some_and(|start| (first..=last).contains(&start)), || seen.clone())?;
+    Ok(seen)
+}
+
+fn random_bytes(length: usize) -> Bytes {
+    let mut bytes = vec![0; length];
+    let seed: [u8; 32] = rand::random();
+    blake3::Hasher::new_keyed(&seed).finalize_xof().fill(&mut bytes);
+    bytes.into()
+}
