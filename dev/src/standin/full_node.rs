@@ -69,6 +69,8 @@ pub struct FullNode {
 pub struct FullNodeFaults {
     /// Fail every call with this gRPC code.
     pub code: Option<Code>,
+    /// Respond to this method with `UNIMPLEMENTED`, like a node without gRPC indexing.
+    pub unimplemented: Option<Method>,
     /// Fail every call as a proxy would, with this HTTP status and an HTML page.
     pub status: Option<StatusCode>,
     /// Reject calls without this `x-token`.
@@ -201,6 +203,9 @@ impl FullNode {
         }
         if let Some(rejection) = rejection {
             return rejection;
+        }
+        if faults.unimplemented == Some(method) {
+            return Status::unimplemented("").into_http();
         }
         let state =
             faults.lagging_at.clone().unwrap_or_else(|| self.next_replica(&faults.replica_lags));

@@ -1,5 +1,7 @@
 //! `wcdn doctor` passes on a healthy deployment, and names the cause of each injected fault.
 
+#[path = "doctor/contract.rs"]
+mod contract;
 #[path = "doctor/recovery.rs"]
 mod recovery;
 
