@@ -136,6 +136,10 @@ impl Config {
         self.cors.check(&mut problems);
         self.proxy.check(&mut problems);
         self.walrus.check(&mut problems);
+        if self.walrus.is_local && self.origins.is_empty() {
+            let problem = "is \"local\", which has no public aggregators; add an [[origin]]";
+            problems.push("walrus.network", problem);
+        }
         walrus::check_origins(&self.origins, &mut problems);
         self.cache.check(&mut problems);
         self.redis.check(&self.cluster, &mut problems);

@@ -115,6 +115,20 @@ fn defaults_make_sense_and_fill_from_mainnet() {
 }
 
 #[test]
+fn a_local_network_uses_only_the_configured_origins() {
+    let local = "[walrus]\nnetwork = \"local\"\n";
+    let config: Config = toml::from_str(local).unwrap();
+    assert!(config.origins().is_empty());
+    assert!(config.check().unwrap_err().to_string().contains("add an [[origin]]"));
+
+    let text = format!("{local}[[origin]]\nname = \"a\"\nurl = \"http://127.0.0.1:4591\"\n");
+    let config: Config = toml::from_str(&text).unwrap();
+    assert_eq!(config.check(), Ok(()));
+    assert_eq!(config.origins().len(), 1);
+    assert_eq!(toml::from_str::<Config>(&toml::to_string(&config).unwrap()).unwrap(), config);
+}
+
+#[test]
 fn every_problem_is_told_with_its_key_value_and_remedy() {
     let config: Config = toml::from_str(
         "[cache]\nmemory = \"8 MiB\"\nnegative_ttl = \"3s\"\n\

@@ -9,18 +9,38 @@ use wcdn_walrus::{BaseUrl, Committee, Encoding, Network};
 
 /// The Walrus network.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[serde(from = "WalrusSection", into = "WalrusSection")]
 pub struct Walrus {
-    /// Whose public aggregators to use when no `[[origin]]` is given.
+    /// Whose public aggregators to use when no `[[origin]]` is given. Ignored if `is_local` is set.
     pub network: Network,
+    /// Whether the file has `network = "local"`: a private network, which has no public aggregators.
+    pub is_local: bool,
     /// Shards of the network: part of every blob id. Both public networks have 1000.
     pub n_shards: u16,
     /// Storage nodes that blobs are proved by, instead of those that the control plane names; without any, ids are
     /// computed.
     pub storage_nodes: Vec<BaseUrl>,
     /// A file that names them: what `walrus info committee --json` prints.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub committee_file: Option<PathBuf>,
+}
+
+/// The file format of [`Walrus`]. It exists because [`Network`] has only the public networks.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct WalrusSection {
+    network: NetworkName,
+    n_shards: u16,
+    storage_nodes: Vec<BaseUrl>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    committee_file: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum NetworkName {
+    Mainnet,
+    Testnet,
+    Local,
 }
 
 /// One aggregator.
@@ -86,10 +106,41 @@ impl Default for Walrus {
         let n_shards = Encoding::PUBLIC.n_shards();
         Self {
             network: Network::Mainnet,
+            is_local: false,
             n_shards,
             storage_nodes: Vec::new(),
             committee_file: None,
         }
+    }
+}
+
+impl Default for WalrusSection {
+    fn default() -> Self {
+        Walrus::default().into()
+    }
+}
+
+impl From<WalrusSection> for Walrus {
+    fn from(section: WalrusSection) -> Self {
+        let WalrusSection { network, n_shards, storage_nodes, committee_file } = section;
+        let is_local = network == NetworkName::Local;
+        let network = match network {
+            NetworkName::Mainnet | NetworkName::Local => Network::Mainnet,
+            NetworkName::Testnet => Network::Testnet,
+        };
+        Self { network, is_local, n_shards, storage_nodes, committee_file }
+    }
+}
+
+impl From<Walrus> for WalrusSection {
+    fn from(walrus: Walrus) -> Self {
+        let Walrus { network, is_local, n_shards, storage_nodes, committee_file } = walrus;
+        let network = match network {
+            _ if is_local => NetworkName::Local,
+            Network::Mainnet => NetworkName::Mainnet,
+            Network::Testnet => NetworkName::Testnet,
+        };
+        Self { network, n_shards, storage_nodes, committee_file }
     }
 }
 
@@ -120,6 +171,9 @@ impl Walrus {
 
     /// The network's public aggregators.
     pub(super) fn aggregators(&self) -> Vec<OriginSpec> {
+        if self.is_local {
+            return Vec::new();
+        }
         let operators = self.network.aggregators().into_iter();
         operators.map(|one| OriginSpec::new(one.name, one.url)).collect()
     }
