@@ -4,7 +4,9 @@
 //! interrupted one, and a key that is missing next to a configuration file was lost.
 
 mod backups;
+mod existing;
 mod public_api;
+mod rehearsal;
 
 use std::{
     fs::{self, File, Permissions},
@@ -36,26 +38,35 @@ const NETWORK_FILE: &str = "network";
 const NETWORK_ADVICE: &str =
     "to change networks, see \"Move from testnet to mainnet\" in the single-server guide";
 
+const REHEARSAL_ADVICE: &str = "a rehearsal needs a directory of its own, so pass another --dir";
+
+const PUBLISHER_FILE: &str = "publisher.env";
+
 /// Where systemd keeps the database. `store.path` reaches it through a symbolic link, which systemd recreates.
 const PRIVATE_DATABASE: &str = "/var/lib/private/wcdn-control-plane/control-plane.db";
 
 const TEMPLATES: [(&str, &str); 4] = [
     ("control-plane.toml", include_str!("init/control-plane.toml")),
     ("edge.toml", include_str!("init/edge.toml")),
-    ("publisher.env", include_str!("init/publisher.env")),
+    (PUBLISHER_FILE, include_str!("init/publisher.env")),
     (NETWORK_FILE, "{network}\n"),
 ];
 
+const IF_PUBLIC_NETWORK: [(&str, &str); 2] = [("network", "testnet"), ("network", "mainnet")];
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct InitArgs {
-    /// Walrus network. Storage on mainnet costs real money, and testnet can be wiped at any time.
-    #[arg(long, value_parser = ["testnet", "mainnet"])]
+    /// Walrus network. Storage on mainnet costs real money, and testnet can be wiped at any time. Use local with --dir
+    /// to rehearse against `wcdn-dev walrus`, without root, a host name or TLS.
+    #[arg(long, value_parser = ["testnet", "mainnet", rehearsal::NETWORK])]
     network: String,
-    /// Public host name of this server, such as cdn.example.com. Sites cannot use it or its subdomains.
-    #[arg(long, value_parser = parse_host)]
-    host: String,
-    /// Accept the terms of Let's Encrypt (letsencrypt.org/repository), which issues the TLS certificates.
-    #[arg(long, required = true)]
+    /// Public host name of this server, such as cdn.example.com. Sites cannot use it or its subdomains. Required for
+    /// testnet and mainnet.
+    #[arg(long, value_parser = parse_host, required_if_eq_any = IF_PUBLIC_NETWORK)]
+    host: Option<String>,
+    /// Accept the terms of Let's Encrypt (letsencrypt.org/repository), which issues the TLS certificates. Required for testnet
+    /// and mainnet.
+    #[arg(long, required_if_eq_any = IF_PUBLIC_NETWORK)]
     agree_to_acme_terms: bool,
     /// Serve the API, the dashboard and upload URLs at port 8443 of the host name, over TLS. By default, they are reachable only
     /// from this server.
@@ -75,6 +86,10 @@ pub(crate) struct InitArgs {
 pub(crate) fn run(args: &InitArgs) -> Result<()> {
     let dir = args.dir.as_path();
     let is_system = dir == Path::new(SYSTEM_DIR);
+    let is_rehearsal = args.network == rehearsal::NETWORK;
+    if is_rehearsal {
+        rehearsal::check_flags(args)?;
+    }
     let group = is_system.then(find_group).transpose()?;
     if is_system {
         args.backups.check_for_service()?;
@@ -89,7 +104,10 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
         TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
     let [(config_path, control_plane), (_, edge), ..] = &mut configs;
     if args.public_api {
-        public_api::configure(&args.host, control_plane, edge);
+        public_api::configure(args.host(), control_plane, edge);
+    }
+    if is_rehearsal {
+        rehearsal::configure(dir, control_plane, edge)?;
     }
     // After a complete run, the recovery file may have been moved off the server.
     let recipient =
@@ -102,18 +120,17 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     }
     let config: Config = toml::from_str(control_plane)?;
     config.check()?;
+    let mut configs = Vec::from(configs);
+    // The simulator is a rehearsal's publisher.
+    configs.retain(|(path, _)| !(is_rehearsal && path.ends_with(PUBLISHER_FILE)));
 
-    let databases = [Path::new(PRIVATE_DATABASE), config.store.path.as_path()];
-    let database = databases.into_iter().find(|path| is_system && path.exists());
-    if let Some(database) = database {
-        args.check_network(database)?;
-    } else if let Ok(recorded) = fs::read_to_string(dir.join(NETWORK_FILE)) {
-        let (recorded, network) = (recorded.trim(), args.network.as_str());
-        ensure!(
-            recorded == network,
-            "{} is configured for {recorded}, not {network}, so nothing was changed; {NETWORK_ADVICE}",
-            dir.display()
-        );
+    let private_database = Some(Path::new(PRIVATE_DATABASE)).filter(|_| is_system);
+    // With any other --dir, `store.path` is the database of the system's installation.
+    let own_database = Some(config.store.path.as_path()).filter(|_| is_system || is_rehearsal);
+    let database = private_database.into_iter().chain(own_database).find(|path| path.exists());
+    match database {
+        Some(database) => args.check_database_network(database)?,
+        None => args.check_recorded_network()?,
     }
     let is_installed = database.is_some() || configs.iter().any(|(path, _)| path.exists());
     // No stored data depends on the publisher's secret, so a new one is harmless.
@@ -128,13 +145,7 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
         );
     }
     for (path, text) in configs.iter().filter(|(path, _)| path.exists()) {
-        let existing = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        ensure!(
-            existing == text.as_bytes() || is_from_earlier_release(&existing, text),
-            "{} already exists with other contents, so nothing was changed; edit it, or move it away and run init \
-             again",
-            path.display()
-        );
+        existing::check(path, text)?;
     }
 
     if !dir.exists() {
@@ -159,22 +170,60 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     for (path, text) in &configs {
         create(dir, path, text, 0o644)?;
     }
-    args.print_next_steps(&config, saved.is_some() && !has_keys);
+    let is_replacement = saved.is_some() && !has_keys;
+    if is_rehearsal {
+        rehearsal::create_state_dir(dir)?;
+        let recover_from = args.backups.recovery_path().filter(|_| is_replacement);
+        rehearsal::print_next_steps(dir, &config, recover_from);
+    } else {
+        args.print_next_steps(&config, is_replacement);
+    }
     Ok(())
 }
 
 impl InitArgs {
+    /// Returns the public host name. Only a rehearsal has none, and it overrides every setting that uses the name.
+    fn host(&self) -> &str {
+        self.host.as_deref().unwrap_or("localhost")
+    }
+
+    /// Rejects a directory that was configured for another network.
+    fn check_recorded_network(&self) -> Result<()> {
+        let path = self.dir.join(NETWORK_FILE);
+        if !path.exists() {
+            return Ok(());
+        }
+        let recorded =
+            fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+        let recorded = recorded.trim();
+        ensure!(
+            recorded == self.network,
+            "{} is configured for {recorded}, not {}, so nothing was changed; {}",
+            self.dir.display(),
+            self.network,
+            self.network_advice(recorded)
+        );
+        Ok(())
+    }
+
+    fn network_advice(&self, recorded: &str) -> &'static str {
+        let has_rehearsal = self.network == rehearsal::NETWORK || recorded == rehearsal::NETWORK;
+        if has_rehearsal { REHEARSAL_ADVICE } else { NETWORK_ADVICE }
+    }
+
     /// Rejects a database of another network, whose pending test uploads could be bought with real WAL.
-    fn check_network(&self, database: &Path) -> Result<()> {
+    fn check_database_network(&self, database: &Path) -> Result<()> {
         let path = self.dir.join(NETWORK_FILE);
         let (database, file) = (database.display(), path.display());
         let recorded = fs::read_to_string(&path).with_context(|| {
-            format!("the network of {database} is unknown ({NETWORK_ADVICE}): cannot read {file}")
+            let advice = self.network_advice(&self.network);
+            format!("the network of {database} is unknown ({advice}): cannot read {file}")
         })?;
         let recorded = recorded.trim();
         ensure!(
             recorded == self.network,
-            "the database {database} belongs to {recorded}, so nothing was changed; {NETWORK_ADVICE}"
+            "the database {database} belongs to {recorded}, so nothing was changed; {}",
+            self.network_advice(recorded)
         );
         Ok(())
     }
@@ -182,7 +231,7 @@ impl InitArgs {
     fn render(&self, template: &str, issuer_key: &str) -> String {
         template
             .replace("{network}", &self.network)
-            .replace("{host}", &self.host)
+            .replace("{host}", self.host())
             .replace("{agree_to_terms}", &self.agree_to_acme_terms.to_string())
             .replace("{daily_budget}", &self.daily_budget.to_string())
             // The testnet faucet gives out only small amounts.
@@ -192,7 +241,8 @@ impl InitArgs {
     }
 
     fn print_next_steps(&self, config: &Config, is_replacement: bool) {
-        let Self { host, dir, .. } = self;
+        let host = self.host();
+        let dir = &self.dir;
         let last_steps = match is_replacement {
             true => replacement_steps(config),
             false => new_server_steps(config, &self.network),
@@ -249,31 +299,6 @@ fn replacement_steps(config: &Config) -> String {
          wcdn-publisher wallets",
         config.listen.http,
     )
-}
-
-/// Returns whether `existing` has the settings of `text` as a release before keep-warm or split files wrote them.
-/// Provisioning scripts run `init` again after an upgrade, which must succeed and change nothing.
-fn is_from_earlier_release(existing: &[u8], text: &str) -> bool {
-    let Ok(current) = text.parse::<toml::Table>() else { return false };
-    let Ok(existing) = String::from_utf8_lossy(existing).parse::<toml::Table>() else {
-        return false;
-    };
-    let mut expected = current.clone();
-    if !existing.contains_key("keep_warm")
-        && let Some(toml::Value::Table(sites)) = expected.get_mut("sites")
-    {
-        sites.remove("keep_warm");
-        expected.remove("keep_warm");
-    }
-    if existing.contains_key("s3")
-        && let Some(toml::Value::Table(uploads)) = expected.get_mut("uploads")
-    {
-        uploads.remove("part_size");
-        uploads.remove("max_spool");
-        let s3 = toml::Table::from_iter([("max_object".to_owned(), toml::Value::from("100 MiB"))]);
-        expected.insert("s3".to_owned(), toml::Value::Table(s3));
-    }
-    existing != current && existing == expected
 }
 
 /// Returns the key from its file, or else from the recovery file, or else a new one.

@@ -150,8 +150,12 @@ impl BackupArgs {
         lines.join("\n   ")
     }
 
+    pub(super) fn uses_bucket(&self) -> bool {
+        matches!(self.backup_to, Some(BackupDestination::S3(_)))
+    }
+
     fn credentials_path(&self, dir: &Path) -> Option<PathBuf> {
-        matches!(self.backup_to, Some(BackupDestination::S3(_))).then(|| dir.join(CREDENTIALS_FILE))
+        self.uses_bucket().then(|| dir.join(CREDENTIALS_FILE))
     }
 }
 

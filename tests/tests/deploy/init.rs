@@ -9,12 +9,14 @@ use std::{
 };
 
 use tempfile::TempDir;
+use wcdn_dev::standin::{chain, funds};
 use wcdn_tests::{
     deploy::{file, told},
     program::program,
 };
 
 const FLAGS: &str = "--network mainnet --host cdn.example.com --agree-to-acme-terms";
+const LOCAL: &str = "--network local";
 const KEYS: [&str; 4] = ["cluster.key", "signing.key", "master.key", "publisher.jwt"];
 const CONFIGS: [&str; 4] = ["control-plane.toml", "edge.toml", "publisher.env", "network"];
 
@@ -34,7 +36,8 @@ fn contents(dir: &Path) -> BTreeMap<String, String> {
     let read = |entry: fs::DirEntry| {
         (entry.file_name().into_string().unwrap(), fs::read_to_string(entry.path()).unwrap())
     };
-    fs::read_dir(dir).unwrap().map(|entry| read(entry.unwrap())).collect()
+    let entries = fs::read_dir(dir).unwrap().map(Result::unwrap);
+    entries.filter(|entry| entry.path().is_file()).map(read).collect()
 }
 
 fn assert_rejected(dir: &Path, flags: &str, status: i32, expected: &str) {
@@ -71,6 +74,9 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         assert!(control_plane.contains("\nmax_blob = \"101 MiB\"\n"));
         assert!(control_plane.contains("\nquilt_delay = \"5m\"\n"));
         assert!(files["publisher.env"].contains("\nPUBLISHER_MAX_BODY=101\n"));
+        let balance = if network == "testnet" { 1 } else { 6 };
+        assert!(files["publisher.env"].contains(&format!("\nPUBLISHER_BALANCE={balance}\n")));
+        assert!(control_plane.contains(&format!("\nrefill_frost = {balance}000000000\n")));
     }
 }
 
@@ -154,29 +160,82 @@ fn public_api_connects_the_edge_to_the_control_plane() {
 }
 
 #[test]
-fn a_configuration_from_before_split_files_is_kept() {
+fn the_files_of_the_first_release_are_kept_unless_a_flag_conflicts() {
     let dir = initialized();
-    let path = dir.path().join("control-plane.toml");
-    let current = fs::read_to_string(&path).unwrap();
-    let is_older = |line: &&str| !line.starts_with("part_size") && !line.starts_with("max_spool");
-    let mut older: String = current.split_inclusive('\n').filter(is_older).collect();
-    older.push_str("[s3]\nmax_object = \"100 MiB\"\n");
-    fs::write(&path, &older).unwrap();
+    let edge: wcdn_node::Config = toml::from_str(&contents(dir.path())["edge.toml"]).unwrap();
+    for (name, template) in [
+        ("control-plane.toml", include_str!("init/control-plane.toml")),
+        ("edge.toml", include_str!("init/edge.toml")),
+        ("publisher.env", include_str!("init/publisher.env")),
+    ] {
+        let text = template
+            .replace("{network}", "mainnet")
+            .replace("{host}", "cdn.example.com")
+            .replace("{agree_to_terms}", "true")
+            .replace("{daily_budget}", "20000000000")
+            .replace("{balance}", "6")
+            .replace("{issuer_key}", &edge.gossip.issuer_keys[0])
+            .replace("{dir}", dir.path().to_str().unwrap());
+        fs::write(dir.path().join(name), text).unwrap();
+    }
+    let before = contents(dir.path());
     assert_eq!(told(init(dir.path(), FLAGS)), "");
-    assert_eq!(fs::read_to_string(&path).unwrap(), older);
+    assert_eq!(contents(dir.path()), before);
+
+    let recovery = format!("--recovery-file {}/recovery.txt", dir.path().display());
+    for (flags, setting) in [
+        (FLAGS.replace("cdn.", "www."), "sites.reserved_hosts"),
+        (format!("{FLAGS} --daily-budget 1"), "storing.max_frost_per_day"),
+        (format!("{FLAGS} --public-api"), "uploads.public_url"),
+        (format!("{FLAGS} {recovery} --backup-to /mnt/backups"), "backup.destination"),
+        (format!("{FLAGS} {recovery}"), "backup.initial_recipient"),
+    ] {
+        assert_rejected(dir.path(), &flags, 1, &format!("another value of {setting},"));
+    }
+    fs::write(dir.path().join("publisher.env"), "PUBLISHER_NETWORK=testnet\n").unwrap();
+    assert_rejected(dir.path(), FLAGS, 1, "another value of PUBLISHER_NETWORK");
 }
 
 #[test]
-fn a_configuration_from_before_keep_warm_is_kept() {
-    let dir = initialized();
-    let path = dir.path().join("control-plane.toml");
-    let current = fs::read_to_string(&path).unwrap();
-    let is_older = |line: &&str| !line.contains("keep_warm") && !line.contains("default_allowance");
-    let older: String = current.split_inclusive('\n').filter(is_older).collect();
-    fs::write(&path, &older).unwrap();
-    assert_eq!(told(init(dir.path(), FLAGS)), "");
-    assert_eq!(fs::read_to_string(&path).unwrap(), older);
-    assert_rejected(dir.path(), &format!("{FLAGS} --daily-budget 1"), 1, "already exists");
+fn a_rehearsal_uses_only_the_simulator_and_its_own_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let steps = String::from_utf8(init(dir.path(), LOCAL).stdout).unwrap();
+    assert!(steps.contains("wcdn-dev") && !steps.contains("systemctl"), "{steps}");
+    let files = contents(dir.path());
+    assert!(!files.contains_key("publisher.env"));
+    for text in [&files["control-plane.toml"], &files["edge.toml"]] {
+        assert!(!text.contains("acme") && !text.contains("0.0.0.0"), "{text}");
+        assert_eq!(text.matches("://").count(), text.matches("http://127.0.0.1:").count());
+        let own_paths = text.matches(&format!("\"{}/", dir.path().display())).count();
+        assert_eq!(text.matches("\"/").count(), own_paths, "{text}");
+    }
+    let config: wcdn_control_plane::Config = toml::from_str(&files["control-plane.toml"]).unwrap();
+    assert_eq!(config.walrus.network.public(), None);
+    assert_eq!(config.walrus.staking_object, Some(chain::STAKING_OBJECT));
+    assert_eq!(config.walrus.system_object, Some(chain::SYSTEM_OBJECT));
+    assert_eq!(config.walrus.wal_coin_type.as_deref(), Some(funds::WAL_COIN_TYPE));
+    assert_eq!(config.storing.wallets, [funds::MAIN_WALLET_ADDRESS, funds::WALLET_ADDRESS]);
+    assert!(config.sites.dns_servers[0].ip().is_loopback());
+    assert_eq!(told(init(dir.path(), LOCAL)), "");
+    assert_eq!(contents(dir.path()), files);
+}
+
+#[test]
+fn a_rehearsal_never_shares_a_directory_with_another_network() {
+    assert_rejected(initialized().path(), LOCAL, 1, "is configured for mainnet, not local");
+    let dir = tempfile::tempdir().unwrap();
+    assert_eq!(told(init(dir.path(), LOCAL)), "");
+    assert_rejected(dir.path(), FLAGS, 1, "is configured for local, not mainnet");
+    fs::remove_file(dir.path().join("network")).unwrap();
+    assert_rejected(dir.path(), FLAGS, 1, "another value of walrus.network");
+}
+
+#[test]
+fn a_rehearsal_rejects_flags_that_involve_other_hosts() {
+    let dir = tempfile::tempdir().unwrap();
+    for flag in ["--host cdn.example.com", "--public-api", "--backup-to s3://backups"] {
+        assert_rejected(dir.path(), &format!("{LOCAL} {flag}"), 1, "uses only this host");
+    }
 }
 
 #[test]
@@ -194,6 +253,7 @@ fn invalid_flags_write_nothing() {
     for (from, to, expected) in [
         ("--network mainnet", "", "not provided:\n  --network"),
         ("--agree-to-acme-terms", "", "not provided:\n  --agree-to-acme-terms"),
+        ("--host cdn.example.com", "", "not provided:\n  --host"),
         ("mainnet", "devnet", "testnet, mainnet"),
         ("cdn.", "https://cdn.", "a public host name"),
         ("cdn.", "*.", "a public host name"),
