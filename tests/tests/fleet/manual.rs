@@ -102,7 +102,7 @@ fn read_steps(page: &str) -> Vec<Step> {
 
 /// Prepends the quickstart, up to its login, unless the page starts a network itself.
 fn with_setup(steps: Vec<Step>) -> Vec<Step> {
-    if steps[0].command.starts_with("make run") {
+    if ["make run", "wcdn-dev --data"].iter().any(|start| steps[0].command.starts_with(start)) {
         return steps;
     }
     let mut setup = read_steps("docs/quickstart.md");
@@ -193,6 +193,7 @@ pages! {
     analytics: "docs/guides/analytics.md",
     ipfs: "docs/guides/ipfs.md",
     migration: "docs/guides/migration.md",
+    rehearsal: "docs/production/rehearsal.md",
     monitoring: "docs/operations/monitoring.md",
     key_rotation: "docs/operations/key-rotation.md",
     website_vaults: "docs/reference/websites.md",
