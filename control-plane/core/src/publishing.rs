@@ -286,7 +286,7 @@ impl PublishingLeader {
     async fn take_over(&self) -> Result<(), StoreError> {
         let store = self.store();
         store.in_time(store.take_over_pending_uploads(self.fence)).await?;
-        self.shared.committees.prices().load_purchase().await?;
+        self.shared.committees.prices().load_saved().await?;
         // Urgent renewals reserve their budget before any upload can take it.
         self.plan_renewals().await;
         Ok(())

@@ -1,7 +1,6 @@
 //! Estimates of the cost of storage. Performs no I/O.
 
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::publishing::price::ObservedPrice;
 use wcdn_walrus::{Encoding, Prices};
 
 /// The prices that apply until real ones are known. Mainnet's have the same ratio.
@@ -16,9 +15,17 @@ pub struct PriceModel {
     /// The prices that were last read from the chain.
     pub(super) chain: Option<Prices>,
     /// A later purchase that disagrees with `chain`. It gives only a sum, which is split in the last known ratio.
-    pub(super) purchase: Option<ObservedPrice>,
+    pub(super) purchase: Option<PaidPrice>,
     /// The rise that funds must allow for.
     pub(crate) margin_percent: u32,
+}
+
+/// The price that a publisher paid for a whole term.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PaidPrice {
+    /// The cost per storage unit.
+    pub(super) frost: u64,
+    pub(super) epochs: u64,
 }
 
 /// The origin of the prices in a [`PriceModel`].
@@ -40,9 +47,9 @@ pub(crate) fn storage_units(encoding: Encoding, length: u64) -> u64 {
 }
 
 /// Returns the price per unit of a whole term that cost `frost`.
-pub(super) fn observed_price(frost: u64, encoded: u64, epochs: u32) -> ObservedPrice {
+pub(super) fn paid_price(frost: u64, encoded: u64, epochs: u32) -> PaidPrice {
     let frost = frost.div_ceil(billed_storage_units(encoded));
-    ObservedPrice { frost, epochs: u64::from(epochs.max(1)) }
+    PaidPrice { frost, epochs: u64::from(epochs.max(1)) }
 }
 
 impl PriceModel {
@@ -55,7 +62,7 @@ impl PriceModel {
     /// Creates a model that knows only the cost of one unit for one term.
     #[cfg(test)]
     pub(crate) fn bought(frost: u64, epochs: u64) -> Self {
-        Self { purchase: Some(ObservedPrice { frost, epochs }), ..Self::default() }
+        Self { purchase: Some(PaidPrice { frost, epochs }), ..Self::default() }
     }
 
     pub(crate) fn source(self) -> PriceSource {
@@ -148,7 +155,7 @@ mod tests {
     const SMALL: u64 = 66_034_000;
 
     fn after_purchase(chain: Option<Prices>, frost: u64, encoded: u64, epochs: u32) -> PriceModel {
-        let purchase = Some(observed_price(frost, encoded, epochs));
+        let purchase = Some(paid_price(frost, encoded, epochs));
         PriceModel { chain, purchase, margin_percent: 0 }
     }
 

@@ -12,7 +12,6 @@ use prometheus_client::{
     metrics::{family::Family, gauge::Gauge},
     registry::Registry,
 };
-use tokio::time::timeout;
 use wcdn_config::Config;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::{FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
@@ -51,8 +50,6 @@ struct BalanceLabels {
 
 /// Maximum time between two reads.
 const READ_INTERVAL: Duration = Duration::from_secs(300);
-
-const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Wallets {
     pub fn new(config: &Config, headers: Headers, registry: &mut Registry) -> Self {
@@ -158,10 +155,9 @@ impl Wallets {
         };
         let both =
             join(full_node.balance(address, wal_type), full_node.balance(address, SUI_COIN_TYPE));
-        match timeout(READ_TIMEOUT, Box::pin(both)).await {
-            Ok((Ok(wal), Ok(sui))) => Ok(Funds { wal, sui }),
-            Ok((Err(error), _) | (_, Err(error))) => Err(wcdn_daemon::with_causes(&error)),
-            Err(_) => Err(format!("the Sui full node did not respond within {READ_TIMEOUT:?}")),
+        match Box::pin(both).await {
+            (Ok(wal), Ok(sui)) => Ok(Funds { wal, sui }),
+            (Err(error), _) | (_, Err(error)) => Err(wcdn_daemon::with_causes(&error)),
         }
     }
 

@@ -209,6 +209,7 @@ table_rows! {
         split_epochs: i64,
         extend_epochs: i64,
         own_epochs: Option<i64>,
+        is_rejected: i64,
     }
 
     struct FormerPatchRow in "former_patches" {

@@ -1,13 +1,24 @@
-//! Past prices: that of the last purchase, and those at which the daily budgets were set.
+//! Past prices: the latest known ones, and those at which the daily budgets were set.
 
 use crate::{Store, StoreError, jobs::FencingToken, number, sql};
 
-/// A price that a publisher paid.
+/// The latest known price.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ObservedPrice {
-    /// The cost per storage unit.
+    /// The cost of one storage unit for `epochs`. It follows from `chain`, unless a later purchase had another price.
     pub frost: u64,
     pub epochs: u64,
+    /// The prices that were last read from the chain.
+    pub chain: Option<ChainPrices>,
+}
+
+/// The prices of one storage unit, in FROST.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ChainPrices {
+    /// The price for each epoch.
+    pub storage: u64,
+    /// The one-time fee.
+    pub write: u64,
 }
 
 /// A daily budget, and the price of storage when it got its value.
@@ -65,27 +76,33 @@ impl Store {
         self.execute(fence, delete).await.map(drop)
     }
 
-    /// Returns the last price, if anything has been bought.
+    /// Returns the latest price, if one has been saved.
     pub async fn observed_price(&self) -> Result<Option<ObservedPrice>, StoreError> {
-        let row = sqlx::query_as("SELECT frost, epochs FROM observed_price")
-            .fetch_optional(&self.readers)
-            .await?;
-        Ok(row
-            .map(|(frost, epochs)| ObservedPrice { frost: number(frost), epochs: number(epochs) }))
+        let select = "SELECT frost, epochs, storage_frost, write_frost FROM observed_price";
+        let row: Option<(i64, i64, Option<i64>, Option<i64>)> =
+            sqlx::query_as(select).fetch_optional(&self.readers).await?;
+        let to_chain =
+            |(storage, write)| ChainPrices { storage: number(storage), write: number(write) };
+        Ok(row.map(|(frost, epochs, storage, write)| ObservedPrice {
+            frost: number(frost),
+            epochs: number(epochs),
+            chain: storage.zip(write).map(to_chain),
+        }))
     }
 
-    /// Saves a price. A failure is only logged, because the purchase must still be recorded.
-    pub async fn save_observed_price(&self, price: ObservedPrice) {
+    /// Replaces the latest price.
+    pub async fn save_observed_price(&self, price: ObservedPrice) -> Result<(), StoreError> {
         let upsert = || {
             sqlx::query(
-                "INSERT INTO observed_price (id, frost, epochs) VALUES (1, $1, $2) \
-                 ON CONFLICT (id) DO UPDATE SET frost = $1, epochs = $2",
+                "INSERT INTO observed_price (id, frost, epochs, storage_frost, write_frost) \
+                 VALUES (1, $1, $2, $3, $4) ON CONFLICT (id) \
+                 DO UPDATE SET frost = $1, epochs = $2, storage_frost = $3, write_frost = $4",
             )
             .bind(sql(price.frost))
             .bind(sql(price.epochs))
+            .bind(price.chain.map(|chain| sql(chain.storage)))
+            .bind(price.chain.map(|chain| sql(chain.write)))
         };
-        if let Err(error) = self.execute(None, upsert).await {
-            tracing::warn!(%error, "cannot save the storage price; estimates use the previous one");
-        }
+        self.execute(None, upsert).await.map(drop)
     }
 }

@@ -221,6 +221,30 @@ async fn usage_names_the_cost_of_a_short_term_until_its_command_is_run() {
 }
 
 #[tokio::test]
+async fn prices_from_the_chain_survive_a_restart_while_the_full_node_is_down() {
+    let (mut fleet, operator) = start().await;
+    let simulator = fleet.cluster.standin().unwrap();
+    let storage = 7 * simulator.chain.prices().storage;
+    // The second change shows only after the pass that saved the first has ended.
+    for write in [1, 2] {
+        simulator.chain.change(|state| {
+            state.prices.storage = storage;
+            state.prices.write = write;
+        });
+        let is_read = async || renewals(&operator).await["prices"]["writeFrost"] == write;
+        eventually("the prices are read", is_read).await;
+    }
+    let faults = FullNodeFaults { status: Some(StatusCode::BAD_GATEWAY), ..Default::default() };
+    simulator.full_node.set_faults(faults);
+    fleet.stop_control_plane().await;
+    fleet.start_control_plane_unsettled().await;
+
+    let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
+    let prices = renewals(&operator).await["prices"].take();
+    assert!(prices["source"] == "chain" && prices["storageFrost"] == storage, "{prices}");
+}
+
+#[tokio::test]
 async fn payment_errors_fail_the_doctor_while_the_balance_is_unknown() {
     let (fleet, operator) = start().await;
     let faults = FullNodeFaults { status: Some(StatusCode::BAD_GATEWAY), ..Default::default() };

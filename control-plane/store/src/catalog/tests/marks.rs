@@ -67,7 +67,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          asked problem publisher object cost_frost certified_at_ms served remote cid \
          needs_operator estimated_cost_frost retained chunk_hashes walrus_length renewal_problem \
          renewal_failed_ms renewal_retry_ms recoverable missing planned_quilt preload_skipped \
-         is_split split_of split_offset split_epochs extend_epochs own_epochs"),
+         is_split split_of split_offset split_epochs extend_epochs own_epochs is_rejected"),
     ("former_patches", CatalogWith("UPDATE OF content ON blobs"), "patch blob"),
     ("blocks", CatalogWith("INSERT ON blocks"),
         "content reason blocked_by blocked_at_ms cid matching_cid match_at_ms"),
@@ -202,7 +202,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("warm_files", DERIVED, "vault name state blob length cost seq changed_ms parts"),
     ("warm_blobs", DERIVED, "vault blob size is_quilt measure_at_ms files seq changed_ms"),
     ("expiry_losses", HISTORY, "vault vault_name files last_at_ms"),
-    ("observed_price", STATUS, "id frost epochs"),
+    ("observed_price", STATUS, "id frost epochs storage_frost write_frost"),
     ("budget_prices", HISTORY, "owner max_frost unit_frost since_ms"),
     ("features", SafeToLose("each start copies it from the configuration"), "name"),
     // The fleet
