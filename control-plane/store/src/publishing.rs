@@ -30,6 +30,7 @@ mod served;
 mod spending_id;
 pub mod split;
 mod term;
+mod transitions;
 pub(crate) mod trashed;
 pub mod unpaid;
 mod unsent;
@@ -37,8 +38,8 @@ mod unsent;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use self::blob_key::{BlobKey, is_placeholder, is_split};
-pub(crate) use self::served::content_id_upper_bound;
 pub use self::term::RequestedEpochs;
+pub(crate) use self::{served::content_id_upper_bound, term::renewal_term};
 use crate::{
     StoreError, Tx,
     db::{
@@ -66,7 +67,6 @@ pub(crate) async fn enqueue_received_blob(
     new: &NewVersion,
 ) -> Result<bool, StoreError> {
     let blob = &new.blob;
-    let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
     // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
     let is_placeholder = is_placeholder(&key.blob(), &blob.digest);
     let batches =
@@ -78,7 +78,7 @@ pub(crate) async fn enqueue_received_blob(
     let content = if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() };
 
     let mut update = Statement::new(tx, "UPDATE blobs SET retained = '', epochs = ");
-    RequestedEpochs::exactly(epochs).push_merged(&mut update, "epochs");
+    term::push_term_after_upload(&mut update, blob.epochs, vault.settings.epochs);
     update.push(", own_epochs = ");
     RequestedEpochs::exactly(blob.epochs).push_merged(&mut update, "own_epochs");
     let own_epochs = i64::from(blob.epochs);

@@ -18,7 +18,7 @@ use wcdn_store::{
 
 use self::unstorable::PurchaseLimits;
 pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
-use super::{Publishing, estimate::SplitEstimate, term::Term};
+use super::{Publishing, estimate::SplitEstimate};
 use crate::{
     auth::Caller, files, ops::parse, price::storage_units, records::Records, refusal::Refusal,
     uploads::UploadPipeline, vaults,
@@ -78,7 +78,8 @@ pub async fn estimate_cost(
     };
     let settings = vault.as_ref().map(|vault| &vault.settings);
     let own_epochs = parse::epochs(epochs)?;
-    let epochs = publishing.effective_epochs(own_epochs, settings.map_or(0, |it| it.epochs));
+    let vault_epochs = settings.map_or(0, |it| it.epochs);
+    let epochs = publishing.effective_epochs(own_epochs, vault_epochs);
     let (store, is_deploy, mut stored) =
         (&records.store, files.iter().all(|file| file.name.is_empty()), HashMap::new());
     // A key that cannot read files must not learn which content the vault has.
@@ -94,14 +95,11 @@ pub async fn estimate_cost(
         stored = store.in_turn(vault.owner_key(), read).await?;
     }
     // An upload extends storage that ends too soon, but a deploy does not send such files.
-    let current_epoch = publishing.0.committees.epoch();
-    let ends_soon = |copy: CertifiedCopy| {
-        let earlier_epochs = copy.epochs.longest_with_default(publishing.0.config.epochs);
-        let relies_on_renewal = copy.is_renewed && own_epochs <= earlier_epochs;
-        let term = Term { epochs, current_epoch, relies_on_renewal };
-        !is_deploy && !term.is_covered_until(copy.end_epoch)
+    let term_to_buy = |copy: CertifiedCopy| {
+        let term = publishing.term_of_copy(copy, own_epochs, vault_epochs);
+        (!is_deploy && !term.is_covered_until(copy.end_epoch)).then_some(term.epochs)
     };
-    // File sizes by the blob that is bought again for them, or by `None` for new content.
+    // File sizes by term, and by the blob that is bought again for them, which is `None` for new content.
     let mut groups: HashMap<_, Vec<u64>> = HashMap::new();
     let max_file_bytes = intake.size_limit(caller.key.settings.max_file);
     let mut oversized_files = Vec::new();
@@ -121,12 +119,13 @@ pub async fn estimate_cost(
             let media = intake.rejected_type(prefix, declared, name).filter(|_| is_checked);
             rejected_types.push(media.unwrap_or_default());
         }
-        let blob = match known {
-            None => None,
-            Some(Some(copy)) if ends_soon(copy) && file.size > 0 => Some(copy.blob),
-            Some(_) => continue,
+        let purchase = match known {
+            None => Some((epochs, None)),
+            Some(Some(copy)) if file.size > 0 => term_to_buy(copy).map(|it| (it, Some(copy.blob))),
+            Some(_) => None,
         };
-        groups.entry(blob).or_default().push(file.size);
+        let Some(purchase) = purchase else { continue };
+        groups.entry(purchase).or_default().push(file.size);
     }
     let price = publishing.0.price();
     let batches = settings.is_none_or(|it| it.batches);
@@ -135,10 +134,9 @@ pub async fn estimate_cost(
     let mut splits = Vec::new();
     let uses_walrus = settings.is_none_or(|it| it.backend.is_empty());
     let part_size = if uses_walrus { publishing.0.uploads.part_size.bytes() } else { 0 };
-    let blob_cost = |length| {
-        storage_units(publishing.0.encoding, length).saturating_mul(price.unit_frost(epochs))
-    };
-    for (blob, sizes) in &groups {
+    for (&(epochs, blob), sizes) in &groups {
+        let unit_frost = price.unit_frost(epochs);
+        let blob_cost = |len| storage_units(publishing.0.encoding, len).saturating_mul(unit_frost);
         let mut whole = Vec::new();
         for &size in sizes {
             match SplitEstimate::new(stored_size(vault.as_ref(), size), part_size, blob_cost) {
@@ -149,7 +147,7 @@ pub async fn estimate_cost(
         if whole.is_empty() {
             continue;
         }
-        costs.extend(match blob {
+        costs.extend(match &blob {
             None => publishing.estimate(price, &whole, batches, epochs),
             Some(blob) => {
                 let sizes = store.in_turn(owner, store.in_time(store.content_sizes(blob))).await?;

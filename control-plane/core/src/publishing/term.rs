@@ -1,8 +1,8 @@
 //! The decision whether an upload of bytes that are already on Walrus buys storage again.
 
-use wcdn_store::publishing::pending::PendingBlob;
+use wcdn_store::{files::stored_content::CertifiedCopy, publishing::pending::PendingBlob};
 
-use super::PublishingLeader;
+use super::{Publishing, PublishingLeader};
 
 /// The storage that an upload needs.
 #[derive(Debug, Clone, Copy)]
@@ -31,6 +31,25 @@ impl Term {
             (self.relies_on_renewal && end_epoch.saturating_sub(current_epoch) > 1)
                 || covers_requested_epochs(end_epoch, current_epoch, self.epochs)
         })
+    }
+}
+
+impl Publishing {
+    /// Predicts the storage that another upload of stored bytes would need. A term of 0 is none.
+    pub(super) fn term_of_copy(
+        &self,
+        copy: CertifiedCopy,
+        own_epochs: u32,
+        vault_epochs: u32,
+    ) -> Term {
+        let default_epochs = self.0.config.epochs;
+        let requested = self.effective_epochs(own_epochs, vault_epochs);
+        let earlier_epochs = copy.epochs.longest_with_default(default_epochs);
+        Term {
+            epochs: requested.max(copy.renewal_term(vault_epochs, default_epochs)),
+            current_epoch: self.0.committees.epoch(),
+            relies_on_renewal: copy.is_renewed && own_epochs <= earlier_epochs,
+        }
     }
 }
 

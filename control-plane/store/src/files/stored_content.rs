@@ -9,7 +9,10 @@ use crate::{
     ROWS, Store, StoreError,
     db::{statement::Statement, states::with_states},
     number,
-    publishing::{RequestedEpochs, blob_key::BlobKey, content_id_upper_bound, pending::is_renewed},
+    publishing::{
+        RequestedEpochs, blob_key::BlobKey, content_id_upper_bound, pending::is_renewed,
+        renewal_term,
+    },
     vaults::model::VaultId,
 };
 
@@ -21,8 +24,18 @@ pub struct CertifiedCopy {
     pub end_epoch: u32,
     /// The term that earlier uploads requested.
     pub epochs: RequestedEpochs,
+    /// The column `own_epochs`.
+    own_epochs: Option<i64>,
     /// Whether the vault renews, and the renewal of this copy is not failing.
     pub is_renewed: bool,
+}
+
+impl CertifiedCopy {
+    /// Returns the term that renewal buys, which is also the least that another upload requests. `vault_epochs` may be 0.
+    pub fn renewal_term(self, vault_epochs: u32, default_epochs: u32) -> u32 {
+        let requested = self.epochs.to_db_value();
+        renewal_term(self.own_epochs, requested, i64::from(vault_epochs), default_epochs)
+    }
 }
 
 impl Store {
@@ -43,7 +56,7 @@ impl Store {
         vault: &VaultId,
         names: Option<&[FileName]>,
     ) -> Result<HashMap<Vec<u8>, Option<CertifiedCopy>>, StoreError> {
-        type Row = (Vec<u8>, Vec<u8>, i64, i64, i64);
+        type Row = (Vec<u8>, Vec<u8>, i64, i64, Option<i64>, i64);
         let (mut tx, mut digests) = (self.begin_index_scan_snapshot().await?, HashMap::new());
         let pages = names.map_or(vec![None], |names| names.chunks(ROWS).map(Some).collect());
         for names in pages {
@@ -52,7 +65,8 @@ impl Store {
                 with_states!(concat!(
                     "SELECT COALESCE(r.plain_digest, b.digest), \
                      CASE WHEN b.is_split = 1 THEN SUBSTR(b.id, 1, 32) ELSE b.content END, \
-                     CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END, b.epochs, ",
+                     CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END, b.epochs, \
+                     b.own_epochs, ",
                     is_renewed!(),
                     " FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
                      AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
@@ -68,13 +82,15 @@ impl Store {
                     .list(names.iter().map(|name| name.as_str().as_bytes()));
             }
             let rows: Vec<Row> = select.build_as().fetch_all(&mut *tx).await?;
-            digests.extend(rows.into_iter().map(|(digest, content, end, epochs, is_renewed)| {
+            digests.extend(rows.into_iter().map(|row| {
+                let (digest, content, end, epochs, own_epochs, is_renewed) = row;
                 let blob = ContentId::try_from(&content[..]).ok().map(|it| it.blob());
                 let copy =
                     blob.zip(u32::try_from(end).ok()).map(|(blob, end_epoch)| CertifiedCopy {
                         blob,
                         end_epoch,
                         epochs: RequestedEpochs::from_db_value(epochs),
+                        own_epochs,
                         is_renewed: is_renewed != 0,
                     });
                 (digest, copy)

@@ -54,6 +54,22 @@ pub struct UnconfirmedPurchase {
     pub frost: u64,
 }
 
+/// The result of trying to start an attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BeginAttemptOutcome {
+    Started,
+    /// The attempt could exceed the daily budget.
+    OverBudget,
+    /// The attempt would exceed the budget of the paying vault's owner.
+    OverOwnerBudget,
+    /// The rest of a budget is reserved for renewals that are at risk.
+    Reserved,
+    /// The blob's files were deleted.
+    Deleted,
+    /// An upload must be encrypted first, or has left its quilt since that was built.
+    Outdated,
+}
+
 /// What a failed attempt means for the daily budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FailedAttemptCost {

@@ -7,7 +7,8 @@ use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
 use super::{
     blob_key::{BlobKey, is_placeholder},
-    pending::{PendingBlob, write_blob_audit_entry},
+    pending::PendingBlob,
+    transitions::write_blob_audit_entry,
 };
 use crate::{
     Commit, Store, StoreError, Tx,

@@ -8,9 +8,9 @@ use super::{
     attempts::encode_blob_keys,
     blob_key::{BlobKey, is_placeholder, is_split},
     budget,
-    pending::write_blob_audit_entry,
     split::progress,
     state_code,
+    transitions::write_blob_audit_entry,
 };
 use crate::{
     Commit, Store, StoreError, audit,

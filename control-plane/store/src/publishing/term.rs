@@ -38,28 +38,50 @@ impl RequestedEpochs {
     }
 
     /// Encodes the `epochs` column.
-    pub(super) fn to_db_value(self) -> i64 {
+    pub(crate) fn to_db_value(self) -> i64 {
         let explicit = i64::from(self.explicit);
         if self.includes_default { -explicit } else { explicit }
     }
 
     /// Appends the value of `column` that satisfies both this request and the row's earlier ones. NULL stays NULL.
     pub(super) fn push_merged(self, statement: &mut Statement, column: &'static str) {
+        self.push_with_longest_explicit(statement, column);
+        if !self.includes_default {
+            statement.push(" * CASE WHEN ").push(column).push(" > 0 THEN 1 ELSE -1 END");
+        }
+    }
+
+    /// Appends the encoding of this request, with the explicit term of `column` if that is longer.
+    fn push_with_longest_explicit(self, statement: &mut Statement, column: &'static str) {
         let explicit = i64::from(self.explicit);
         statement.push("CASE WHEN ABS(").push(column).push(") < ").bind(explicit);
         statement.push(" THEN ").bind(explicit).push(" ELSE ABS(").push(column).push(") END");
         if self.includes_default {
             statement.push(" * -1");
-        } else {
-            statement.push(" * CASE WHEN ").push(column).push(" > 0 THEN 1 ELSE -1 END");
         }
     }
+}
+
+/// Appends the value of `epochs` after another upload of a row's bytes. `own` is the upload's term, and `vault` the vault's; 0 is none.
+///
+/// As in [`renewal_term`], the vault's former terms no longer count. They stay only if an earlier upload is still pending, or if
+/// the row is too old to show where its term came from.
+pub(super) fn push_term_after_upload(statement: &mut Statement, own: u32, vault: u32) {
+    let upload = RequestedEpochs::exactly(if own == 0 { vault } else { own });
+    let with_vault = RequestedEpochs { explicit: own.max(vault), includes_default: vault == 0 };
+    statement.push("CASE WHEN spool <> '' OR own_epochs IS NULL THEN ");
+    upload.push_merged(statement, "epochs");
+    statement.push(" WHEN own_epochs > 0 THEN ");
+    upload.push_merged(statement, "own_epochs");
+    statement.push(" ELSE ");
+    with_vault.push_with_longest_explicit(statement, "own_epochs");
+    statement.push(" END");
 }
 
 /// Returns the term that renewal buys for a row, from its columns `own_epochs` and `epochs`, and its vault's column `epochs`.
 ///
 /// An older row does not show whether its term came from the upload or from the vault, so it gets the longer of the two.
-pub(super) fn renewal_term(own: Option<i64>, requested: i64, vault: i64, configured: u32) -> u32 {
+pub(crate) fn renewal_term(own: Option<i64>, requested: i64, vault: i64, configured: u32) -> u32 {
     let term = |value, default| RequestedEpochs::from_db_value(value).longest_with_default(default);
     let vault_term = term(vault, configured);
     match own {

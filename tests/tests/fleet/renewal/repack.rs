@@ -340,6 +340,8 @@ async fn an_unchanged_upload_is_estimated_as_free_while_renewal_keeps_its_quilt(
     operator.run("vaults update photos --epochs 26").await;
     let file = network.store("photos", &[(1, 1_000)]).await.remove(0);
     operator.cli.write(&file.name, &file.content);
+    operator.cli.write("own.txt", "a file with its own term");
+    operator.run("upload own.txt --vault photos --epochs 26 --wait").await;
     let blobs = async |flags: &str| {
         let command = format!("upload {} --vault photos --dry-run {flags}", file.name);
         operator.run_json(&command).await["estimate"]["blobs"].take()
@@ -351,6 +353,16 @@ async fn an_unchanged_upload_is_estimated_as_free_while_renewal_keeps_its_quilt(
     assert_eq!(blobs("").await, 0);
     assert_eq!(blobs("--epochs 26").await, 0);
     assert_eq!(blobs("--epochs 27").await, 1);
+
+    // A shorter vault term does not apply to the file that has its own.
+    operator.run("vaults update photos --renew=false --epochs 2").await;
+    assert_eq!(blobs("").await, 0);
+    let own = async |flags: &str| {
+        let command = format!("upload own.txt --vault photos --dry-run {flags}");
+        operator.run_json(&command).await["estimate"]["costFrost"].as_u64().unwrap()
+    };
+    let cost = own("").await;
+    assert!(cost > 0 && cost == own("--epochs 26").await, "{cost}");
 }
 
 #[tokio::test]

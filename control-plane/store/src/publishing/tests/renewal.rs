@@ -17,6 +17,7 @@ on_both!(
     an_expired_object_is_recoverable_while_an_edge_may_have_it,
     a_recoverable_file_can_be_restored_from_the_trash,
     an_upload_relies_on_renewal_unless_that_fails_or_it_asks_for_a_longer_term,
+    an_upload_of_stored_bytes_buys_the_term_that_renewal_would,
 );
 
 async fn claim(scene: &Scene, n: u8, frost: u64) -> Option<ExceededBudget> {
@@ -221,4 +222,44 @@ async fn an_upload_relies_on_renewal_unless_that_fails_or_it_asks_for_a_longer_t
     scene.give_up(1, "no funds").await;
     scene.upload("a", 1, 50).await;
     assert!(!scene.open().await[0].can_rely_on_renewal(26), "the longer term is still owed");
+}
+
+async fn an_upload_of_stored_bytes_buys_the_term_that_renewal_would(on: Backend) {
+    let scene = scene(on, true, false).await;
+    let store = &scene.store;
+    // The first upload's own term, the vault's later term, the second upload's own term, and the term to buy. The default is 26.
+    let cases = [
+        (0, "UPDATE vaults SET epochs = 4", 0, 4),
+        (0, "UPDATE vaults SET epochs = 0", 0, 26),
+        (0, "UPDATE vaults SET epochs = 4", 2, 4),
+        (0, "UPDATE vaults SET epochs = 4", 9, 9),
+        (9, "UPDATE vaults SET epochs = 4", 0, 9),
+        (9, "UPDATE vaults SET epochs = 0", 0, 26),
+        (3, "UPDATE vaults SET epochs = 20", 2, 3),
+    ];
+    for (n, (first, change, second, expected)) in (1..).zip(cases) {
+        let (name, blobs) = (n.to_string(), [(n, ContentId::Blob(blob(n)))]);
+        store.run("UPDATE vaults SET epochs = 40").await;
+        scene.upload(&name, n, first).await;
+        scene.certify_for(40, n, &blobs, 50, 7).await;
+        store.run(change).await;
+        let vault_epochs = store.vault("photos").await.unwrap().unwrap().settings.epochs;
+        let copies = store.stored_digests(&scene.vault.id, None).await.unwrap();
+        let kept = copies[&vec![n; 32]].unwrap().renewal_term(vault_epochs, 26);
+        scene.upload(&name, n, second).await;
+        let requested = [second, vault_epochs, 26].into_iter().find(|it| *it > 0).unwrap();
+        assert_eq!(kept.max(requested), expected, "the estimate of case {n}");
+        assert_eq!(scene.open().await[0].epochs.longest_with_default(26), expected, "case {n}");
+        scene.certify_for(expected, n, &blobs, 60, 7).await;
+        assert!(scene.open().await.is_empty(), "case {n} needs no second purchase");
+    }
+
+    // The earlier term stays while its upload is pending, and in a row that predates `own_epochs`.
+    scene.upload("pending", 9, 0).await;
+    store.run("UPDATE vaults SET epochs = 4").await;
+    for change in ["SELECT 1", "UPDATE blobs SET spool = '', own_epochs = NULL"] {
+        store.run(change).await;
+        scene.upload("pending", 9, 0).await;
+        assert_eq!(scene.open().await[0].epochs.longest_with_default(26), 20, "{change}");
+    }
 }
