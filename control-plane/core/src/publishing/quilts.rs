@@ -39,24 +39,35 @@ pub(super) const SALT_TAG: &str = "wcdn-salt";
 impl PublishingLeader {
     /// Builds a quilt from files, and stores it.
     ///
-    /// If files are deleted meanwhile, the quilt is rebuilt from the rest. Planning anew would add newer files, so a key that is
-    /// overwritten all the time could keep its vault's other files from ever being stored.
+    /// If a file is deleted meanwhile, this builds the quilt again from the remaining files, instead of returning them to the
+    /// planner. The planner would add newer uploads, which can be deleted in turn. A client that overwrites one key all the time
+    /// could then prevent every quilt of its vault from being stored.
     pub(super) async fn build_and_store_quilt(&self, mut files: Vec<PendingBlob>) {
         self.drop_unwanted_files(&mut files).await;
         while !files.is_empty() {
-            if let Some((parts, quilt)) = self.assemble_quilt(&mut files).await {
-                let to_assignment = |file: &CertificationEntry| (file.id, Some(file.content));
-                let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
-                let assign =
-                    || self.store().assign_patch_ids(self.fence, &files[0].vault, &assignments);
-                if self.store().retry_forever("assign patch ids", assign).await {
-                    return self.publish_quilt(&files, parts, quilt).await;
-                }
+            if let Some((parts, quilt)) = self.assemble_quilt(&mut files).await
+                && self.record_members(&files[0].vault, &quilt).await
+            {
+                return self.publish_quilt(&files, parts, quilt).await;
             }
             if !self.drop_unwanted_files(&mut files).await {
                 return;
             }
         }
+    }
+
+    /// Records the patch ID of each file. Returns false if a file has been deleted or has left the vault.
+    async fn record_members(&self, vault: &str, quilt: &BuiltQuilt) -> bool {
+        let assignments = Vec::from_iter(quilt.files.iter().map(|it| (it.id, Some(it.content))));
+        let assign = || self.store().assign_patch_ids(self.fence, vault, &assignments);
+        self.store().retry_forever("assign patch ids", assign).await
+    }
+
+    /// Keeps the planned patch IDs of files working after the files have joined another quilt.
+    async fn keep_planned_patch_ids(&self, files: &[PendingBlob]) {
+        let keys = Vec::from_iter(files.iter().map(|file| file.id));
+        let keep = || self.store().keep_planned_patch_ids(self.fence, &keys);
+        self.store().retry_forever("keep patch ids", keep).await;
     }
 
     /// Removes the files that were deleted, trashed or moved since planning. Returns whether there were any.
@@ -71,7 +82,7 @@ impl PublishingLeader {
         files.len() < count
     }
 
-    /// Stores a quilt that was planned earlier.
+    /// Stores a quilt that was planned earlier, or returns its files to the planner if it can no longer be stored as planned.
     pub(super) async fn store_planned_quilt(&self, id: BlobId) {
         let mut files = self
             .store()
@@ -83,15 +94,23 @@ impl PublishingLeader {
         let Some((parts, quilt)) = self.assemble_quilt(&mut files).await else { return };
         self.held_quilts.lock().remove(&id);
         let payer = &files[0].vault;
-        let is_unchanged = files.iter().all(|file| file.vault == *payer && !file.needs_encryption);
-        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+        // The ID differs if a file was deleted or lost.
+        let is_unchanged = quilt.blob.id == id
+            && files.iter().all(|file| file.vault == *payer && !file.needs_encryption);
         if self.must_be_divided(&id, &files).await {
-            let keep = || self.store().keep_planned_patch_ids(self.fence, &ids);
-            self.store().retry_forever("keep patch ids", keep).await;
-        } else if quilt.blob.id == id && is_unchanged {
-            return self.publish_quilt(&files, parts, quilt).await;
+            self.keep_planned_patch_ids(&files).await;
+            self.discard_planned_quilt(id, &files).await;
+        } else if is_unchanged {
+            self.publish_quilt(&files, parts, quilt).await;
+        } else {
+            self.discard_planned_quilt(id, &files).await;
         }
-        // The quilt is too large, or a file was deleted, lost or moved to another vault, or must be encrypted. The files are planned anew.
+    }
+
+    /// Charges the purchases that may have been made for a quilt, and clears its patch IDs, so that its files are planned again.
+    async fn discard_planned_quilt(&self, id: BlobId, files: &[PendingBlob]) {
+        let payer = &files[0].vault;
+        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
         self.store()
             .retry_forever("discard quilt", || {
                 self.store().charge_abandoned_quilt_purchases(self.fence, &id, payer, &ids)
@@ -182,27 +201,30 @@ impl PublishingLeader {
                 }
             }
         }
-        if files.is_empty() {
-            return None;
-        }
+        self.build_from_parts(files, parts).await
+    }
+
+    /// Builds the quilt from one part for each file. If that fails, the files are postponed or given up.
+    async fn build_from_parts(
+        &self,
+        files: &[PendingBlob],
+        mut parts: Vec<QuiltPart>,
+    ) -> Option<(Vec<QuiltPart>, BuiltQuilt)> {
+        let first = files.first()?;
         add_salt(files, &mut parts);
-        let (encoding, ids) = (self.shared.encoding, files.iter().map(|file| file.id).collect());
+        let encoding = self.shared.encoding;
+        let ids = files.iter().map(|file| file.id).collect();
         let sent = parts.clone();
         let building = spawn_blocking(move || build_quilt(encoding, ids, sent));
-        match building.await.ok()? {
-            Ok(quilt) => Some((parts, quilt)),
-            Err(problem) => {
-                let files: Vec<&PendingBlob> = files.iter().collect();
-                let failure = PublishFailure {
-                    problem,
-                    retry: RetrySchedule::Never,
-                    needs_operator: false,
-                    attempts_made: 1,
-                };
-                self.retry_or_give_up(&files.first()?.id.blob(), &files, &failure).await;
-                None
-            }
-        }
+        let (problem, retry) = match building.await {
+            Ok(Ok(quilt)) => return Some((parts, quilt)),
+            Ok(Err(problem)) => (problem, RetrySchedule::Never),
+            Err(error) => (format!("cannot build the quilt: {error}"), RetrySchedule::LongBackoff),
+        };
+        let needs_operator = retry != RetrySchedule::Never;
+        let failure = PublishFailure { problem, retry, needs_operator, attempts_made: 1 };
+        self.retry_or_give_up(&first.id.blob(), &Vec::from_iter(files), &failure).await;
+        None
     }
 }
 

@@ -2,7 +2,7 @@
 
 use http::Method;
 use serde_json::json;
-use wcdn_proto::Span;
+use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{bytes, eventually, sites, uploader};
 
 use crate::support::{
@@ -163,4 +163,47 @@ async fn batches_that_waited_for_a_budget_share_one_quilt() {
         }
     }
     assert_eq!(network.purchases().await.0, 1);
+}
+
+#[tokio::test]
+async fn a_batch_that_is_too_large_is_divided_by_a_lower_limit() {
+    let mut network = Network::start(Database::Sqlite, |it| {
+        it.control.storing.quilt_delay = Span::millis(50);
+        // A retry that the restart interrupts would count as possibly paid.
+        it.control.storing.retry_after = Span::secs(600);
+    })
+    .await;
+    let ann = network.tenant("ann").await;
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
+    // The files wait for the budget, and so end up in one batch however slowly they arrive.
+    network.operator.run("owners limit ann --budget 0.000000001").await;
+    let mut files = Vec::new();
+    for n in 0..4 {
+        let file = ann.rest.upload_to("ann", &n.to_string(), &bytes(n, 10_000)).await;
+        ann.rest.is_told(&file, "owner's daily storage budget").await;
+        files.push(file);
+    }
+    uploader::fault(&network.fleet.publisher(), json!({"max_body": 30_000})).await;
+    network.operator.run("owners limit ann --budget 0").await;
+    let mut planned = Vec::new();
+    for file in &files {
+        ann.rest.is_told(file, "lower storing.quilt_bytes").await;
+        planned.push(ann.get(&format!("/files/{file}")).await["blobId"].take());
+    }
+    assert_eq!(network.purchases().await.0, 0);
+
+    network.fleet.stop_control_plane().await;
+    network.fleet.cluster.reconfigure_control_plane(|config| {
+        config.storing.quilt_bytes = ByteSize::new(20_000);
+    });
+    network.fleet.start_control_plane().await;
+    let rest = uploader::Uploader::of(&network.fleet);
+    for (n, (file, planned)) in (0..).zip(files.iter().zip(&planned)) {
+        let stored = rest.sees(file, "certified", 1).await;
+        for id in [&stored["blobId"], planned] {
+            let path = format!("/cdn/{}", id.as_str().unwrap());
+            assert_eq!(network.fleet.get(&path).await.body, bytes(n, 10_000));
+        }
+    }
+    assert_eq!(network.purchases().await.0, 2);
 }

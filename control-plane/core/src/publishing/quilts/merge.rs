@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::BlobId;
 use wcdn_store::publishing::{blob_key::BlobKey, pending::PendingBlob, unpaid::UnpaidBatch};
+use wcdn_walrus::QuiltPart;
 
+use super::to_quilt_part;
 use crate::{
     jobs::RetryForever as _,
     publishing::{
@@ -16,9 +18,6 @@ use crate::{
 
 /// Number of a vault's due batches for which partners are searched in one turn.
 const MAX_SEARCHES: usize = 8;
-
-/// Part of the problem of a batch that a publisher rejected for its size. Other files would share that fate.
-const TOO_LARGE: &str = "too large";
 
 /// The rules for a merged quilt.
 struct MergeLimits<F> {
@@ -71,8 +70,9 @@ impl PublishingLeader {
             return None;
         }
         let mut batches = self.unpaid_batches(vault).await;
+        // Other files would share the fate of a batch that the publishers reject.
         batches.retain(|batch| {
-            !batch.problem.contains(TOO_LARGE)
+            !batch.is_rejected
                 && !in_flight.contains(&batch.quilt.into())
                 && !batch.files.keys().any(|key| in_flight.contains(key))
         });
@@ -106,7 +106,7 @@ impl PublishingLeader {
         batches: Vec<UnpaidBatch>,
     ) {
         let Some(first) = batches.first() else { return };
-        let Some(mut files) = self.load_mergeable_files(&vault, &batches).await else {
+        let Some((mut files, parts)) = self.load_mergeable_files(&vault, &batches).await else {
             return Box::pin(self.store_planned_quilt(first.quilt)).await;
         };
         // A recent file must not inherit the long backoff of an old one.
@@ -114,10 +114,12 @@ impl PublishingLeader {
         for file in &mut files {
             file.attempts = attempts;
         }
-        let keys = Vec::from_iter(files.iter().map(|file| file.id));
-        let keep = || self.store().keep_planned_patch_ids(self.fence, &keys);
-        self.store().retry_forever("keep patch ids", keep).await;
-        Box::pin(self.build_and_store_quilt(files)).await;
+        let Some((parts, quilt)) = self.build_from_parts(&files, parts).await else { return };
+        self.keep_planned_patch_ids(&files).await;
+        // If a file has been deleted or moved meanwhile, the batches stay as they are, and the next turn merges them.
+        if self.record_members(&vault, &quilt).await {
+            Box::pin(self.publish_quilt(&files, parts, quilt)).await;
+        }
     }
 
     /// Checks whether an unpaid quilt exceeds the batch limits, which an operator lowers after a publisher has rejected it.
@@ -129,14 +131,14 @@ impl PublishingLeader {
             && self.unpaid_batches(&files[0].vault).await.iter().any(|it| it.quilt == *quilt)
     }
 
-    /// Returns the files of these batches, unless a batch has changed or has a file that cannot be read.
+    /// Returns the files of these batches and their contents, unless a batch has changed or has a file that cannot be read.
     ///
     /// After a restore, a missing spool entry can mean that the quilt is on Walrus. Only its planned ID finds it there.
     async fn load_mergeable_files(
         &self,
         vault: &str,
         batches: &[UnpaidBatch],
-    ) -> Option<Vec<PendingBlob>> {
+    ) -> Option<(Vec<PendingBlob>, Vec<QuiltPart>)> {
         let store = self.store();
         let unpaid: BTreeSet<BlobId> =
             self.unpaid_batches(vault).await.iter().map(|batch| batch.quilt).collect();
@@ -152,10 +154,14 @@ impl PublishingLeader {
             }
             files.extend(members);
         }
+        self.drop_unwanted_files(&mut files).await;
+        let mut parts = Vec::with_capacity(files.len());
         for file in &files {
-            self.shared.spool.read_range(&file.spool, 0..file.length).await.ok()?;
+            // The error is reported when the file's own batch is stored.
+            let content = self.shared.spool.read_range(&file.spool, 0..file.length).await.ok()?;
+            parts.push(to_quilt_part(file.id, &file.media_type, content));
         }
-        Some(files)
+        Some((files, parts))
     }
 
     async fn unpaid_batches(&self, vault: &str) -> Vec<UnpaidBatch> {
@@ -166,20 +172,15 @@ impl PublishingLeader {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_walrus::PublisherError;
-
     use super::*;
-    use crate::publishing::{
-        classify::ClassifiedFailure,
-        plan::tests::{BATCHING, blob},
-    };
+    use crate::publishing::plan::tests::{BATCHING, blob};
 
     fn batch(quilt: u8, file: u32, size: u64, epochs: u32) -> UnpaidBatch {
         UnpaidBatch {
             quilt: BlobId::from_bytes([quilt; 32]),
             epochs,
             files: [(blob(file, size, true).id, size)].into(),
-            problem: String::new(),
+            is_rejected: false,
         }
     }
 
@@ -200,11 +201,5 @@ mod tests {
             let quilts = Vec::from_iter(selected.iter().map(|batch| batch.quilt.as_bytes()[0]));
             assert_eq!(quilts, expected, "{budget}");
         }
-    }
-
-    #[test]
-    fn a_rejection_for_size_is_recognized() {
-        let failure = ClassifiedFailure::from_publisher_error(&PublisherError::TooLarge);
-        assert!(failure.description.contains(TOO_LARGE));
     }
 }

@@ -166,6 +166,15 @@ async fn a_batch_counts_as_unpaid_only_if_no_request_can_have_been_paid(on: Back
     store.postpone_blobs(scene.fence, &keys, "waiting", false, now_ms() + DAY_MS).await.unwrap();
     assert_eq!(unpaid().await, [1, 2, 4]);
 
+    let rejected = async || {
+        let batches = store.unpaid_batches(vault, 26).await.unwrap();
+        Vec::from_iter(batches.iter().map(|batch| batch.is_rejected))
+    };
+    store.postpone_rejected_blobs(scene.fence, &blob(2), &[key(2)], "no", 0).await.unwrap();
+    assert_eq!(rejected().await, [false, true, false]);
+    store.postpone_blobs(scene.fence, &keys, "the wallet is empty", true, 0).await.unwrap();
+    assert_eq!(rejected().await, [false; 3]);
+
     scene.give_up(5, "timeout").await;
     store.retry_uploads(&scene.vault.id, None, &Author::internal("test")).await.unwrap();
     store.postpone_blobs(scene.fence, &keys, "waiting", false, now_ms()).await.unwrap();
