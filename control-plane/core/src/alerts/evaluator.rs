@@ -14,7 +14,7 @@ use super::{
     metrics::{AlertMetric, GroupBy},
     readings::MetricReadings,
     rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
-    state::{AlertState, AlertTransition, ConditionStatus, ResolveReason},
+    state::{AlertState, AlertTransition, ConditionStatus, NotifiedAmount, ResolveReason},
     summary,
     trend::Trend,
 };
@@ -70,6 +70,8 @@ struct RuleCheckResult {
     status: ConditionStatus,
     value: f64,
     summary: String,
+    /// The amount to add, if the summary states one.
+    amount: Option<u64>,
 }
 
 /// Maximum number of alerts that one rule fires at once. More would only be noise.
@@ -137,8 +139,8 @@ impl AlertEvaluator {
             let before = self.states.get(&key).cloned().unwrap_or_default();
             let mut after = before.clone();
             let mut resolution = None;
-            let is_breached = observation.status == ConditionStatus::Breached;
-            let stated = (is_breached && rule.states_amount()).then(|| observation.summary.clone());
+            let amount = observation.amount;
+            let stated = amount.map(|_| observation.summary.clone());
             match after.observe(observation.status, rule.hold_time(), input.now_ms) {
                 Some(AlertTransition::Fires { .. }) if firing >= MAX_FIRING_PER_RULE => continue,
                 Some(AlertTransition::Fires { is_flapping }) => {
@@ -159,10 +161,16 @@ impl AlertEvaluator {
                 evaluation.changes.restated.push((id.clone(), summary.clone()));
             }
             after.stated = stated.or(after.stated).filter(|_| after.alert.is_some());
+            if let (Some(_), Some(amount)) = (&after.alert, amount) {
+                let is_outdated = |it: NotifiedAmount| it.is_outdated(amount, input.now_ms);
+                after.is_untold |= after.notified.is_none_or(is_outdated);
+            }
             if let (Some(id), true) = (&after.alert, after.is_untold)
                 && !input.is_silenced(&key)
             {
                 after.is_untold = false;
+                after.notified =
+                    amount.map(|amount| NotifiedAmount { amount, at_ms: input.now_ms });
                 evaluation
                     .changes
                     .channels
@@ -220,12 +228,6 @@ pub(crate) fn silence_applies(silence: &admin::Silence, key: &RuleAndSubject, no
 }
 
 impl Rule {
-    /// Checks whether the summaries of the rule's alerts state an amount to add.
-    fn states_amount(&self) -> bool {
-        let RuleCondition::Metric(condition) = &self.condition else { return false };
-        matches!(condition.metric, AlertMetric::WalletShortfalls | AlertMetric::BudgetShortfalls)
-    }
-
     /// Returns how long the condition must hold before the alert fires or resolves.
     fn hold_time(&self) -> Duration {
         match &self.condition {
@@ -276,7 +278,7 @@ impl RuleCheckResult {
             }
             _ => ConditionStatus::Unknown,
         };
-        Self { status, value: 0.0, summary: String::new() }
+        Self { status, value: 0.0, summary: String::new(), amount: None }
     }
 }
 
@@ -304,7 +306,8 @@ fn check_rule_for_each_subject(
                 ConditionStatus::Healthy
             };
             let summary = summary::audit_summary(action, entries.count, *within, &entries.latest);
-            let observation = RuleCheckResult { status, value: entries.count, summary };
+            let observation =
+                RuleCheckResult { status, value: entries.count, summary, amount: None };
             return BTreeMap::from([(String::new(), observation)]);
         }
     };
@@ -369,7 +372,9 @@ fn check_metric_condition(
     } else {
         String::new()
     };
-    RuleCheckResult { status, value, summary }
+    let amount = input.readings.amount(condition.metric, condition.group_by, subject);
+    let amount = amount.filter(|_| status == ConditionStatus::Breached);
+    RuleCheckResult { status, value, summary, amount }
 }
 
 /// Compares a value with a threshold. It counts as healthy only once it clears the threshold by `margin`.

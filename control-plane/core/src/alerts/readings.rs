@@ -15,6 +15,8 @@ pub struct MetricReadings {
     values: HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>,
     /// Sentences that say more about a problem than its count does, such as the amount to add.
     summaries: HashMap<(AlertMetric, GroupBy), BTreeMap<String, String>>,
+    /// The amounts to add that summaries state, in FROST or MIST.
+    amounts: HashMap<(AlertMetric, GroupBy), BTreeMap<String, u64>>,
 }
 
 /// Minimum number of requests for rates and latencies to be meaningful.
@@ -52,6 +54,22 @@ impl MetricReadings {
         self.set_known_problems(metric, group_by, summaries);
     }
 
+    /// Like [`Self::set_problems`], for subjects that lack funds. Each has the amount to add, and the summary that states it.
+    pub(crate) fn set_shortfalls(
+        &mut self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        shortfalls: impl IntoIterator<Item = (String, u64, String)>,
+    ) {
+        let amounts = self.amounts.entry((metric, group_by)).or_default();
+        let mut summaries = BTreeMap::new();
+        for (subject, amount, summary) in shortfalls {
+            amounts.insert(subject.clone(), amount);
+            summaries.insert(subject, summary);
+        }
+        self.set_problems(metric, group_by, summaries);
+    }
+
     /// Like [`Self::set_problems`], for an incomplete list. All other subjects have no data.
     pub(crate) fn set_known_problems(
         &mut self,
@@ -72,6 +90,16 @@ impl MetricReadings {
         subject: &str,
     ) -> Option<&str> {
         self.summaries.get(&(metric, group_by))?.get(subject).map(String::as_str)
+    }
+
+    /// Returns the amount to add that a subject's summary states.
+    pub(crate) fn amount(
+        &self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        subject: &str,
+    ) -> Option<u64> {
+        self.amounts.get(&(metric, group_by))?.get(subject).copied()
     }
 
     /// Returns whether a metric has an ungrouped value.

@@ -2,8 +2,6 @@
 //!
 //! A metric whose source fails or is not known yet gets no reading, which keeps its alerts firing.
 
-use std::collections::BTreeMap;
-
 use wcdn_store::{Store, StoreError};
 
 use super::{
@@ -76,17 +74,18 @@ fn record_renewals(outlook: &Outlook, readings: &mut MetricReadings) {
             Some(owner) => format!("owner {owner}"),
             None => "deployment".to_owned(),
         };
-        (subject, text::budget_shortfall(shortfall))
+        (subject, shortfall.missing_frost_per_day(), text::budget_shortfall(shortfall))
     };
-    let shortfalls = outlook.plan.budget_shortfalls().iter().map(describe).collect();
-    readings.set_problems(AlertMetric::BudgetShortfalls, GroupBy::Budget, shortfalls);
+    let shortfalls = Vec::from_iter(outlook.plan.budget_shortfalls().iter().map(describe));
+    readings.set_shortfalls(AlertMetric::BudgetShortfalls, GroupBy::Budget, shortfalls);
 }
 
 fn record_wallet_shortfalls(outlook: &Outlook, wallets: &Wallets, readings: &mut MetricReadings) {
-    let summaries = match wallets.last_known_holdings() {
+    let shortfalls = match wallets.last_known_holdings() {
         Some(holdings) => funding::shortfalls(&holdings, outlook),
-        None if wallets.list().is_empty() => BTreeMap::new(),
+        None if wallets.list().is_empty() => Vec::new(),
         None => return,
     };
-    readings.set_problems(AlertMetric::WalletShortfalls, GroupBy::Coin, summaries);
+    let shortfalls = shortfalls.into_iter().map(|it| (it.coin.to_owned(), it.amount, it.message));
+    readings.set_shortfalls(AlertMetric::WalletShortfalls, GroupBy::Coin, shortfalls);
 }

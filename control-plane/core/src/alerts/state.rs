@@ -48,6 +48,9 @@ pub(crate) struct AlertState {
     /// The summary of the firing alert, if it states an amount that must be kept current.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stated: Option<String>,
+    /// The amount that the channels were last sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) notified: Option<NotifiedAmount>,
     /// Start of the pending transition: breached while not firing, or healthy while firing.
     #[serde(skip_serializing_if = "Option::is_none")]
     other_since_ms: Option<u64>,
@@ -58,6 +61,21 @@ pub(crate) struct AlertState {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     began_ms: Vec<u64>,
 }
+
+/// The amount to add that a notification stated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NotifiedAmount {
+    pub(crate) amount: u64,
+    /// Unix time in milliseconds.
+    pub(crate) at_ms: u64,
+}
+
+/// An amount that has grown by this share is sent again, but not before `MIN_REPEAT_INTERVAL` has passed.
+const MATERIAL_GROWTH_PERCENT: u64 = 10;
+const MIN_REPEAT_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// Time after which an amount is sent again in any case. A transfer that was slightly too small leaves a smaller amount.
+const MAX_REPEAT_INTERVAL: Duration = Duration::from_secs(86_400);
 
 /// An alert that fires `FLAP_THRESHOLD` times within this window is flapping, and must be healthy for as long to
 /// resolve.
@@ -120,6 +138,16 @@ impl AlertState {
         let began_ms = if began_ms.len() >= FLAP_THRESHOLD { Vec::new() } else { began_ms };
         *self = Self { began_ms, ..Self::default() };
         AlertTransition::Resolves(reason)
+    }
+}
+
+impl NotifiedAmount {
+    /// Returns whether the channels must be sent the current amount.
+    pub(crate) fn is_outdated(self, current: u64, now_ms: u64) -> bool {
+        let age = Duration::from_millis(now_ms.saturating_sub(self.at_ms));
+        let growth = current.saturating_sub(self.amount);
+        let has_grown = growth > self.amount.saturating_mul(MATERIAL_GROWTH_PERCENT) / 100;
+        age >= if has_grown { MIN_REPEAT_INTERVAL } else { MAX_REPEAT_INTERVAL }
     }
 }
 

@@ -61,7 +61,7 @@ fn check_funds(holdings: &Holdings, smallest: Cost, outlook: Option<&Outlook>) -
         if let FundedUntil::Date(time_ms) = outlook.funded_until(Some(funds)) {
             message = format!("{message}; renewals are funded until {}", text::date(time_ms));
         }
-        for shortfall in funding::shortfalls(holdings, outlook).into_values().rev() {
+        for shortfall in funding::shortfalls(holdings, outlook).into_iter().map(|it| it.message) {
             message = format!("{message}; {shortfall}");
             is_short = true;
         }

@@ -1,14 +1,12 @@
 //! The wallets, and how long they last, as the usage summary and the status show them to operators.
 
-use std::collections::BTreeMap;
-
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_walrus::Balance;
 
 use super::{
     outlook::{FundedUntil, Outlook},
     refills::Holdings,
-    text,
+    text::{self, CoinShortfall},
     wallets::{Wallet, Wallets},
 };
 
@@ -39,8 +37,8 @@ pub(crate) fn funding(wallets: &Wallets, outlook: Option<&Outlook>) -> admin::Fu
     admin::Funding { wallets: listed, ..funding }
 }
 
-/// Describes each coin that must be added, keyed by its name.
-pub(crate) fn shortfalls(holdings: &Holdings, outlook: &Outlook) -> BTreeMap<String, String> {
+/// Describes each coin that must be added, WAL first.
+pub(crate) fn shortfalls(holdings: &Holdings, outlook: &Outlook) -> Vec<CoinShortfall> {
     text::wallet_shortfalls(&amounts_to_add(holdings, outlook))
 }
 

@@ -1,6 +1,6 @@
 //! The sentences in which files, sites, alerts and `wcdn doctor` report renewal problems.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::cmp::Reverse;
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
@@ -8,6 +8,16 @@ use wcdn_store::{
 };
 
 use super::{census::Census, plan::BudgetShortfall, shrunk_budgets::ShrunkBudget};
+
+/// A coin that must be added to the publishers' wallets.
+#[derive(Debug)]
+pub(crate) struct CoinShortfall {
+    /// "WAL" or "SUI".
+    pub(crate) coin: &'static str,
+    /// The amount to add, in FROST or MIST.
+    pub(crate) amount: u64,
+    pub(crate) message: String,
+}
 
 /// FROST in a WAL, and MIST in a SUI.
 const UNITS_PER_COIN: u64 = 1_000_000_000;
@@ -86,8 +96,8 @@ fn budget_name(owner: Option<&str>) -> String {
     }
 }
 
-/// Describes each coin that must be added, keyed by its name.
-pub(crate) fn wallet_shortfalls(funding: &admin::Funding) -> BTreeMap<String, String> {
+/// Describes each coin that must be added, WAL first.
+pub(crate) fn wallet_shortfalls(funding: &admin::Funding) -> Vec<CoinShortfall> {
     let wallet = match funding.send_to.as_str() {
         "" => String::new(),
         address => format!(" to the main wallet {address}"),
@@ -96,7 +106,7 @@ pub(crate) fn wallet_shortfalls(funding: &admin::Funding) -> BTreeMap<String, St
         0 => String::new(),
         percent => format!(" if prices rise by {percent}%"),
     };
-    let mut shortfalls = BTreeMap::new();
+    let mut shortfalls = Vec::new();
     for (coin, missing, margin) in
         [("WAL", funding.add_frost, margin.as_str()), ("SUI", funding.add_mist, "")]
     {
@@ -106,7 +116,7 @@ pub(crate) fn wallet_shortfalls(funding: &admin::Funding) -> BTreeMap<String, St
                  add {}{wallet}",
                 amount(round_up(missing), coin)
             );
-            shortfalls.insert(coin.to_owned(), message);
+            shortfalls.push(CoinShortfall { coin, amount: missing, message });
         }
     }
     shortfalls
@@ -163,6 +173,6 @@ mod tests {
              add 0.1651 WAL per day to its 0.1700 WAL"
         );
         let funding = admin::Funding { add_mist: Some(1), ..Default::default() };
-        assert!(wallet_shortfalls(&funding)["SUI"].ends_with("add 0.0001 SUI"));
+        assert!(wallet_shortfalls(&funding)[0].message.ends_with("add 0.0001 SUI"));
     }
 }

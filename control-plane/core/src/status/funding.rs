@@ -41,7 +41,7 @@ pub(super) fn assess(facts: Option<&Result<FundingFacts, Unreadable>>) -> Answer
     if facts.is_wallet_empty {
         answer.add(Level::Critical, "the publishers' wallets are out of WAL or SUI");
     }
-    for shortfall in text::wallet_shortfalls(funding).into_values().rev() {
+    for shortfall in text::wallet_shortfalls(funding).into_iter().map(|it| it.message) {
         answer.add(Level::Critical, shortfall);
     }
     for shortfall in &facts.budget_shortfalls {

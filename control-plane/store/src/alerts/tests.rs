@@ -24,6 +24,7 @@ on_both!(
     only_the_current_lease_holder_can_write,
     manually_cordoned_node_is_not_restored_automatically,
     settings_are_listed_until_removed,
+    a_delivered_alert_can_be_sent_again_with_a_new_summary,
 );
 
 async fn turn(store: &Store) -> FencingToken {
@@ -250,4 +251,19 @@ async fn settings_are_listed_until_removed(backend: Backend) {
     assert_eq!(listed, [expected]);
     assert!(store.remove_channel("mail", &ann).await.unwrap());
     assert!(store.list_alert_channels().await.unwrap().is_empty());
+}
+
+async fn a_delivered_alert_can_be_sent_again_with_a_new_summary(backend: Backend) {
+    let (_folder, store) = backend.store().await;
+    let fence = turn(&store).await;
+    begin(&store, fence, 0, &["chat"]).await;
+    settle(&store, fence, "chat", 30_000, NotificationNextStep::Done).await;
+    let changes = AlertChanges {
+        restated: vec![("alr_1".to_owned(), "add more".to_owned())],
+        channels: vec![("alr_1".to_owned(), vec!["chat".to_owned()])],
+        ..AlertChanges::default()
+    };
+    store.save_alert_changes(&changes, at(60_000), fence).await.unwrap();
+    assert_eq!(store.due_notices(90_000).await.unwrap()["chat"][0].alert.summary, "add more");
+    assert_eq!(store.alert_deliveries("chat").await.unwrap(), [], "no recipient is skipped");
 }

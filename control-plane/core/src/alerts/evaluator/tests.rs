@@ -147,6 +147,32 @@ fn alert_still_firing_notifies_when_its_silence_expires() {
 }
 
 #[test]
+fn a_shortfall_is_sent_again_when_it_grows_and_once_a_day() {
+    let (metric, by) = (AlertMetric::WalletShortfalls, GroupBy::Coin);
+    let mut scene = Scene::new(vec![rule(DetectionMethod::Threshold, metric, by, 0.0)]);
+    for (minutes_later, amount, is_sent, case) in [
+        (0, 100, false, "the rule's duration has not passed"),
+        (1, 100, true, "the alert fires"),
+        (120, 110, false, "small growth"),
+        (1, 111, true, "the growth adds up"),
+        (1, 500, false, "less than an hour has passed"),
+        (60, 500, true, "an hour has passed"),
+        (120, 100, false, "the amount falls"),
+        (120, 500, false, "the amount returns"),
+        (1, 20, false, "a transfer was too small"),
+        (1_200, 20, true, "a day has passed"),
+    ] {
+        let mut readings = MetricReadings::default();
+        readings.set_shortfalls(metric, by, [("WAL".to_owned(), amount, format!("add {amount}"))]);
+        scene.now_ms += minutes_later * 60_000;
+        scene.take_over();
+        let changed = scene.look_at(&readings, &HashMap::new(), &HashMap::new());
+        assert_eq!(changed.told.len(), usize::from(is_sent), "{case}");
+        assert_eq!(changed.begun.len(), usize::from(case == "the alert fires"), "{case}");
+    }
+}
+
+#[test]
 fn failing_channel_is_reported_through_other_channels() {
     let on = rule(DetectionMethod::Threshold, AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0);
     let rules = vec![Rule { severity: admin::Severity::Critical, ..on }];
