@@ -59,7 +59,7 @@ impl Forecast {
             let term = group.key.term;
             let end_epoch = plan.inputs.end_epoch(group.key.cohort);
             let start_epoch = plan.start_epoch(&group.owner, end_epoch, term);
-            let period = term.saturating_sub(end_epoch.saturating_sub(start_epoch)).max(1);
+            let period = plan.renewal_period(group, term);
             let frost = group.units.saturating_mul(plan.inputs.price.unit_frost(term));
             let cost = series.entry((start_epoch.max(epoch), period)).or_default();
             cost.add(Cost { frost, blobs: group.blobs });

@@ -64,12 +64,14 @@ impl Load {
 
     /// Returns an upper bound on the time that a daily budget needs to pay for the work. A budget of 0 is no limit.
     ///
-    /// A day ends with the first blob that does not fit. That leaves less than the largest blob unspent, and two days in a row
-    /// spend more than one budget.
+    /// A day's purchases stop at the first blob that does not fit, so part of the budget stays unspent. The result is the lower of
+    /// two bounds: one from the least that a day spends, and one from the fewest blobs that it buys.
     pub(super) fn payment_ms(self, budget: u64) -> u64 {
         if budget == 0 {
             return 0;
         }
+        // The unspent part is less than the largest blob. On average it is also less than half of the budget, because a day's
+        // purchases and the next day's first one together exceed the budget.
         let frost_per_day = budget.saturating_sub(self.largest_frost).max(budget.div_ceil(2));
         let by_cost = cycles_ms(self.frost, frost_per_day);
         match budget / self.largest_frost.max(1) {
@@ -80,10 +82,13 @@ impl Load {
 }
 
 impl Concurrency {
-    /// Estimates the time for a group. Its bytes may all be in blobs of the largest size, of which the fewest fit at once.
+    /// Estimates the time that a group's transfers take.
+    ///
+    /// The reserve on disk holds fewer large blobs than small ones. The census does not have each blob's size, so the time for the
+    /// bytes assumes the worst case: that all of them are in blobs of the largest size.
     fn transfer_ms(self, group: &Group) -> u64 {
         let mean_bytes = group.bytes / group.blobs.max(1);
-        // A unit is an encoded MiB, and encoding multiplies the size by at least 4.5.
+        // A unit is an encoded MiB, and encoding multiplies the size by at least 4.5, so a unit holds at most 2/9 MiB.
         let largest_bytes = (group.largest_units.saturating_mul(2 << 20) / 9).max(mean_bytes);
         let blobs_ms = group.blobs.saturating_mul(BLOB_MS) / self.parallel_blobs(mean_bytes);
         let bytes_ms =
@@ -97,6 +102,7 @@ impl Concurrency {
     }
 }
 
+/// Returns the time that `amount` takes at `per_cycle` for each budget cycle.
 fn cycles_ms(amount: u64, per_cycle: u64) -> u64 {
     let ms = u128::from(amount) * u128::from(BUDGET_CYCLE_MS) / u128::from(per_cycle);
     u64::try_from(ms).unwrap_or(u64::MAX)

@@ -163,6 +163,13 @@ impl Plan {
         self.inputs.clock.epoch_at(self.start_ms(owner, Batch::new(end_epoch, term)))
     }
 
+    /// Returns the number of epochs between two renewals of a group for `term` epochs. Each wastes the rest of the old term.
+    pub(crate) fn renewal_period(&self, group: &Group, term: u32) -> u32 {
+        let end_epoch = self.inputs.end_epoch(group.key.cohort);
+        let start_epoch = self.start_epoch(&group.owner, end_epoch, term);
+        term.saturating_sub(end_epoch.saturating_sub(start_epoch)).max(1)
+    }
+
     /// Returns how pressing it is to renew a blob for `term` epochs at the expense of `owner`.
     pub fn urgency(&self, owner: &str, end_epoch: u32, term: u32) -> Urgency {
         let batch = Batch::new(end_epoch, term);

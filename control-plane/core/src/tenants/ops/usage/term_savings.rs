@@ -47,7 +47,9 @@ pub(super) async fn list(
 fn candidates(Outlook { census, plan }: &Outlook) -> Vec<Candidate<'_>> {
     // The yearly costs with the current term and with the long one.
     let mut costs = BTreeMap::<(&str, u32), (u64, u64)>::new();
-    for group in census.groups.iter().filter(|group| group.key.role == Role::Pays) {
+    for group in
+        census.groups.iter().filter(|group| group.key.role == Role::Pays && !group.is_lost())
+    {
         let (current, long) = costs.entry((&group.key.vault, group.key.term)).or_default();
         *current = current.saturating_add(year_frost(plan, group, group.key.term));
         *long = long.saturating_add(year_frost(plan, group, LONG_TERM));
@@ -67,9 +69,7 @@ fn candidates(Outlook { census, plan }: &Outlook) -> Vec<Candidate<'_>> {
 /// Returns the cost of an average year, if the group is renewed for `term` epochs each time.
 fn year_frost(plan: &Plan, group: &Group, term: u32) -> u64 {
     let inputs = &plan.inputs;
-    let end_epoch = inputs.end_epoch(group.key.cohort);
-    let unused_epochs = end_epoch.saturating_sub(plan.start_epoch(&group.owner, end_epoch, term));
-    let gained_epochs = u64::from(term.saturating_sub(unused_epochs).max(1));
+    let period = u64::from(plan.renewal_period(group, term));
     let renewal_frost = group.units.saturating_mul(inputs.price.unit_frost(term));
-    renewal_frost.saturating_mul(YEAR_MS / inputs.clock.epoch_ms.max(1)) / gained_epochs
+    renewal_frost.saturating_mul(YEAR_MS / inputs.clock.epoch_ms.max(1)) / period
 }
