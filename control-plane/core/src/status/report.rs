@@ -23,13 +23,16 @@ pub(super) struct Facts {
     pub(super) job_reports: Result<(), Unreadable>,
 }
 
-/// The words for each question in the report's summary, at the levels ok, unknown, warning and critical.
-const LABELS: [[&str; 4]; 4] = [
-    ["Serving", "Serving state unknown", "Serving with warnings", "Not fully serving"],
-    ["funded", "funding unknown", "funding needs attention", "funding at risk"],
-    ["backed up", "not backed up yet", "not backed up", "backups failing"],
-    ["no job failing", "jobs unknown", "a job retrying", "a job failing"],
-];
+/// The words for one question in the report's summary, at the levels ok, unknown, warning and critical.
+type Labels = [&'static str; 4];
+
+const SERVING_LABELS: Labels =
+    ["Serving", "Serving state unknown", "Serving with warnings", "Not fully serving"];
+const FUNDING_LABELS: Labels =
+    ["funded", "funding unknown", "funding needs attention", "funding at risk"];
+const BACKUP_LABELS: Labels =
+    ["backed up", "not backed up yet", "not backed up", "backups failing"];
+const JOB_LABELS: Labels = ["no job failing", "jobs unknown", "a job retrying", "a job failing"];
 
 pub(super) fn build(facts: &Facts) -> admin::HealthReport {
     let answers = [
@@ -39,12 +42,13 @@ pub(super) fn build(facts: &Facts) -> admin::HealthReport {
         assess_jobs(&facts.jobs, facts.job_reports),
     ];
     let levels = answers.each_ref().map(Answer::level);
-    let labels = LABELS.iter().zip(levels).map(|(labels, level)| labels[level as usize]);
-    let mut labels = Vec::from_iter(labels);
-    if facts.backups.is_err() {
+    let [serving, funding, backups, jobs] = levels.map(|level| level as usize);
+    let backup_label = match facts.backups {
+        Ok(_) => BACKUP_LABELS[backups],
         // The usual label of this level says that the first backup is pending.
-        labels[2] = "backup state unknown";
-    }
+        Err(_) => "backup state unknown",
+    };
+    let labels = [SERVING_LABELS[serving], FUNDING_LABELS[funding], backup_label, JOB_LABELS[jobs]];
     let [serving, funding, backups, jobs] = answers.map(|answer| Some(answer.into_wire()));
     admin::HealthReport {
         state: levels.into_iter().fold(Level::Ok, Level::max).as_str().to_owned(),
