@@ -199,6 +199,33 @@ if "publisher" in sys.argv:
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn wal_refills_continue_while_only_sui_is_short() {
+    // The mock sees only the head of a request. Its body has 9 bytes besides the address and the coin type.
+    let balances = |head: &str| {
+        let is_request = |address: usize, coin: usize| {
+            head.to_lowercase().contains(&format!("content-length: {}\r", 9 + address + coin))
+        };
+        let (main, sub) = (66, "0x12".len());
+        let (wal, sui) = (66 + "::wal::WAL".len(), "0x2::sui::SUI".len());
+        let coins = [
+            (main, wal, 100 * ONE),
+            (main, sui, ONE / 10),
+            (sub, wal, 5 * ONE),
+            (sub, sui, 2 * ONE),
+        ];
+        balance(coins.iter().find(|(address, coin, _)| is_request(*address, *coin)).unwrap().2)
+    };
+    let mut container = Container::with(0).await;
+    container.node = ScriptedOrigin::start(balances).await;
+    fs::create_dir_all(container.path("volume/sub")).unwrap();
+    fs::write(container.path("volume/sub/sui_client_0.yaml"), "active_address: 0x12\n").unwrap();
+    let _started = container.start();
+    container.says("some refills are paused").await;
+    // The sub-wallet's SUI is not below this threshold, and its WAL is refilled once it is.
+    container.says(" --sub-wallets-min-balance 2000000000 --wal-refill-amount 6000000000 ").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_walrus_program_that_cannot_run_is_reported() {
     let container = Container::with(8 * ONE).await;
     fs::write(container.path("walrus"), "#!/bin/sh\nexit 132\n").unwrap();
