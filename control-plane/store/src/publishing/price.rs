@@ -3,7 +3,7 @@
 use crate::{Store, StoreError, jobs::FencingToken, number, sql};
 
 /// The latest known price.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ObservedPrice {
     /// The cost of one storage unit for `epochs`. It follows from `chain`, unless a later purchase had another price.
     pub frost: u64,

@@ -23,6 +23,8 @@ pub struct UnpaidBatch {
     pub epochs: u32,
     /// The size of each file. The list can be incomplete, for example in a large backlog.
     pub files: BTreeMap<BlobKey, u64>,
+    /// The reason why the quilt waits.
+    pub problem: String,
     /// Whether every publisher rejected the quilt in its last attempt, for example for its size.
     pub is_rejected: bool,
 }
@@ -33,6 +35,7 @@ from_row! {
         quilt: Vec<u8>,
         length: i64,
         epochs: i64,
+        problem: String,
         is_rejected: i64,
         is_fixed: i64,
     }
@@ -70,7 +73,8 @@ impl Store {
         let mut readers = self.begin_index_scan_snapshot().await?;
         // A purchase's key is the quilt ID followed by the payer, who may be the vault that the files came from.
         let rows: Vec<Row> = sqlx::query_as(with_states!(concat!(
-            "SELECT b.id, SUBSTR(b.content, 1, 32) AS quilt, b.length, b.epochs, b.is_rejected, \
+            "SELECT b.id, SUBSTR(b.content, 1, 32) AS quilt, b.length, b.epochs, b.problem, \
+             b.is_rejected, \
              CAST(CASE WHEN SUBSTR(b.content, 1, 32) = (SELECT SUBSTR(u.blob, 1, 32) \
              FROM unconfirmed_purchases u WHERE u.blob >= SUBSTR(b.content, 1, 32) \
              AND u.attempts > 0 ORDER BY u.blob LIMIT 1) \
@@ -99,6 +103,7 @@ impl Store {
                 quilt,
                 epochs: 0,
                 files: BTreeMap::new(),
+                problem: row.problem.clone(),
                 is_rejected: false,
             });
             batch.is_rejected |= row.is_rejected != 0;

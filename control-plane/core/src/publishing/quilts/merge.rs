@@ -180,6 +180,7 @@ mod tests {
             quilt: BlobId::from_bytes([quilt; 32]),
             epochs,
             files: [(blob(file, size, true).id, size)].into(),
+            problem: String::new(),
             is_rejected: false,
         }
     }
