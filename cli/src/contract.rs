@@ -4,19 +4,20 @@
 //! deployment. [`CASES`] lists them in order, and a [`Session`] carries the findings of one case to the later ones.
 
 mod aggregator;
-mod case;
 mod cases;
 mod full_node;
+mod outcome;
 mod publisher;
 mod purchases;
 mod session;
+mod spending;
 mod storage_nodes;
 mod target;
 mod wallets;
 
 pub(crate) use self::{
-    case::{Case, CaseResult, Stop},
-    cases::CASES,
+    cases::{CASES, Case},
+    outcome::{CaseResult, Stop},
     session::Session,
     target::Target,
 };

@@ -91,7 +91,7 @@ pub(crate) struct WalrusArgs {
     /// ID of a blob from an earlier epoch, at most 16 MiB. By default, the public test blob on testnet and mainnet
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     pub(crate) blob: Option<BlobId>,
-    /// How long to wait for a purchase to reach the aggregator, the storage nodes and the full node
+    /// How long to retry a busy publisher, and to wait for a purchase to reach the other services
     #[arg(long, value_name = "DURATION", default_value_t = Span::secs(120))]
     pub(crate) timeout: Span,
 }

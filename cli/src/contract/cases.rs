@@ -2,7 +2,23 @@
 
 use std::future::ready;
 
-use super::{aggregator, case::Case, full_node, publisher, storage_nodes, wallets};
+use futures_util::future::LocalBoxFuture;
+
+use super::{
+    aggregator, full_node, outcome::CaseResult, publisher, session::Session, storage_nodes, wallets,
+};
+
+/// One assumption, and the code that checks it.
+#[derive(Debug)]
+pub(crate) struct Case {
+    /// The name, which scripts may depend on.
+    pub(crate) name: &'static str,
+    /// The behavior that WCDN relies on.
+    pub(crate) assumption: &'static str,
+    /// The file that shows this behavior, as `REPOSITORY:PATH` under `github.com/MystenLabs`.
+    pub(crate) source: &'static str,
+    pub(crate) run: fn(&mut Session) -> LocalBoxFuture<'_, CaseResult>,
+}
 
 const DAEMON_ROUTES: &str = "walrus:crates/walrus-service/src/client/daemon/routes.rs";
 const NODE_ROUTES: &str = "walrus:crates/walrus-service/src/node/server/routes.rs";
@@ -25,8 +41,8 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "full-node.epoch",
-        assumption: "The current epoch ends one epoch duration after its start, and the next one \
-                     starts within an hour of that.",
+        assumption: "The current epoch ends within one epoch duration, and is at most an hour \
+                     overdue.",
         source: "walrus:mainnet-contracts/walrus/sources/staking/staking_inner.move",
         run: |session| Box::pin(ready(full_node::epoch(session))),
     },
@@ -55,6 +71,13 @@ pub(crate) const CASES: &[Case] = &[
         run: |session| Box::pin(full_node::names(session)),
     },
     Case {
+        name: "full-node.blob-objects",
+        assumption: "The full node lists the Walrus blob objects of an address, which show when a \
+                     Walrus Site expires.",
+        source: "sui-apis:proto/sui/rpc/v2/state_service.proto",
+        run: |session| Box::pin(full_node::blob_objects(session)),
+    },
+    Case {
         name: "publisher.route",
         assumption: "A HEAD request for /v1/blobs gets neither 404 nor a server error.",
         source: "walrus:crates/walrus-service/src/client/daemon.rs",
@@ -75,9 +98,9 @@ pub(crate) const CASES: &[Case] = &[
     Case {
         name: "publisher.cost",
         assumption: "A blob costs its encoded MiB times the storage price for each epoch, plus \
-                     the write price for each MiB.",
+                     the write price for each MiB, within 5%.",
         source: "walrus:mainnet-contracts/walrus/sources/system/system_state_inner.move",
-        run: |session| Box::pin(publisher::cost(session)),
+        run: |session| Box::pin(ready(publisher::cost(session))),
     },
     Case {
         name: "storage-node.health",
@@ -108,9 +131,9 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "publisher.renewal",
-        assumption: "Storing a blob again for 26 epochs, with reuse_resources, keeps it until 26 \
-                     epochs from now.",
-        source: "walrus:crates/walrus-sdk/src/node_client/resource/owned_registration.rs",
+        assumption: "Storing a blob again for 26 epochs keeps it until 26 epochs from now, for no \
+                     more than a new blob costs.",
+        source: "walrus:crates/walrus-sdk/src/node_client/store_pipeline.rs",
         run: |session| Box::pin(publisher::renewal(session)),
     },
     Case {
@@ -128,7 +151,7 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "wallet.payment",
-        assumption: "The listed wallets pay exactly the WAL that the publisher reports.",
+        assumption: "The listed wallets pay the WAL that the publisher reports, within 5%.",
         source: "walrus:crates/walrus-service/src/client/multiplexer.rs",
         run: |session| Box::pin(wallets::payment(session)),
     },
@@ -179,8 +202,8 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "aggregator.length",
-        assumption: "The length of a blob can be read from the error for an invalid range, or \
-                     from the headers of a partial read.",
+        assumption: "The error for an invalid range on the /byte-range route states the length of \
+                     the blob.",
         source: "walrus:crates/walrus-sdk/src/node_client/byte_range_read_client.rs",
         run: |session| Box::pin(aggregator::length(session)),
     },
@@ -205,8 +228,7 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "aggregator.split",
-        assumption: "A full-size part can be read whole, and by a range that ends at its last \
-                     byte.",
+        assumption: "A full-size part can be read whole, and by a range at one of its ends.",
         source: DAEMON_ROUTES,
         run: |session| Box::pin(aggregator::split(session)),
     },

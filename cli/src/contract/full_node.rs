@@ -6,9 +6,9 @@ use wcdn_probe::full_node::{self as probe, MAX_CHECKPOINT_AGE};
 use wcdn_walrus::{Encoding, Network, Prices};
 
 use super::{
-    case::{CaseResult, Stop, ensure},
-    purchases::Trust,
+    outcome::{CaseResult, Stop, ensure},
     session::Session,
+    spending::Trust,
 };
 use crate::text::{self, Moment, count};
 
@@ -80,4 +80,13 @@ pub(super) async fn dynamic_fields(session: &Session) -> CaseResult {
 pub(super) async fn names(session: &Session) -> CaseResult {
     probe::lookup_name(&session.sui).await?;
     Ok("LookupName responds".to_owned())
+}
+
+pub(super) async fn blob_objects(session: &Session) -> CaseResult {
+    let package = session.sui.object_package(&session.target.staking_object).await?.value;
+    let package =
+        package.ok_or_else(|| Stop::Failed("no type for the staking object".to_owned()))?;
+    let owner = session.target.wallets.first().unwrap_or(&session.target.staking_object);
+    session.sui.owned_blobs(&package, owner, None).await?;
+    Ok("ListOwnedObjects responds".to_owned())
 }

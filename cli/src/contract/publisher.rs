@@ -9,9 +9,10 @@ use wcdn_walrus::{
 };
 
 use super::{
-    case::{CaseResult, Stop, ensure},
-    purchases::{Content, Order, Trust, cost_of, list_price},
+    outcome::{CaseResult, Stop, ensure},
+    purchases::{Content, Order, Response},
     session::{Batch, Session, Upload},
+    spending::{Trust, cost_of, end_epoch, tolerated},
     storage_nodes,
 };
 use crate::text;
@@ -34,12 +35,12 @@ pub(super) async fn upload(session: &mut Session) -> CaseResult {
     let content = random_bytes(SMALL_BLOB_BYTES);
     let order = Order::new(Content::Blob(content.clone()), SHORT_TERM);
     let response = session.send_order(Order { required_trust: Trust::Chain, ..order }).await?;
+    let cost_check = check_cost(&response);
     let purchase = response.result?;
     let id = check_id(session, &purchase, &content)?;
-    ensure(matches!(purchase.stored, Stored::NewlyCreated { .. }), || {
-        format!("alreadyCertified for the new blob {id}")
-    })?;
-    session.upload = Some(Upload { content, purchase, prices: response.prices });
+    let is_new = matches!(purchase.stored, Stored::NewlyCreated { .. });
+    ensure(is_new || response.is_retry, || format!("alreadyCertified for the new blob {id}"))?;
+    session.upload = Some(Upload { content, purchase, cost_check });
     Ok(format!("stored blob {id}"))
 }
 
@@ -47,28 +48,17 @@ pub(super) async fn term(session: &Session) -> CaseResult {
     check_term(session, &session.upload()?.purchase, SHORT_TERM).await
 }
 
-pub(super) async fn cost(session: &Session) -> CaseResult {
-    let Upload { content, purchase, prices } = session.upload()?;
-    let before = prices.ok_or_else(|| Stop::needs("full-node.prices"))?;
-    let cost = cost_of(purchase);
-    if !purchase.is_new {
-        return Err(Stop::Skipped("the publisher used storage that it already had".to_owned()));
-    }
-    let price = |prices| list_price(session.encoding, content.len() as u64, SHORT_TERM, prices);
-    // Storage nodes can change the prices at any moment.
-    let after = session.read_prices().await.unwrap_or(before);
-    let expected = price(before).min(price(after))..=price(before).max(price(after));
-    ensure(expected.contains(&cost), || {
-        format!("a cost of {cost} FROST, but the prices give {}", price(before))
-    })?;
-    Ok(format!("{cost} FROST, as computed"))
+pub(super) fn cost(session: &Session) -> CaseResult {
+    session.upload()?.cost_check.clone()
 }
 
 pub(super) async fn repeat(session: &mut Session) -> CaseResult {
     let upload = session.upload()?.clone();
-    // If the epoch has changed, the original term would end later than the blob does.
-    let order = Order::new(Content::Blob(upload.content.clone()), SHORT_TERM - 1);
-    let purchase = session.buy(Order { is_repeat: true, ..order }).await?;
+    // A retry requests the same end epoch, even if the epoch has changed since.
+    let epoch = session.read_committee().await?.epoch;
+    let epochs = end_epoch(&upload.purchase).saturating_sub(epoch).clamp(1, SHORT_TERM);
+    let order = Order::new(Content::Blob(upload.content.clone()), epochs);
+    let purchase = session.buy(Order { is_retry: true, ..order }).await?;
     check_id(session, &purchase, &upload.content)?;
     let cost = cost_of(&purchase);
     ensure(cost == 0, || format!("a second purchase for {cost} FROST"))?;
@@ -80,7 +70,7 @@ pub(super) async fn token(session: &mut Session) -> CaseResult {
         return Err(Stop::Skipped("needs --publisher-secret-file".to_owned()));
     }
     // Content that is already stored costs nothing if the publisher accepts it.
-    let order = Order::new(Content::Blob(session.upload()?.content.clone()), SHORT_TERM - 1);
+    let order = Order::new(Content::Blob(session.upload()?.content.clone()), 1);
     match session.send_order(Order { sends_token: false, ..order }).await?.result {
         Err(PublisherError::BadRequest { .. } | PublisherError::Token { .. }) => {
             Ok("a request without a token was rejected".to_owned())
@@ -93,33 +83,40 @@ pub(super) async fn token(session: &mut Session) -> CaseResult {
 pub(super) async fn renewal(session: &mut Session) -> CaseResult {
     let content = session.upload()?.content.clone();
     let order = Order::new(Content::Blob(content.clone()), RENEWAL_TERM);
-    let purchase = session.buy(Order { is_repeat: true, ..order }).await?;
+    let response = session.send_order(order).await?;
+    let cost_check = check_cost(&response);
+    let purchase = response.result?;
     check_id(session, &purchase, &content)?;
     let term = check_term(session, &purchase, RENEWAL_TERM).await?;
     storage_nodes::confirm_purchase(session, &purchase).await?;
+    // The forecast assumes the list price, so a cheaper renewal is harmless.
+    if purchase.is_new && matches!(cost_check, Err(Stop::Failed(_))) {
+        return cost_check;
+    }
     Ok(format!("{term}, for {} FROST", cost_of(&purchase)))
 }
 
 pub(super) async fn batch(session: &mut Session) -> CaseResult {
     let tags = [("content-type", "image/png"), ("salt", "0")];
     let tags = Tags::from(tags.map(|(name, value)| (name.to_owned(), value.to_owned())));
-    // Unsorted names, a file of several columns, and one of a single byte.
-    let files = [("b", 9_000, tags), ("a", 1, Tags::new())];
-    let files = files.map(|(name, length, tags)| QuiltPart {
-        identifier: name.to_owned(),
-        content: random_bytes(length),
-        tags,
+    // Unsorted names, a file of several columns, and enough single bytes to fill half of the columns.
+    let large = QuiltPart { identifier: "large".to_owned(), content: random_bytes(9_000), tags };
+    let small = (1..session.encoding.columns() / 2).map(|number| QuiltPart {
+        identifier: number.to_string(),
+        content: random_bytes(1),
+        tags: Tags::new(),
     });
-    let patches = files.clone().map(|QuiltPart { identifier, content, tags }| NewPatch {
+    let files: Vec<_> = [large].into_iter().chain(small).collect();
+    let patches = files.iter().cloned().map(|QuiltPart { identifier, content, tags }| NewPatch {
         identifier,
         tags,
         data: content,
     });
-    let built = quilt::build(session.encoding, patches.into())?;
-    let content = Content::Quilt(files.to_vec(), built.blob.len() as u64);
+    let built = quilt::build(session.encoding, patches.collect())?;
+    let content = Content::Quilt(files.clone(), built.blob.len() as u64);
     let purchase = session.buy(Order::new(content, SHORT_TERM)).await?;
     let id = check_id(session, &purchase, &built.blob)?;
-    session.batch = Some(Batch { id, files: files.into(), index: built.index });
+    session.batch = Some(Batch { id, files, index: built.index });
     Ok(format!("stored quilt {id}"))
 }
 
@@ -134,19 +131,24 @@ pub(super) async fn split(session: &mut Session) -> CaseResult {
     Ok(format!("stored {size} in {seconds} s"))
 }
 
-/// Returns the epoch at whose start a purchased blob expires.
-pub(super) fn end_epoch(purchase: &Purchase) -> u32 {
-    let (Stored::NewlyCreated { end_epoch, .. } | Stored::AlreadyCertified { end_epoch, .. }) =
-        purchase.stored;
-    end_epoch
-}
-
 /// Checks the publisher's blob ID against ours, and returns it.
 fn check_id(session: &Session, purchase: &Purchase, content: &Bytes) -> CaseResult<BlobId> {
     let expected = blob_id(session.encoding, std::slice::from_ref(content))?;
     let received = purchase.stored.blob_id();
     ensure(received == expected, || format!("blob ID {received}, but WCDN computes {expected}"))?;
     Ok(expected)
+}
+
+fn check_cost(response: &Response) -> CaseResult {
+    let purchase = response.result.as_ref()?;
+    let price = response.list_price.ok_or_else(|| Stop::needs("full-node.prices"))?;
+    if response.is_retry && !purchase.is_new {
+        return Err(Stop::Skipped("a failed attempt had already paid for the blob".to_owned()));
+    }
+    let cost = cost_of(purchase);
+    let seen = format!("a cost of {cost} FROST, and the prices give {price}");
+    ensure(tolerated(price).contains(&cost), || seen.clone())?;
+    Ok(seen)
 }
 
 async fn check_term(session: &Session, purchase: &Purchase, epochs: u32) -> CaseResult {

@@ -11,10 +11,9 @@ use wcdn_walrus::{
 };
 
 use super::{
-    case::{CaseResult, REQUEST_TIMEOUT, Stop, within},
-    purchases::Spending,
+    outcome::{CaseResult, REQUEST_TIMEOUT, Stop, within},
+    spending::Spending,
     target::Target,
-    wallets::Funds,
 };
 
 /// The state of one run.
@@ -36,8 +35,8 @@ pub(crate) struct Session {
     pub(super) batch: Option<Batch>,
     /// A full-size part of a split file.
     pub(super) part: Option<(BlobId, Bytes)>,
-    /// The latest verified read from the aggregator.
-    pub(super) read: Option<(BlobId, VerifiedRead)>,
+    /// The verified reads from the aggregator, oldest first.
+    pub(super) reads: Vec<(BlobId, VerifiedRead)>,
     /// The metadata of [`Self::sample_blob`].
     pub(super) metadata: Option<SliverHashes>,
 }
@@ -47,8 +46,15 @@ pub(crate) struct Session {
 pub(super) struct Upload {
     pub(super) content: Bytes,
     pub(super) purchase: Purchase,
-    /// The prices just before the purchase, if the full node returned them.
-    pub(super) prices: Option<Prices>,
+    /// The result of comparing its cost with the list price.
+    pub(super) cost_check: CaseResult,
+}
+
+/// The spendable funds of one wallet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Funds {
+    pub(super) frost: u64,
+    pub(super) mist: u64,
 }
 
 /// A stored quilt.
@@ -62,16 +68,18 @@ pub(super) struct Batch {
 /// Longer than an edge's, because the suite may run far from the services and tries only one of each.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// Time for which a read is retried even if no purchase is spreading, because public services fail now and then.
+const READ_RETRY_TIME: Duration = Duration::from_secs(15);
+
 impl Session {
     pub(crate) fn new(target: Target) -> Self {
         let options = HttpOptions { connect_timeout: CONNECT_TIMEOUT, ..HttpOptions::default() };
         let http = HttpClient::new(options);
         let headers = &target.full_node_headers;
-        let aggregator = Aggregator::new(http.clone(), target.aggregator.clone());
         Self {
             full_node: FullNode::new(&http, &target.full_node, headers.clone()),
             sui: SuiClient::new(&http, &target.full_node, headers.clone()),
-            aggregator: aggregator.bypassing_cached_404(),
+            aggregator: Aggregator::new(http.clone(), target.aggregator.clone()),
             http,
             target,
             encoding: Encoding::PUBLIC,
@@ -82,7 +90,7 @@ impl Session {
             upload: None,
             batch: None,
             part: None,
-            read: None,
+            reads: Vec::new(),
             metadata: None,
         }
     }
@@ -90,6 +98,11 @@ impl Session {
     /// Returns the FROST spent so far. A purchase without a response counts at its list price.
     pub(crate) fn spent_frost(&self) -> u64 {
         self.spending.frost
+    }
+
+    /// Returns the time until which a failed read is repeated.
+    pub(super) fn read_deadline(&self) -> Instant {
+        self.visible_by.max(Instant::now() + READ_RETRY_TIME.min(self.target.propagation_timeout))
     }
 
     pub(super) fn committee(&self) -> CaseResult<&CommitteeSnapshot> {

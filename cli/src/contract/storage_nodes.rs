@@ -14,10 +14,9 @@ use wcdn_walrus::{
 };
 
 use super::{
-    case::{CaseResult, Stop, ensure, until, within},
-    publisher::end_epoch,
-    purchases::Trust,
+    outcome::{CaseResult, Stop, ensure, until, within},
     session::Session,
+    spending::{Trust, end_epoch},
 };
 
 /// A member of the committee.
@@ -112,7 +111,7 @@ pub(super) async fn recovery(session: &Session) -> CaseResult {
     let hashes = sample_metadata(session)?;
     let nodes = nodes(session)?;
     let max_columns = usize::from(hashes.encoding().n_shards());
-    until(session.visible_by, async || {
+    until(session.read_deadline(), async || {
         let majority = query(session, &nodes, async |node| {
             Ok(node.client.unverified_symbols(&id, hashes, &[0], max_columns).await?)
         });
@@ -204,7 +203,7 @@ async fn query<T>(
     nodes: &[Node],
     request: impl AsyncFn(&Node) -> CaseResult<T>,
 ) -> CaseResult<Majority<T>> {
-    until(session.visible_by, async || {
+    until(session.read_deadline(), async || {
         let results = join_all(nodes.iter().map(|node| within(TIMEOUT, request(node)))).await;
         count_majority(nodes, results)
     })

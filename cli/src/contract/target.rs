@@ -51,6 +51,9 @@ const MAX_CREDENTIALS_FILE: u64 = 64 << 10;
 /// The start of every JWT, which is `{"` in Base64.
 const JWT_PREFIX: &str = "eyJ";
 
+/// Shorter values, such as a version number in a header, are not credentials, and occur in ordinary text.
+const MIN_SECRET_CHARS: usize = 8;
+
 const REDACTED: &str = "[redacted]";
 
 /// The endpoints and objects of `wcdn-dev walrus`.
@@ -93,7 +96,6 @@ impl Target {
         // Providers put API tokens in the path.
         let urls = [&args.full_node, &args.aggregator, &args.publisher].into_iter().flatten();
         target.secrets.extend(urls.map(|url| url.join("/").path().trim_matches('/').to_owned()));
-        target.secrets.retain(|secret| !secret.is_empty());
         target.full_node = args.full_node.unwrap_or(target.full_node);
         target.aggregator = args.aggregator.unwrap_or(target.aggregator);
         target.publisher = args.publisher.or(target.publisher);
@@ -148,9 +150,29 @@ impl Target {
         let is_token_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
         let words = text.split(|c| !is_token_part(c));
         let tokens = words.filter(|word| word.starts_with(JWT_PREFIX) && word.contains('.'));
-        let secrets = self.secrets.iter().map(String::as_str).chain(tokens);
-        secrets.fold(text.to_owned(), |text, secret| text.replace(secret, REDACTED))
+        let secrets: Vec<&str> = self.secrets.iter().map(String::as_str).chain(tokens).collect();
+        redact(text, &secrets)
     }
+}
+
+/// Replaces each secret, and also its beginning, because error messages are truncated.
+fn redact(text: &str, secrets: &[&str]) -> String {
+    let text: Vec<char> = text.chars().collect();
+    let mut redacted = String::new();
+    let mut rest = text.as_slice();
+    while let Some(first) = rest.first() {
+        let matching =
+            |secret: &&str| secret.chars().zip(rest).take_while(|(a, b)| a == *b).count();
+        let length = secrets.iter().map(matching).max().unwrap_or(0);
+        if length >= MIN_SECRET_CHARS {
+            redacted.push_str(REDACTED);
+            rest = &rest[length..];
+        } else {
+            redacted.push(*first);
+            rest = &rest[1..];
+        }
+    }
+    redacted
 }
 
 fn default_url(operators: Vec<NetworkOperator>) -> Option<BaseUrl> {
@@ -173,6 +195,13 @@ fn invalid_file(path: &Path, problem: &dyn ToString) -> ConfigError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn secrets_are_removed_whole_or_truncated_and_short_values_stay() {
+        let secrets = ["2", "k9Xw2mQ7pLs4"];
+        let text = "2 of é/k9Xw2mQ7pLs4/v2, then k9Xw2mQ7p";
+        assert_eq!(redact(text, &secrets), "2 of é/[redacted]/v2, then [redacted]");
+    }
 
     #[test]
     fn the_default_endpoints_are_those_of_the_makers_of_walrus_and_mainnet_has_no_publisher() {

@@ -4,17 +4,11 @@ use wcdn_proto::billing::GAS_PER_BLOB_MIST;
 use wcdn_walrus::{ObjectId, SUI_COIN_TYPE};
 
 use super::{
-    case::{CaseResult, REQUEST_TIMEOUT, Stop, ensure, until, within},
-    session::Session,
+    outcome::{CaseResult, REQUEST_TIMEOUT, Stop, ensure, until, within},
+    session::{Funds, Session},
+    spending::tolerated,
 };
 use crate::text::{sui, wal};
-
-/// The spendable funds of one wallet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Funds {
-    frost: u64,
-    mist: u64,
-}
 
 /// How far the measured gas may exceed the assumed amount. It includes the gas of any refill.
 const GAS_TOLERANCE_FACTOR: u64 = 2;
@@ -31,10 +25,10 @@ pub(super) async fn balance(session: &mut Session) -> CaseResult {
 pub(super) async fn payment(session: &Session) -> CaseResult {
     let opening = total(opening_funds(session)?).frost;
     let reported = session.spending.frost;
-    until(session.visible_by, async || {
-        let paid = i128::from(opening) - i128::from(total(&read_wallets(session).await?).frost);
+    until(session.read_deadline(), async || {
+        let paid = opening.saturating_sub(total(&read_wallets(session).await?).frost);
         let seen = format!("the wallets paid {paid} FROST, and the publisher reported {reported}");
-        ensure(paid == i128::from(reported), || seen.clone())?;
+        ensure(tolerated(reported).contains(&paid), || seen.clone())?;
         Ok(seen)
     })
     .await
@@ -64,7 +58,7 @@ pub(super) async fn refill(session: &Session) -> CaseResult {
     ensure(main.frost >= amount, || {
         format!("the main wallet has {}, and a refill needs {}", wal(main.frost), wal(amount))
     })?;
-    until(session.visible_by, async || {
+    until(session.read_deadline(), async || {
         let now = read_wallet(session, &session.target.wallets[0]).await?;
         let moved = main.frost.saturating_sub(now.frost);
         let seen = format!("the main wallet sent {}, and a refill is {}", wal(moved), wal(amount));

@@ -12,7 +12,7 @@ use crate::{
     text::{self, Moment, plain},
 };
 
-/// The report, which has no credentials.
+/// The report, which has no credentials. It names endpoints by host and port, because a path may hold a token.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Report {
@@ -84,9 +84,9 @@ impl Report {
             version: env!("CARGO_PKG_VERSION"),
             network: target.network_name(),
             started_at: text::time(Moment::now().unix_ms()).unwrap_or_default(),
-            full_node: target.redact(&target.full_node.to_string()),
-            aggregator: target.redact(&target.aggregator.to_string()),
-            publisher: target.publisher.as_ref().map(|url| target.redact(&url.to_string())),
+            full_node: target.full_node.authority().to_owned(),
+            aggregator: target.aggregator.authority().to_owned(),
+            publisher: target.publisher.as_ref().map(|url| url.authority().to_owned()),
             spent_frost: 0,
             cases: Vec::new(),
         }

@@ -272,7 +272,10 @@ impl Aggregator {
     /// the blob's status and metadata, and its error message ends with the length.
     ///
     /// Returns `None` if the route is missing or the message has another format.
-    async fn reported_length(&self, id: &BlobId) -> Result<Option<u64>, AggregatorError> {
+    ///
+    /// # Errors
+    /// [`AggregatorError`].
+    pub async fn reported_length(&self, id: &BlobId) -> Result<Option<u64>, AggregatorError> {
         if !self.has_byte_range() {
             return Ok(None);
         }

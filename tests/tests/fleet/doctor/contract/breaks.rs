@@ -60,6 +60,10 @@ fn break_full_node(network: &Network, case: &str) -> Expected {
             remove(Method::ListDynamicFields);
             only("does not implement the method")
         }
+        "blob-objects" => {
+            remove(Method::ListOwnedObjects);
+            only("does not implement the method")
+        }
         "names" => {
             remove(Method::LookupName);
             only("does not implement the method")
@@ -90,12 +94,12 @@ fn break_publisher(network: &Network, case: &str) -> Expected {
         }
         "cost" => {
             publisher.on_response(|response| response.replace(r#""cost":"#, r#""cost":1"#));
-            let received = "a cost of 1380000 FROST, but the prices give 380000";
-            Expected { received, also_failing: &["wallet.payment"] }
+            let received = "a cost of 1380000 FROST, and the prices give 380000";
+            Expected { received, also_failing: &["publisher.renewal", "wallet.payment"] }
         }
         "repeat" => {
-            publisher.rewrite_target("epochs=1&", "epochs=1&force=true&");
-            only("a second purchase for 280000 FROST")
+            publisher.rewrite_target("reuse_resources=true", "force=true");
+            only("a second purchase for 380000 FROST")
         }
         "token" => {
             simulator.change_publisher_faults(|faults| faults.jwt_secret = None);
@@ -164,15 +168,16 @@ async fn break_aggregator(network: &Network, case: &str) -> Expected {
         }
         "byte-range" => {
             network.break_aggregator(json!({"no_byte_range": true})).await;
-            only("does not recognize the API path")
+            let received = "does not recognize the API path";
+            Expected { received, also_failing: &["aggregator.length"] }
         }
         "range-header" => {
             aggregator.corrupt(|response| response.status == Some(StatusCode::PARTIAL_CONTENT));
             only("do not match the blob ID")
         }
         "length" => {
-            aggregator.on_response(|response| response.replace("size is 20000", "size is 19999"));
-            only("19999 bytes for a blob of 20000")
+            aggregator.on_response(|response| response.replace("blob size is", "length is"));
+            only("a response without the length")
         }
         "object" => {
             network.break_aggregator(json!({"drop_etag": true})).await;

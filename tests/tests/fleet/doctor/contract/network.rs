@@ -18,7 +18,7 @@ use wcdn_walrus::{BaseUrl, BlobId, Encoding, HttpClient, HttpOptions, Publisher,
 
 use super::proxy::Proxy;
 
-pub(super) const SECRET: &str = "the-publishers-secret";
+pub(super) const SECRET: &str = "Zr7cW4yB1fNj6Gs0";
 
 const COIN: u64 = 1_000_000_000;
 

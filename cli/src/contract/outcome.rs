@@ -1,31 +1,16 @@
-//! A case of the contract suite, and the timeouts and retries that cases share.
+//! The outcome of a case, and the timeouts and retries that cases share.
 
 use std::{error::Error, time::Duration};
 
-use futures_util::future::LocalBoxFuture;
 use tokio::time::{Instant, sleep_until, timeout};
 use wcdn_probe::ProbeFailure;
 use wcdn_proto::Backoff;
-
-use super::session::Session;
-
-/// One assumption, and the code that checks it.
-#[derive(Debug)]
-pub(crate) struct Case {
-    /// The name, which scripts may depend on.
-    pub(crate) name: &'static str,
-    /// The behavior that WCDN relies on.
-    pub(crate) assumption: &'static str,
-    /// The file that shows this behavior, as `REPOSITORY:PATH` under `github.com/MystenLabs`.
-    pub(crate) source: &'static str,
-    pub(crate) run: fn(&mut Session) -> LocalBoxFuture<'_, CaseResult>,
-}
 
 /// A description of what a passed case saw, or the reason that it did not pass.
 pub(crate) type CaseResult<T = String> = Result<T, Stop>;
 
 /// The reason that a case did not pass.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Stop {
     /// The assumption does not hold. The text describes what arrived instead.
     Failed(String),
