@@ -38,7 +38,13 @@ cd "$(dirname "$0")/../clusters/$cluster" 2>/dev/null || { echo "no cluster $clu
 case "${words[*]}" in
   "create namespace "*) mkdir -p "${words[2]}" ;;
   "create secret generic "*) cat "$file" >"$namespace/${words[3]}" ;;
-  apply) cat "$file" >"$namespace/wcdn-keys" ;;
+  apply)
+    awk -v folder="$namespace" '
+      function save() { if (name) printf "%s", text >(folder "/" name); name = text = "" }
+      /^---$/ { save(); next }
+      /^  name: / { name = $2 }
+      { text = text $0 "\n" }
+      END { save() }' "$file" ;;
   "get secret "*) cat "$namespace/${words[2]}" ;;
   "install wcdn helm/wcdn" | "upgrade wcdn helm/wcdn") cat "$file" >"$namespace/values.yaml" ;;
   *) echo "nobody knows ${words[*]}" >&2; exit 1 ;;

@@ -1,6 +1,7 @@
 region: us-west
 publicUrl: https://cdn.example.com
 keys: {existingSecret: wcdn-keys}
+encryption: {existingSecret: wcdn-master-key}
 # Keeps live sites warm, on a disk cache volume for each edge (edge.diskCache).
 warmNewInstall: true
 edge:
