@@ -109,9 +109,9 @@ edge:
   # -- Public URL of this region, used in file URLs. Defaults to the first Ingress host or the first DNS name of the TLS
   # certificate. Without an Ingress host or a certificate name, file URLs use a pod's address.
   url: ""
-  # -- Resource requests and limits. The cache uses half of the memory limit unless `edge.config.cache.memory` is set. There is no
-  # CPU limit by default, because throttling delays all requests. The chart lowers `edge.config.images.worker_memory` if the cache
-  # and the image workers would exceed four fifths of the memory limit.
+  # -- Resource requests and limits. The chart reserves an eighth of the memory limit for the process and its connections. Unless
+  # `edge.config.cache.memory` is set, the cache gets what the other budgets leave, between a quarter and half of the limit. There
+  # is no CPU limit by default, because throttling delays all requests.
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}

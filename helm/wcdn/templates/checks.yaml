@@ -185,21 +185,15 @@
 {{- if not $limit }}
 {{- $wrong = append $wrong "edge.resources.limits.memory is missing; set it, because the cache size is derived from it" }}
 {{- else }}
-{{- $cache := dig "cache" "memory" (include "wcdn.edge.memory" .) $edge.config }}
-{{- $pinned := dig "cache" "pinned_memory" "64 MiB" $edge.config }}
-{{- $held := add (include "wcdn.mebibytes" $cache) (include "wcdn.mebibytes" $pinned) }}
-{{- $keys := "memory plus pinned_memory" }}
-{{- if $disk }}
-{{- $held = add $held (include "wcdn.mebibytes" (include "wcdn.edge.config" . | fromJson).cache.disk.index_memory) }}
-{{- $keys = "memory, pinned_memory and disk.index_memory" }}
-{{- end }}
+{{- $held := include "wcdn.edge.memory.caches" . | int64 }}
+{{- $keys := empty $disk | ternary "memory plus pinned_memory" "memory, pinned_memory and disk.index_memory" }}
 {{- $most := div (mul 3 (include "wcdn.mebibytes" $limit | int64)) 4 }}
 {{- if gt $held $most }}
 {{- $wrong = append $wrong (printf "edge.config.cache needs %d MiB (%s), and edge.resources.limits.memory is %v; keep the cache within three quarters of the limit, or the pod may run out of memory" $held $keys $limit) }}
 {{- else if $edge.config.images }}
-{{- $merged := include "wcdn.edge.config" . | fromJson }}
-{{- $needed := mul (dig "workers" 1 $merged.images) (include "wcdn.mebibytes" (dig "worker_memory" "512 MiB" $merged.images)) }}
-{{- $free := include "wcdn.edge.imageMemory" (dict "resources" $edge.resources "cache" $merged.cache) | int64 }}
+{{- $images := (include "wcdn.edge.config" . | fromJson).images }}
+{{- $needed := mul (dig "workers" 1 $images) (include "wcdn.mebibytes" (dig "worker_memory" "512 MiB" $images)) }}
+{{- $free := include "wcdn.edge.memory.forImages" . | int64 }}
 {{- if gt $needed $free }}
 {{- $wrong = append $wrong (printf "edge.config.images needs %d MiB (workers times worker_memory), but only %d MiB are free; raise edge.resources.limits.memory or lower edge.config.cache.memory" $needed $free) }}
 {{- end }}

@@ -1,10 +1,10 @@
 //! The pods of the chart, and whether all that refers to them finds them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use toml::Table;
-use wcdn_proto::Span;
+use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::helm::{self, Container, Release, programs};
 
 fn list(value: &Value) -> impl Iterator<Item = &Value> {
@@ -135,7 +135,7 @@ fn hosts_in_configurations_are_services_with_that_port() {
 }
 
 #[test]
-fn a_pod_has_time_to_drain_and_memory_beside_its_cache() {
+fn a_pod_has_time_to_drain() {
     each_release(|release| {
         let programs = programs(release);
         for workload in release.workloads() {
@@ -154,16 +154,59 @@ fn a_pod_has_time_to_drain_and_memory_beside_its_cache() {
             assert!(grace >= seconds("drain_delay") + seconds("drain_timeout") + 5, "{grace} s");
         }
     });
-    let half = Release::with(&["--set=region=us-west,edge.resources.limits.memory=6Gi"]);
-    let edge = programs(&half).into_iter().find(|one| one.image == "wcdn-node").unwrap();
-    assert!(edge.config().contains("memory = \"3072 MiB\""), "{}", edge.config());
+}
+
+/// Returns the edge's documented memory budgets in MiB, by key: from the release, or else the defaults.
+fn memory_budgets(release: &Release) -> BTreeMap<String, u64> {
+    fn collect(prefix: &str, table: &Table, budgets: &mut BTreeMap<String, u64>) {
+        for (key, value) in table {
+            let path = format!("{prefix}{key}");
+            if let Some(section) = value.as_table() {
+                collect(&format!("{path}."), section, budgets);
+            } else if key.ends_with("memory") {
+                let size: ByteSize = value.as_str().unwrap().parse().unwrap();
+                budgets.insert(path, size.bytes() >> 20);
+            }
+        }
+    }
+    let edge = programs(release).into_iter().find(|one| one.image == "wcdn-node").unwrap();
+    let config: Table = edge.config().parse().unwrap();
+    let defaults: Table = include_str!("../../../node/config.example.toml").parse().unwrap();
+    let mut budgets = BTreeMap::new();
+    collect("", &defaults, &mut budgets);
+    budgets.remove("cache.disk.index_memory");
+    collect("", &config, &mut budgets);
+    if budgets.contains_key("cache.disk.index_memory") {
+        budgets.insert("disk buffers".to_owned(), 60);
+        budgets.insert("warm index".to_owned(), 8);
+    }
+    budgets
 }
 
 #[test]
-fn image_workers_share_the_memory_that_the_cache_leaves() {
-    let release = Release::with(&["--set=region=us-west,edge.config.images.workers=2"]);
-    let edge = programs(&release).into_iter().find(|one| one.image == "wcdn-node").unwrap();
-    assert!(edge.config().contains("worker_memory = \"275 MiB\""), "{}", edge.config());
+fn memory_budgets_leave_an_eighth_of_the_limit_and_keep_explicit_values() {
+    // The limit, further values, the number of image workers, and the expected cache and worker sizes.
+    for (limit, values, workers, expected) in [
+        (2048, "edge.diskCache.enabled=false", 1, [928, 512]),
+        (2048, "edge.diskCache.enabled=false", 2, [890, 275]),
+        (2048, "edge.diskCache.enabled=true", 1, [821, 295]),
+        (1024, "edge.diskCache.enabled=true", 1, [256, 92]),
+        (6144, "edge.diskCache.enabled=true", 1, [3072, 512]),
+        (2048, "edge.config.sites.memory=256MiB", 1, [800, 512]),
+        (2048, "edge.config.images.worker_memory=550MiB", 1, [890, 550]),
+        (2048, "edge.config.cache.memory=1GiB", 1, [1024, 416]),
+        (2048, "edge.config.fetch.slice=64mib", 1, [1024, 416]),
+    ] {
+        let common = format!(
+            "--set=region=us-west,edge.config.images.workers={workers},\
+             edge.resources.limits.memory={limit}Mi,edge.resources.requests.memory={limit}Mi"
+        );
+        let budgets = memory_budgets(&Release::with(&[&common, &format!("--set={values}")]));
+        let worker = budgets["images.worker_memory"];
+        assert_eq!([budgets["cache.memory"], worker], expected, "{limit} MiB, {values}");
+        let total = budgets.values().sum::<u64>() + (workers - 1) * worker;
+        assert!(total + limit / 8 <= limit, "{limit} MiB, {values}: {budgets:?}");
+    }
 }
 
 /// Kubelets go on probing a pod that drains, and once it has failed nobody is led to it.

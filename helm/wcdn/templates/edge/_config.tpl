@@ -31,7 +31,8 @@
 {{- with include "wcdn.edge.url" . -}}
 {{- $_ := set $node "url" . -}}
 {{- end -}}
-{{- $cache := dict "memory" (include "wcdn.edge.memory" .) -}}
+{{- $memory := include "wcdn.edge.memory.plan" . | fromJson -}}
+{{- $cache := dict "memory" (printf "%d MiB" (int64 $memory.cache)) -}}
 {{- if include "wcdn.edge.diskCache" . | fromJson -}}
 {{- $_ := set $cache "disk" (include "wcdn.edge.diskCache.config" . | fromJson) -}}
 {{- end -}}
@@ -53,14 +54,11 @@
 {{- $address := include "wcdn.everywhere" (dict "root" $ "port" 4515 "values" $values) -}}
 {{- $_ := set $own "region_fills" (dict "listen" $address "regions" $regions) -}}
 {{- end -}}
-{{- $config := merge (deepCopy $values.config) $own -}}
 {{- /* Kubernetes may kill the whole container at its limit, so a worker must reach its own limit first. */ -}}
-{{- $forImages := include "wcdn.edge.imageMemory" (dict "resources" $values.resources "cache" $config.cache) -}}
-{{- $perWorker := div $forImages (max 1 (dig "images" "workers" 1 $config)) -}}
-{{- if lt $perWorker 512 -}}
-{{- $config = merge $config (dict "images" (dict "worker_memory" (printf "%d MiB" (max 64 $perWorker)))) -}}
+{{- if lt (int64 $memory.worker) 512 -}}
+{{- $_ := set $own "images" (dict "worker_memory" (printf "%d MiB" (int64 $memory.worker))) -}}
 {{- end -}}
-{{- toJson $config -}}
+{{- toJson (merge (deepCopy $values.config) $own) -}}
 {{- end }}
 
 {{/* Where viewers reach the region, as far as values tell. A name with a star is that of no one place. */}}

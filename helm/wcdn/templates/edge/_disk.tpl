@@ -11,11 +11,10 @@
 {{/* The `[cache.disk]` section. The file leaves a tenth of the volume to the file system. */}}
 {{- define "wcdn.edge.diskCache.config" -}}
 {{- $volume := include "wcdn.bytes" (include "wcdn.edge.diskCache" . | fromJson).size | int64 -}}
-{{- $limit := dig "limits" "memory" "2Gi" .Values.edge.resources -}}
 {{- toJson (dict
       "path" "/var/cache/wcdn"
       "size" (printf "%d MiB" (div (mul $volume 9) 10485760))
-      "index_memory" (printf "%d MiB" (div (include "wcdn.mebibytes" $limit | int64) 8))) -}}
+      "index_memory" (printf "%d MiB" (div (include "wcdn.edge.memory.limit" .) 8))) -}}
 {{- end }}
 
 {{/* The spec of the volume claim. Takes the result of wcdn.edge.diskCache. */}}
