@@ -74,6 +74,9 @@ struct RuleCheckResult {
     amount: Option<u64>,
 }
 
+/// The summary of a shortfall alert whose amount has been added.
+const COVERED: &str = "The shortfall is covered, so nothing more needs to be added.";
+
 /// Maximum number of alerts that one rule fires at once. More would only be noise.
 const MAX_FIRING_PER_RULE: usize = 100;
 
@@ -140,7 +143,11 @@ impl AlertEvaluator {
             let mut after = before.clone();
             let mut resolution = None;
             let amount = observation.amount;
-            let stated = amount.map(|_| observation.summary.clone());
+            let stated = match observation.status {
+                // The alert takes time to resolve, during which its old amount would invite a second transfer.
+                ConditionStatus::Healthy => before.stated.as_ref().map(|_| COVERED.to_owned()),
+                _ => amount.map(|_| observation.summary.clone()),
+            };
             match after.observe(observation.status, rule.hold_time(), input.now_ms) {
                 Some(AlertTransition::Fires { .. }) if firing >= MAX_FIRING_PER_RULE => continue,
                 Some(AlertTransition::Fires { is_flapping }) => {

@@ -24,6 +24,7 @@ struct Changed {
     ended: Vec<String>,
     /// Who hears that something began.
     told: Vec<Vec<String>>,
+    restated: Vec<(String, String)>,
 }
 
 impl Scene {
@@ -83,6 +84,7 @@ impl Scene {
             begun: changes.fired.into_iter().map(|alert| alert.subject).collect(),
             ended: changes.resolved.into_iter().map(|ended| ended.rule_subject.subject).collect(),
             told: changes.channels.into_iter().map(|(_, channels)| channels).collect(),
+            restated: changes.restated,
         }
     }
 
@@ -124,7 +126,8 @@ fn each_region_fires_its_own_alert_and_notifies_subscribers() {
     let mut scene = Scene::new(vec![errors()]);
     let bad = [("eu", 50.0), ("us", 0.1)];
     assert_eq!([scene.errors(&bad), scene.errors(&bad)], [Changed::default(), Changed::default()]);
-    let begun = Changed { begun: texts(&["eu"]), told: vec![texts(&["mail"])], ended: vec![] };
+    let begun =
+        Changed { begun: texts(&["eu"]), told: vec![texts(&["mail"])], ..Changed::default() };
     assert_eq!(scene.errors(&bad), begun);
     for value in [0.0, 0.0, 4.9, 0.0, 0.0] {
         assert_eq!(scene.errors(&[("eu", value)]), Changed::default(), "{value}");
@@ -170,6 +173,11 @@ fn a_shortfall_is_sent_again_when_it_grows_and_once_a_day() {
         assert_eq!(changed.told.len(), usize::from(is_sent), "{case}");
         assert_eq!(changed.begun.len(), usize::from(case == "the alert fires"), "{case}");
     }
+    let mut funded = MetricReadings::default();
+    funded.set_shortfalls(metric, by, []);
+    let changed = scene.look_at(&funded, &HashMap::new(), &HashMap::new());
+    assert!(changed.ended.is_empty() && changed.told.is_empty());
+    assert_eq!(changed.restated[0].1, COVERED);
 }
 
 #[test]
