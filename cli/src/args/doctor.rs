@@ -57,7 +57,7 @@ pub(crate) struct WalrusArgs {
     #[arg(long, value_name = "WAL", value_parser = parse_amount)]
     pub(crate) max_spend: Option<u64>,
     /// Publisher to store through. By default, the public one of Mysten Labs on testnet, and none on mainnet
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub(crate) publisher: Option<BaseUrl>,
     /// File with the secret that signs the publisher's tokens, as in the control plane's storing.tokens
     #[arg(long, value_name = "FILE")]
@@ -74,10 +74,10 @@ pub(crate) struct WalrusArgs {
     #[arg(long, value_name = "WAL", default_value = "6", value_parser = parse_amount)]
     pub(crate) refill: u64,
     /// Aggregator to read from. By default, the public one of Mysten Labs
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub(crate) aggregator: Option<BaseUrl>,
     /// Sui full node with gRPC. By default, the network's public one
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub(crate) full_node: Option<BaseUrl>,
     /// File with extra headers for the full node, one `name: value` on each line
     #[arg(long, value_name = "FILE")]
@@ -104,6 +104,13 @@ pub(crate) enum WalrusNetwork {
     Mainnet,
     /// The simulator of `make run` or `wcdn-dev walrus`
     Local,
+}
+
+fn parse_url(text: &str) -> Result<BaseUrl, String> {
+    match text.parse::<BaseUrl>() {
+        Ok(url) if url.is_of_blobs() => Err("remove /v1/blobs from the end of the URL".to_owned()),
+        parsed => parsed.map_err(|error| error.to_string()),
+    }
 }
 
 fn parse_amount(text: &str) -> Result<u64, &'static str> {

@@ -35,6 +35,10 @@ pub(super) async fn upload(session: &mut Session) -> CaseResult {
     let content = random_bytes(SMALL_BLOB_BYTES);
     let order = Order::new(Content::Blob(content.clone()), SHORT_TERM);
     let response = session.send_order(Order { required_trust: Trust::Chain, ..order }).await?;
+    if session.target.token_secret.is_none() && response.result.as_ref().is_err_and(lacks_token) {
+        let received = "the publisher requires a token; pass --publisher-secret-file FILE";
+        return Err(Stop::Failed(received.to_owned()));
+    }
     let cost_check = check_cost(&response);
     let purchase = response.result?;
     let id = check_id(session, &purchase, &content)?;
@@ -72,7 +76,7 @@ pub(super) async fn token(session: &mut Session) -> CaseResult {
     // Content that is already stored costs nothing if the publisher accepts it.
     let order = Order::new(Content::Blob(session.upload()?.content.clone()), 1);
     match session.send_order(Order { sends_token: false, ..order }).await?.result {
-        Err(PublisherError::BadRequest { .. } | PublisherError::Token { .. }) => {
+        Err(error) if lacks_token(&error) => {
             Ok("a request without a token was rejected".to_owned())
         }
         Err(error) => Err(error.into()),
@@ -129,6 +133,14 @@ pub(super) async fn split(session: &mut Session) -> CaseResult {
     let size = text::bytes(content.len() as u64);
     session.part = Some((id, content));
     Ok(format!("stored {size} in {seconds} s"))
+}
+
+/// Returns whether an error is about the token. Without any token, the publisher only names the missing header.
+fn lacks_token(error: &PublisherError) -> bool {
+    match error {
+        PublisherError::BadRequest { message, .. } => message.contains("authorization"),
+        error => matches!(error, PublisherError::Token { .. }),
+    }
 }
 
 /// Checks the publisher's blob ID against ours, and returns it.
