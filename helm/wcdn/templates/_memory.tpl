@@ -50,7 +50,7 @@ Divides the memory limit. Returns JSON, with sizes in MiB:
   reserve        An eighth of the limit, for the process, its connections and short-lived buffers.
   excess         The amount by which all budgets and the reserve exceed the limit, or 0.
 
-The cache shrinks first, because that only lowers the hit rate, while a smaller worker rejects large images. The defaults
+Only the cache shrinks, because that only lowers the hit rate, while a smaller worker rejects large images. The defaults
 below repeat those of node/config.example.toml.
 */}}
 {{- define "wcdn.edge.memory.plan" -}}
@@ -73,9 +73,8 @@ below repeat those of node/config.example.toml.
 {{- range $budgets }}{{ $free = sub $free (include "wcdn.edge.memory.size" .) }}{{ end -}}
 
 {{- $workers := max 1 (dig "images" "workers" 1 $config) -}}
-{{- $givenWorker := dig "images" "worker_memory" "" $config -}}
 {{- $worker := div (include "wcdn.edge.memory.forImages" .) $workers | min 512 | max 64 -}}
-{{- with $givenWorker }}{{ $worker = include "wcdn.edge.memory.size" . | int64 }}{{ end -}}
+{{- with dig "images" "worker_memory" "" $config }}{{ $worker = include "wcdn.edge.memory.size" . | int64 }}{{ end -}}
 
 {{- /* An edge does not start unless its cache holds 16 slices. The slice size is rounded up. */ -}}
 {{- $slices := mul 16 (add1 (include "wcdn.edge.memory.size" (dig "fetch" "slice" "4 MiB" $config))) -}}
@@ -83,6 +82,5 @@ below repeat those of node/config.example.toml.
 {{- with dig "cache" "memory" "" $config }}{{ $cache = include "wcdn.edge.memory.size" . | int64 }}{{ end -}}
 {{- $free = sub $free $cache -}}
 
-{{- if not $givenWorker }}{{ $worker = div $free $workers | min $worker | max 64 }}{{ end -}}
 {{- toJson (dict "cache" $cache "worker" $worker "reserve" $reserve "excess" (sub (mul $workers $worker) $free | max 0)) -}}
 {{- end }}
