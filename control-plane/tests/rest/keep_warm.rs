@@ -1,8 +1,15 @@
 //! The keep-warm setting of a vault, and the allowance of its owner.
 
-use serde_json::{Value, json};
+use std::time::Duration;
 
-use crate::{sites_fixture::success, stage::Stage};
+use serde_json::{Value, json};
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    sites_fixture::success,
+    stage::{PATIENCE, Stage},
+};
 
 const PATH: &str = "/vaults/photos/keep-warm";
 
@@ -64,4 +71,30 @@ async fn only_an_operator_sets_and_resets_an_owners_allowance() {
     }
     let for_vault = json!({"vault": "photos", "warmAllowanceBytes": 1});
     assert_eq!(stage.ask("POST", "/limits").json(&for_vault).send().await.status, 400);
+}
+
+#[tokio::test]
+async fn a_vault_that_keeps_failing_does_not_block_the_others() {
+    let stage = start().await;
+    success(&stage.ask("POST", "/vaults").json(&json!({"name": "videos"})).send().await);
+    let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
+    let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+    let fault = "CREATE TRIGGER fault BEFORE UPDATE ON warm_vaults \
+                 WHEN NEW.owner = 'shop' AND OLD.owner = '' BEGIN SELECT RAISE(ABORT, 'fault'); END";
+    sqlx::query(fault).execute(&mut database).await.unwrap();
+    let other_path = "/vaults/videos/keep-warm";
+    for path in [PATH, other_path] {
+        let setting = json!({"enabled": true, "regions": ["eu"]});
+        success(&stage.ask("PUT", path).json(&setting).send().await);
+    }
+    let is_updating = async |path| {
+        success(&stage.ask("GET", path).send().await).to_string().contains("names_not_loaded")
+    };
+    let updated = async {
+        while is_updating(other_path).await {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(PATIENCE, updated).await.unwrap();
+    assert!(is_updating(PATH).await);
 }

@@ -75,15 +75,39 @@ impl Store {
         Ok(select.fetch_optional(&self.readers).await?.is_some())
     }
 
-    /// Updates one batch of the vault that has waited longest, and prunes old removals.
+    /// Returns up to `limit` vaults that need a step, starting with the one that has waited longest.
+    pub async fn due_warm_vaults(
+        &self,
+        now_ms: u64,
+        limit: u64,
+    ) -> Result<Vec<String>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT vault FROM warm_vaults WHERE due_ms > 0 AND due_ms <= $1 \
+             ORDER BY due_ms LIMIT $2",
+        );
+        let select = select.bind(DEFERRED_OFFSET + sql(now_ms)).bind(sql(limit));
+        Ok(select.fetch_all(&self.readers).await?)
+    }
+
+    /// Runs [a step](Self::run_warm_step_for) for the vault that has waited longest.
     pub async fn run_warm_step(&self, now_ms: u64) -> Result<(), StoreError> {
+        let vault = self.due_warm_vaults(now_ms, 1).await?.pop();
+        self.run_warm_step_for(vault.as_deref(), now_ms).await
+    }
+
+    /// Updates one batch of `vault` if it still needs a step, and prunes old removals.
+    pub async fn run_warm_step_for(
+        &self,
+        vault: Option<&str>,
+        now_ms: u64,
+    ) -> Result<(), StoreError> {
         self.log_transaction(None, |mut tx, _| async move {
             restart_feed_after_gap(&mut tx).await?;
+            // Another control plane may have finished the vault since it was listed.
             let select = sqlx::query_scalar(
-                "SELECT vault FROM warm_vaults WHERE due_ms > 0 AND due_ms <= $1 \
-                 ORDER BY due_ms LIMIT 1",
+                "SELECT vault FROM warm_vaults WHERE vault = $1 AND due_ms > 0 AND due_ms <= $2",
             );
-            let select = select.bind(DEFERRED_OFFSET + sql(now_ms));
+            let select = select.bind(vault.unwrap_or_default()).bind(DEFERRED_OFFSET + sql(now_ms));
             let next: Option<String> = select.fetch_optional(&mut *tx).await?;
             if let Some(id) = next {
                 let due_ms = match Box::pin(advance_vault(&mut tx, &id, now_ms)).await? {
