@@ -12,6 +12,7 @@ const FILES: &[&str] = &[
     "wcdn/edge/v1/pending.proto",
     "wcdn/edge/v1/routes.proto",
     "wcdn/edge/v1/self_test.proto",
+    "wcdn/edge/v1/storage.proto",
     "wcdn/edge/v1/vault_replica.proto",
     "wcdn/edge/v1/walrus_sites.proto",
     "wcdn/admin/v1/admin.proto",

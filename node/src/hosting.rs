@@ -3,7 +3,7 @@
 //! - `api`: the control plane calls that load this state
 //! - `store`: copies on disk, for a restart without a control plane
 //! - `hosts`: the table of host names that belong to sites
-//! - `refresh`: updates of that table
+//! - `refresh`, `saved_hosts`: updates of that table, in memory and on disk
 //! - `replicate`, `metrics`: loading every site in advance, and whether that is complete
 //! - `transfer`: copying the host list to a new edge
 //! - `tls`: certificate selection by SNI
@@ -20,6 +20,7 @@ mod manifests;
 mod metrics;
 mod refresh;
 mod replicate;
+mod saved_hosts;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -45,17 +46,23 @@ pub(crate) use self::{
     manifest::Manifest,
     manifests::ManifestError,
     metrics::SitesReadyGauge,
+    refresh::HostReplica,
+    replicate::SiteReplica,
     walrus_file::{FileSource, HashCheck, WalrusFile},
     walrus_headers::{WalrusHeaders, is_cors_header},
     walrus_manifest::WalrusManifest,
 };
-use self::{hosts::HostTable, manifests::ManifestCache, store::Store, transfer::LoadProgress};
+use self::{
+    hosts::HostTable, manifests::ManifestCache, saved_hosts::SavedHosts, store::Store,
+    transfer::LoadProgress,
+};
 use crate::{clients::Charge, config::Config, secrets::Secrets};
 
 /// The host names, certificates and manifests of sites.
 #[derive(Debug)]
 pub(crate) struct Hosting {
     hosts: ArcSwap<HostTable>,
+    saved_hosts: SavedHosts,
     /// Whether a control plane has sent the host list since this node started.
     is_synced: AtomicBool,
     manifests: Arc<ManifestCache>,
@@ -75,8 +82,10 @@ impl Hosting {
     pub(crate) fn new(config: &Config, secrets: &Secrets) -> Self {
         let has_control_plane = config.control.is_given();
         let store = Store::new(config.node.state_dir.as_deref().filter(|_| has_control_plane));
+        let saved_hosts = SavedHosts::new(store.clone());
         Self {
-            hosts: ArcSwap::from_pointee(refresh::restore(&store)),
+            hosts: ArcSwap::from_pointee(refresh::restore(&saved_hosts)),
+            saved_hosts,
             is_synced: AtomicBool::new(!has_control_plane),
             manifests: Arc::new(ManifestCache::new(config.sites.manifest_bytes(), store.clone())),
             replication_problem: Mutex::default(),

@@ -18,6 +18,8 @@
 //! - [`content`]: what is said of bytes
 //! - [`site`]: a vault as a website: which file answers a path, and what its owner says of that
 //! - `state_file`: crash-safe writes in the state directory
+//! - `storage_health`: the writes that are failing, for `wcdn status` and `wcdn doctor`
+//! - `replication`: the loop that keeps copies of control plane state up to date
 //! - `region_drain`: whether an operator has drained this region
 //! - [`event_log`]: what the control plane's log removed, withholds or pins
 //! - `traffic`: what viewers ask for, counted for control planes
@@ -88,11 +90,13 @@ pub mod preload;
 pub mod quilt;
 mod region_drain;
 pub mod rendezvous;
+mod replication;
 mod s3fifo;
 mod secrets;
 mod self_test;
 mod single_flight;
 mod state_file;
+mod storage_health;
 pub mod storage_nodes;
 mod traffic;
 pub mod verify;

@@ -32,6 +32,7 @@ use crate::{
     peer::metrics::PeerMetrics,
     pins::metrics::PinMetrics,
     preload::PreloadMetrics,
+    storage_health::StorageHealth,
     storage_nodes::metrics::ProofMetrics,
     verify::metrics::VerifyMetrics,
 };
@@ -65,6 +66,8 @@ pub struct Metrics {
     pub pins: Arc<PinMetrics>,
     /// What is preloaded.
     pub preloads: Arc<PreloadMetrics>,
+    /// The writes that are failing.
+    pub(crate) storage: StorageHealth,
 }
 
 impl Metrics {
@@ -92,6 +95,7 @@ impl Metrics {
             names: Arc::default(),
             pins: Arc::default(),
             preloads: Arc::default(),
+            storage: StorageHealth::default(),
         };
         metrics.fill.register(to);
         metrics.origin.register(to);
@@ -105,6 +109,7 @@ impl Metrics {
         metrics.names.register(to);
         metrics.pins.register(to);
         metrics.preloads.register(to);
+        metrics.storage.register(to);
         (metrics, registry)
     }
 }

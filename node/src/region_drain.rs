@@ -12,7 +12,7 @@ use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 use tokio_util::sync::CancellationToken;
 use wcdn_types::pb::edge::v1 as wire;
 
-use crate::{config::Config, state_file};
+use crate::{config::Config, state_file, storage_health::StorageHealth};
 
 /// The file in the state directory: a `wcdn.edge.v1.RegionDrain` message and its checksum.
 const FILE: &str = "region.drain";
@@ -62,6 +62,7 @@ impl RegionDrain {
     pub(crate) fn persist(
         &self,
         dir: PathBuf,
+        health: StorageHealth,
         shutdown: CancellationToken,
     ) -> impl Future<Output = ()> + use<> {
         match load(&dir) {
@@ -79,8 +80,12 @@ impl RegionDrain {
                     Ok(()) = changes.changed() => {}
                     () = shutdown.cancelled() => return,
                 }
-                while let Err(error) = save(dir.clone(), drain.to_wire()).await {
-                    tracing::warn!(%error, "cannot save the region's drain state; retrying");
+                loop {
+                    let saved = save(dir.clone(), drain.to_wire()).await;
+                    health.record("region drain", &dir, &saved);
+                    if saved.is_ok() {
+                        break;
+                    }
                     if shutdown.run_until_cancelled(sleep(SAVE_RETRY_DELAY)).await.is_none() {
                         return;
                     }

@@ -48,6 +48,27 @@ pub(crate) fn replace_unsynced(dir: &Path, name: &str, bytes: &[u8]) -> io::Resu
     write_and_rename(dir, name, bytes, false)
 }
 
+/// Replaces a short file in place, which keeps its locks and usually needs no free space. It is atomic within one sector.
+pub(crate) fn overwrite(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
+    let mut options = File::options();
+    let file = options.create(true).truncate(false).write(true).mode(0o600).open(dir.join(name))?;
+    write(&file, bytes)?;
+    file.set_len(bytes.len() as u64)?;
+    sync(&file)?;
+    sync_dir(dir)
+}
+
+/// Returns `None` instead of the error of a volume that is full or read-only.
+pub(crate) fn unless_unwritable<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    use io::ErrorKind::{QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+    match result {
+        Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded | ReadOnlyFilesystem) => {
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
+}
+
 /// Appends to a file durably, creating it if necessary. A failed write is truncated.
 pub(crate) fn append(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let file = File::options().create(true).append(true).mode(0o600).open(dir.join(name))?;

@@ -18,7 +18,13 @@ pub(crate) mod tests;
 mod transfer;
 mod writer;
 
-use std::{collections::BTreeMap, io, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -112,6 +118,10 @@ impl WarmIndex {
             blob_changes: broadcast::Sender::new(CHANGE_QUEUE_LENGTH),
             names_changed: Notify::new(),
         }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Waits until the file is open, or known to be missing.

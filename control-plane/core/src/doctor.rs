@@ -22,6 +22,7 @@ mod quilts;
 mod renewals;
 mod self_tests;
 mod site_renewal;
+pub(crate) mod storage;
 mod storage_nodes;
 mod wallets;
 mod warm_vaults;
@@ -159,6 +160,7 @@ impl Doctor {
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
+        checks.extend(edges.tested.iter().flat_map(storage::check));
         checks.extend(warm_vaults);
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(global_check);

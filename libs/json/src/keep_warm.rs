@@ -55,7 +55,7 @@ struct WarmRegion {
 #[derive(Debug, Serialize, ToSchema)]
 struct ColdContent {
     /// `pending`, `over_allowance`, `no_disk`, `disk_full`, `fetching`, `fetch_failed`, `blocked`, `names_not_loaded`,
-    /// `edge_too_old` or `unknown_region`. Later versions may add reasons.
+    /// `edge_too_old`, `unknown_region` or `storage_failing`. Later versions may add reasons.
     reason: String,
     /// The size of the affected content. 0 if unknown.
     bytes: u64,

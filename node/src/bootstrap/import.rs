@@ -101,7 +101,7 @@ impl Importer {
         names.import_names(&copied, at, signed).ok_or(StateError::Malformed)?;
         names.import_vaults(&state.vaults, at);
         drains.into_iter().for_each(|update| drain.apply(update));
-        hosting.import_hosts(&state.hosts.unwrap_or_default(), &state.certificates);
+        hosting.import_hosts(state.hosts.unwrap_or_default(), state.certificates);
         // A control plane that returned during the import may already have sent a newer list.
         names.site_hosts_changed().notify_one();
         if let Some(origins) = kept.origins.take() {

@@ -2,12 +2,11 @@
 
 mod manifests;
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::time::timeout;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::{Code, Response, Status, codec::CompressionEncoding::Gzip};
 use wcdn_types::pb::edge::v1::{
     CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
@@ -21,7 +20,6 @@ use super::{
     bulk::{BulkTransport, Connections},
 };
 use crate::{
-    edge::Edge,
     hosting::{CallError, CallFuture, HostingApi, ManifestStream},
     peer::Peers,
 };
@@ -37,29 +35,11 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a host list or a whole manifest in bytes.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
-/// Connects the edge's site hosting to the control planes, and keeps its sites up to date until `shutdown`.
-pub(crate) fn start(
-    edge: &Edge,
-    sessions: OpenSessions,
-    peers: Option<Peers>,
-    tasks: &TaskTracker,
-    shutdown: &CancellationToken,
-) {
-    let (hosting, names) = (Arc::clone(&edge.hosting), Arc::clone(&edge.names));
-    hosting.connect(SiteSources { sessions, peers });
-    let refreshing = async move {
-        tokio::join!(
-            hosting.keep_hosts_fresh(names.site_hosts_changed()),
-            hosting.replicate_sites(&names)
-        )
-    };
-    tasks.spawn(shutdown.clone().run_until_cancelled_owned(refreshing));
-}
-
+/// The control planes and peers from which an edge loads its sites.
 #[derive(Debug)]
-struct SiteSources {
-    sessions: OpenSessions,
-    peers: Option<Peers>,
+pub(crate) struct SiteSources {
+    pub(crate) sessions: OpenSessions,
+    pub(crate) peers: Option<Peers>,
 }
 
 impl HostingApi for SiteSources {

@@ -19,6 +19,7 @@ use crate::{
     keep_warm::reports::WarmReports,
     quilt,
     self_test::SelfTest,
+    storage_health::StorageHealth,
 };
 
 /// Timeout for reading a record's metadata. It is shorter than the time that the control plane waits for a response.
@@ -39,13 +40,22 @@ pub struct Inspector {
     edge: Option<Arc<Edge>>,
     dry_runs: Arc<Semaphore>,
     warm: WarmReports,
+    storage: StorageHealth,
 }
 
 impl Inspector {
     /// What there is to look into.
     pub fn new(cache: Arc<Cache>, fills: Fills) -> Self {
         let dry_runs = Arc::new(Semaphore::new(MAX_DRY_RUNS));
-        Self { cache, fills, self_test: None, edge: None, dry_runs, warm: WarmReports::default() }
+        Self {
+            cache,
+            fills,
+            self_test: None,
+            edge: None,
+            dry_runs,
+            warm: WarmReports::default(),
+            storage: StorageHealth::default(),
+        }
     }
 
     /// Enables responses to self-test requests.
@@ -63,6 +73,11 @@ impl Inspector {
         Self { warm, ..self }
     }
 
+    /// Sets the source of storage problems.
+    pub(crate) fn with_storage_health(self, storage: StorageHealth) -> Self {
+        Self { storage, ..self }
+    }
+
     /// The answer to a question.
     pub async fn answer(&self, ask: Ask) -> Answer {
         let Ask {
@@ -75,7 +90,8 @@ impl Inspector {
             warm_vault,
         } = ask;
         if !warm_vault.is_empty() {
-            return Answer { id, warm: Some(self.warm.report(&warm_vault)), ..Answer::default() };
+            let report = self.warm.report(&warm_vault, &self.storage);
+            return Answer { id, warm: Some(report), ..Answer::default() };
         }
         if let Some((edge, request)) = self.edge.as_ref().zip(to_route) {
             let Ok(_permit) = self.dry_runs.try_acquire() else {
@@ -101,6 +117,7 @@ impl Inspector {
             let sites_problem = sites.unwrap_or_default().to_owned();
             let result = SelfTestResult {
                 sites_problem,
+                storage_problems: self.storage.problems(),
                 disk_cache: disk_cache_status(&self.cache),
                 ..result
             };

@@ -4,11 +4,13 @@ use std::{sync::Arc, time::Duration};
 
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::{sync::watch, time::timeout};
+use tonic::{Code, Status};
 
 use super::{
     Client, Transport,
     bulk::{BulkTransport, Connections},
 };
+use crate::replication::SyncError;
 
 /// The connections of open sessions, the preferred one first. Sessions write it; whoever reads the log
 /// takes one, and says which was of use.
@@ -55,6 +57,23 @@ impl OpenSessions {
     /// Like [`Self::transports`], for calls with large responses.
     pub(super) async fn bulk_transports(&self) -> Vec<(u64, BulkTransport)> {
         self.connections().await.iter().map(|(number, it)| (*number, it.bulk())).collect()
+    }
+
+    /// Makes a replica's call to each control plane in order of preference, and returns the first success.
+    pub(super) async fn first_success<T, F: Future<Output = Result<T, Status>>>(
+        &self,
+        call: impl Fn(BulkTransport) -> F,
+    ) -> Result<T, SyncError> {
+        let mut error = SyncError::Unavailable;
+        for (_, transport) in self.bulk_transports().await {
+            match Box::pin(call(transport)).await {
+                Ok(response) => return Ok(response),
+                Err(status) if matches!(status.code(), Code::Unimplemented | Code::Unavailable) => {
+                }
+                Err(status) => error = SyncError::Failed(status.to_string()),
+            }
+        }
+        Err(error)
     }
 
     /// Like [`Self::transports`], for callers that need both kinds of transport.

@@ -7,7 +7,7 @@
 //! is a source in [`Sources`], a mark in `Marks`, a line in `Reporter::report` and, unless it can
 //! wait for the next report, one in `Reporter::news`.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use tokio::{
     sync::watch,
@@ -27,6 +27,7 @@ use crate::{
     machine::{ResourceSampler, ResourceUsage},
     origin::Pool,
     pins::reports::{Mark, Reports},
+    storage_health::{StorageHealth, WriteError},
     storage_nodes::metrics::ProofMetrics,
     traffic::latency_histogram_to_wire,
 };
@@ -50,6 +51,10 @@ pub struct Sources {
     pub(crate) cache: Arc<Cache>,
     /// What that takes.
     pub(crate) machine: Arc<ResourceSampler>,
+    /// The writes that are failing.
+    pub(crate) storage: StorageHealth,
+    /// The value of `cache.disk.path`.
+    pub(crate) disk_cache_path: PathBuf,
 }
 
 impl Sources {
@@ -65,6 +70,12 @@ impl Sources {
             disk_free_bytes,
         } = machine.latest_usage();
         let (head_classes, heads) = latency_histogram_to_wire(&totals.latency_buckets);
+        let disk_cache = disk_cache_status(cache);
+        let mut storage_problems = self.storage.problems();
+        if let Some(disk) = disk_cache.as_ref().filter(|disk| !disk.error.is_empty()) {
+            let error = WriteError::new(&self.disk_cache_path, &disk.error);
+            storage_problems.push(error.to_wire(&["disk cache"]));
+        }
         Live {
             requests: totals.responses_from_sources(&ServedFrom::ALL),
             memory_hits: totals.responses_from_sources(&[ServedFrom::Memory]),
@@ -93,7 +104,8 @@ impl Sources {
             cache_limit_bytes: cache.budget().limit(),
             connections: u64::try_from(meters.edge.connections.get()).unwrap_or_default(),
             uptime_s: machine.uptime().as_secs(),
-            disk_cache: disk_cache_status(cache),
+            disk_cache,
+            storage_problems,
         }
     }
 }
@@ -236,6 +248,8 @@ mod tests {
             meters,
             cache: Arc::new(cache),
             machine: Arc::new(ResourceSampler::new(None)),
+            storage: StorageHealth::default(),
+            disk_cache_path: PathBuf::new(),
         }
     }
 

@@ -4,14 +4,7 @@
 //! second, one saves them to the node's data directory, and one sends closed records. A killed node loses its last
 //! second of traffic and under a megabyte per response in progress. A graceful shutdown loses nothing.
 
-use std::{
-    error::Error,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::{error::Error, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{
@@ -32,6 +25,7 @@ use crate::{
     machine::ResourceSampler,
     names::NameCache,
     origin::metrics::OriginMetrics,
+    storage_health::StorageHealth,
     traffic::{ReportBatch, Spool, TrafficTotals},
 };
 
@@ -55,6 +49,8 @@ pub(crate) struct RecorderContext {
     pub(crate) spool: Arc<Spool>,
     /// Host metrics, sampled every second for status reports.
     pub(crate) machine: Arc<ResourceSampler>,
+    /// Where failed saves are reported.
+    pub(crate) storage: StorageHealth,
 }
 
 /// Task that aggregates, saves and reports traffic records.
@@ -64,7 +60,6 @@ pub(crate) struct TrafficRecorder {
     checkpoint: Mutex<LastAggregation>,
     /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
-    is_save_failing: AtomicBool,
 }
 
 /// Time and totals of the last aggregation.
@@ -118,7 +113,6 @@ impl TrafficRecorder {
             context,
             checkpoint: Mutex::new(LastAggregation { until_ms, totals: TrafficTotals::default() }),
             clients: Mutex::default(),
-            is_save_failing: AtomicBool::new(false),
         }
     }
 
@@ -190,13 +184,7 @@ impl TrafficRecorder {
     }
 
     async fn save(&self) {
-        let saved = self.context.spool.save().await;
-        let was_failing = self.is_save_failing.swap(saved.is_err(), Relaxed);
-        if let Err(error) = saved
-            && !was_failing
-        {
-            tracing::warn!(%error, "cannot save traffic records to disk; unsent records will be lost if this edge crashes");
-        }
+        self.context.spool.save_and_report(&self.context.storage).await;
     }
 
     async fn report_loop(&self) {

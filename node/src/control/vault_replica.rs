@@ -1,9 +1,9 @@
-//! Loads the replica of vaults and API keys in the background, over bulk connections.
+//! Loads the replica of vaults and API keys, over bulk connections. The name cache's checkpoint saves it.
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::sleep;
-use tonic::{Code, Status};
+use tokio::sync::Notify;
+use tonic::Status;
 use wcdn_types::{
     Backoff, Jitter,
     pb::edge::v1::{
@@ -11,57 +11,59 @@ use wcdn_types::{
     },
 };
 
-use super::OpenSessions;
-use crate::names::NameCache;
-
-/// Minimum pause after a call, so that a burst of changes shares few calls.
-const MIN_INTERVAL: Duration = Duration::from_millis(100);
-
-const BACKOFF: Backoff =
-    Backoff::new(Duration::from_millis(200), Duration::from_secs(30)).with_jitter(Jitter::Half);
+use super::{OpenSessions, bulk::BulkTransport};
+use crate::{
+    names::NameCache,
+    replication::{Progress, Replica, Schedule, SyncError},
+};
 
 /// Maximum size of a page. It fits vaults and keys that all have the longest allowed lists.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
-/// Loads the records that `names` requests. Never returns.
-pub(crate) async fn replicate_vaults(names: Arc<NameCache>, sessions: OpenSessions) {
-    let mut backoff = BACKOFF;
-    loop {
-        let requests = names.replica_requests();
-        if requests.is_empty() {
-            names.replica_work_queued().notified().await;
+/// The source of the records that `names` requests.
+#[derive(Debug)]
+pub(crate) struct VaultFeed {
+    pub(crate) names: Arc<NameCache>,
+    pub(crate) sessions: OpenSessions,
+}
+
+impl Replica for VaultFeed {
+    const NAME: &'static str = "vaults";
+    const SCHEDULE: Schedule = Schedule {
+        min_interval: Duration::from_millis(100),
+        idle_interval: Duration::from_secs(60),
+        backoff: Backoff::new(Duration::from_millis(200), Duration::from_secs(30))
+            .with_jitter(Jitter::Half),
+        pull_needs_disk: false,
+    };
+
+    fn changed(&self) -> &Notify {
+        self.names.replica_work_queued()
+    }
+
+    async fn pull(&mut self) -> Result<Progress, SyncError> {
+        let mut result = Ok(Progress::Current);
+        // A failure for the changed records must not stop the listing.
+        for request in self.names.replica_requests() {
+            let loaded = self.sessions.first_success(|it| self.load(it, request.clone())).await;
+            result = result.and(loaded).map(|()| Progress::Behind);
         }
-        for request in requests {
-            let Err(error) = Box::pin(load(&names, &sessions, &request)).await else {
-                backoff = BACKOFF;
-                sleep(MIN_INTERVAL).await;
-                continue;
-            };
-            // An older control plane lacks the service, and a lost session is logged elsewhere.
-            if error.code() != Code::Unimplemented && !sessions.is_empty() {
-                tracing::warn!(%error, "cannot load every vault in advance; retrying");
-            }
-            sleep(backoff.next_delay()).await;
-        }
+        result
     }
 }
 
-/// Sends a request to each control plane until one succeeds. Without a session, it waits for one, and may do nothing.
-async fn load(
-    names: &NameCache,
-    sessions: &OpenSessions,
-    request: &ListReplicaRecordsRequest,
-) -> Result<(), Status> {
-    let mut failure = None;
-    for (_, transport) in sessions.bulk_transports().await {
+impl VaultFeed {
+    async fn load(
+        &self,
+        transport: BulkTransport,
+        request: ListReplicaRecordsRequest,
+    ) -> Result<(), Status> {
         let mut client =
             VaultReplicaServiceClient::new(transport).max_decoding_message_size(MAX_RESPONSE_BYTES);
-        let response = client.list_replica_records(request.clone()).await;
-        failure = match response.map(|it| names.insert_replica_response(request, it.into_inner())) {
-            Ok(true) => return Ok(()),
-            Ok(false) => Some(Status::unavailable("the control plane is behind this edge")),
-            Err(status) => Some(status),
-        };
+        let response = client.list_replica_records(request.clone()).await?.into_inner();
+        match self.names.insert_replica_response(&request, response) {
+            true => Ok(()),
+            false => Err(Status::unavailable("the control plane is behind this edge")),
+        }
     }
-    failure.map_or(Ok(()), Err)
 }

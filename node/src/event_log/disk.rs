@@ -19,6 +19,7 @@
 
 mod blocks;
 mod journal;
+mod open;
 mod owner;
 mod proof;
 mod recovery;
@@ -26,7 +27,7 @@ mod state;
 
 use std::{
     fs, io,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -49,7 +50,8 @@ use super::{Log, proof::PositionProof, removed::Removals, words::Word};
 use crate::{
     config::OriginSpec,
     event_log::metrics::EventMetrics,
-    state_file::{TEMPORARY_EXTENSION, read, replace, sync_dir},
+    state_file::{read, replace, sync_dir},
+    storage_health::{StorageHealth, WriteError},
 };
 
 /// What was kept.
@@ -83,10 +85,14 @@ pub struct Origins {
 #[derive(Debug)]
 pub struct Disk {
     dir: PathBuf,
+    node: NodeId,
     incarnation: u64,
+    /// False after a start on a volume that was full or read-only, until `prepare` succeeds.
+    is_prepared: AtomicBool,
     /// Stops the previous process from confirming events that this one has not read.
     startup_lock: Mutex<Option<fs::File>>,
     metrics: Arc<EventMetrics>,
+    health: StorageHealth,
     /// Held by the thread that writes the journal: while it hangs, others wait without one of theirs.
     turn: Arc<tokio::sync::Mutex<()>>,
     /// Held while the checkpoint is written, and while the journal's base changes.
@@ -108,8 +114,8 @@ const PACE: Duration = Duration::from_secs(1);
 const LONGEST_PACE: Duration = Duration::from_secs(30);
 const BYTES_A_SECOND: u64 = 512 << 10;
 
-/// A file that a process began to write and left is thrown away after this.
-const LEFT_AFTER: Duration = Duration::from_secs(60);
+/// Pause after a checkpoint could not be saved.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Backoff between attempts to write the journal.
 const WRITE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
@@ -120,43 +126,14 @@ const HANGS_AFTER: Duration = Duration::from_secs(2);
 /// Size of the journaled events at which a compaction is due. It bounds the time to replay them.
 const COMPACTION_BYTES: u64 = 4 << 20;
 
+/// The name under which failed journal writes are reported.
+const JOURNAL_STORE: &str = "event journal";
+
 const STATE: &str = "events.state";
 const OLD_BLOCK_JOURNAL: &str = "blocks.journal";
 const COMMITTEE: &str = "committee";
 
 impl Disk {
-    /// Opens the folder of this node, making it if need be, and reads what was kept.
-    ///
-    /// # Errors
-    /// When the folder cannot be made or read, or is another node's. What is damaged in it is no error.
-    pub fn open(dir: &Path, node: &NodeId, metrics: Arc<EventMetrics>) -> io::Result<(Self, Kept)> {
-        fs::create_dir_all(dir)?;
-        let incarnation = owner::claim(dir, node)?;
-        let startup_lock = Mutex::new(Some(owner::lock(dir)?));
-        tidy(dir)?;
-        // The journal is read first, because another process may compact it after saving a later checkpoint.
-        let mut journal = Journal::lock(dir)?.read()?;
-        journal.blocks.extend(blocks::decode(&read(&dir.join(OLD_BLOCK_JOURNAL))?));
-        let proof = journal.proof.take();
-        let (kept, history) = recovery::recover(state::decode(&read(&dir.join(STATE))?), journal);
-        let disk = Self {
-            dir: dir.to_owned(),
-            incarnation,
-            startup_lock,
-            metrics,
-            turn: Arc::default(),
-            saving: Mutex::default(),
-            is_rename_unsynced: AtomicBool::new(false),
-            history: Mutex::new(history),
-            proof: Mutex::new(proof),
-            is_proof_unsaved: AtomicBool::new(false),
-            origins: Mutex::new(kept.origins.clone()),
-            committee: Mutex::default(),
-            changed: Notify::new(),
-        };
-        Ok((disk, kept))
-    }
-
     /// The number of this start: larger than of any before.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
@@ -165,6 +142,11 @@ impl Disk {
     /// Lets the previous process confirm events again, once this one receives them too.
     pub(crate) fn finish_startup(&self) {
         *self.startup_lock.lock() = None;
+    }
+
+    /// Returns whether events are waiting for a journal that cannot be written.
+    pub(crate) fn is_journal_failing(&self) -> bool {
+        self.health.is_failing(JOURNAL_STORE)
     }
 
     /// Keeps these origins.
@@ -251,16 +233,20 @@ impl Disk {
             let (disk, write) = (Arc::clone(self), Arc::clone(&write));
             let turn = Arc::clone(&self.turn).lock_owned().await;
             let writing = tokio::task::spawn_blocking(move || {
-                let written = write(&disk);
+                let written = disk.prepare().and_then(|()| write(&disk));
                 drop(turn);
                 written
             });
-            let Err(error) = self.written(writing).await else { break };
-            tracing::error!(%error, dir = %self.dir.display(), "cannot write the event journal; changes are enforced, but not confirmed until they are saved");
+            let written = self.written(writing).await;
+            self.health.record(JOURNAL_STORE, &self.dir, &written);
+            if written.is_ok() {
+                break;
+            }
             self.metrics.blocks_not_kept.inc();
             sleep(backoff.next_delay()).await;
         }
-        owner::wait_for_successor(&self.dir, self.incarnation).await;
+        let holds_lock = self.startup_lock.lock().is_some();
+        owner::wait_for_successor(&self.dir, self.incarnation, holds_lock).await;
     }
 
     /// Waits for as long as it takes, and says so if that is long.
@@ -269,10 +255,8 @@ impl Disk {
             Ok(written) => written,
             Err(_elapsed) => {
                 self.metrics.disk_hangs.set(1);
-                tracing::warn!(
-                    dir = %self.dir.display(), waited = ?HANGS_AFTER,
-                    "the disk is not responding; changes are enforced, but not confirmed until they are saved"
-                );
+                let error = WriteError::new(&self.dir, &"the disk is not responding");
+                self.health.set(JOURNAL_STORE, Some(error));
                 let written = writing.await;
                 self.metrics.disk_hangs.set(0);
                 written
@@ -318,6 +302,7 @@ impl Disk {
     /// # Errors
     /// The disk's; then the old state stays.
     pub fn save(&self, log: &Log) -> io::Result<usize> {
+        self.prepare()?;
         self.save_committee();
         self.save_proof();
         let _saving = self.saving.lock();
@@ -341,10 +326,19 @@ impl Disk {
     /// Of what cannot be written, the rest does not depend.
     fn save_committee(&self) {
         let Some(committee) = self.committee.lock().take() else { return };
-        if let Err(error) = replace(&self.dir, COMMITTEE, &committee) {
-            tracing::warn!(%error, dir = %self.dir.display(), "cannot save the storage node list to disk");
+        let saved = replace(&self.dir, COMMITTEE, &committee);
+        if saved.is_err() {
             // Unless there is a later one.
             self.committee.lock().get_or_insert(committee);
+        }
+        self.record_save("storage node list", &saved);
+    }
+
+    /// Reports the result of a periodic save. After a failure, [`Self::keep`] saves again even if nothing changes.
+    fn record_save<T>(&self, store: &'static str, result: &io::Result<T>) {
+        self.health.record(store, &self.dir, result);
+        if result.is_err() {
+            self.changed.notify_one();
         }
     }
 
@@ -360,13 +354,11 @@ impl Disk {
             let (disk, saved) = (Arc::clone(&self), Arc::clone(&log));
             let saving = tokio::task::spawn_blocking(move || disk.save(&saved));
             let bytes = saving.await.unwrap_or_else(|error| Err(io::Error::other(error)));
-            if let Err(error) = &bytes {
-                tracing::warn!(%error, dir = %self.dir.display(), "cannot save the event log state to disk");
-            }
+            self.record_save("event checkpoint", &bytes);
             if is_over {
                 return;
             }
-            let pause = pace(bytes.unwrap_or_default());
+            let pause = bytes.map_or(RETRY_DELAY, pace);
             let _stops = shutdown.run_until_cancelled(sleep(pause)).await.is_none();
         }
     }
@@ -375,20 +367,6 @@ impl Disk {
 /// How long nothing is written after so many bytes.
 fn pace(bytes: usize) -> Duration {
     Duration::from_secs(bytes as u64 / BYTES_A_SECOND).clamp(PACE, LONGEST_PACE)
-}
-
-/// Removes what a process that is gone began to write. One that just hands over may still write.
-fn tidy(dir: &Path) -> io::Result<()> {
-    for file in fs::read_dir(dir)? {
-        let file = file?;
-        let is_beside =
-            Path::new(&file.file_name()).extension().is_some_and(|it| it == TEMPORARY_EXTENSION);
-        let age = file.metadata().and_then(|it| it.modified()).map(|at| at.elapsed());
-        if is_beside && age.is_ok_and(|age| age.is_ok_and(|age| age > LEFT_AFTER)) {
-            fs::remove_file(file.path())?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

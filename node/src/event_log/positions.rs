@@ -19,6 +19,8 @@ pub struct Positions {
     known: Mutex<Position>,
     /// The highest place up to which everything is true here.
     applied: watch::Sender<Position>,
+    /// Every event up to here is in force in memory, even if the journal lacks it.
+    enforced: Mutex<Position>,
     /// Where the log ended when it was first asked, if it was.
     first_head: Mutex<Option<Position>>,
     has_caught_up: AtomicBool,
@@ -35,6 +37,7 @@ impl Positions {
         Self {
             known: Mutex::new(applied),
             applied: watch::Sender::new(applied),
+            enforced: Mutex::new(applied),
             first_head: Mutex::default(),
             has_caught_up: AtomicBool::new(!follows),
             is_resumed: AtomicBool::new(false),
@@ -112,6 +115,22 @@ impl Positions {
         self.has_caught_up.load(Acquire)
     }
 
+    /// Records that the events from `first` to `last` are in force in memory. Events after a gap are ignored.
+    pub(crate) fn enforce(&self, first: Position, last: Position) {
+        let applied = self.applied();
+        let mut enforced = self.enforced.lock();
+        let reached = applied.max(*enforced);
+        if first.epoch == reached.epoch && first.seq <= reached.seq.saturating_add(1) {
+            *enforced = reached.max(last);
+        }
+    }
+
+    /// Returns whether the edge will have caught up once the events in memory are journaled.
+    pub(crate) fn has_enforced_head(&self) -> bool {
+        let head = *self.first_head.lock();
+        head.is_some_and(|head| *self.enforced.lock() >= head)
+    }
+
     /// Lets a restarted edge continue from its saved position without catching up, as a disconnected edge does.
     pub(crate) fn resume(&self) {
         self.is_resumed.store(true, Release);
@@ -147,6 +166,18 @@ pub fn since_boot() -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_head_is_enforced_only_without_a_gap() {
+        let at = |seq| Position { epoch: 1, seq };
+        let positions = Positions::new(at(3), true);
+        positions.head(at(6));
+        positions.enforce(at(5), at(6));
+        assert!(!positions.has_enforced_head());
+        positions.enforce(at(4), at(4));
+        positions.enforce(at(5), at(6));
+        assert!(positions.has_enforced_head() && !positions.has_caught_up());
+    }
 
     fn at(epoch: u64, seq: u64) -> Position {
         Position { epoch, seq }

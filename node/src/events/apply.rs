@@ -341,6 +341,7 @@ impl Sink for Applier {
             self.drop_removed(at, change);
         }
         self.note(events, applied);
+        self.log.positions.enforce(events.first, events.last());
         if self.disk.is_some() {
             self.unkept.lock().add(events);
         }

@@ -10,6 +10,8 @@ use wcdn_types::pb::edge::v1::{
     ListRoutesRequest, ListRoutesResponse, SyncManifestsRequest, SyncManifestsResponse,
 };
 
+use crate::replication::SyncError;
+
 /// The reason that no control plane completed a call.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CallError {
@@ -22,6 +24,15 @@ pub(crate) enum CallError {
     /// The call failed or timed out.
     #[error("{0}")]
     Failed(String),
+}
+
+impl From<CallError> for SyncError {
+    fn from(error: CallError) -> Self {
+        match error {
+            CallError::NotConnected | CallError::Unimplemented => Self::Unavailable,
+            CallError::Failed(message) => Self::Failed(message),
+        }
+    }
 }
 
 /// The pending result of a call.

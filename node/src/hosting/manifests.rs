@@ -28,7 +28,7 @@ use super::{
     CallError, HostingApi, Manifest,
     store::{Kind, Store},
 };
-use crate::{clients::Charge, single_flight::SingleFlight};
+use crate::{clients::Charge, replication::SyncError, single_flight::SingleFlight};
 
 /// Maximum number of manifests that are being loaded or wait for a slot.
 const MAX_PENDING_LOADS: usize = 16_384;
@@ -48,7 +48,7 @@ const PEER_BATCHES: usize = 4;
 const WRITE_LOCKS: usize = 32;
 
 /// The result of loading a manifest in advance: its size on disk, or `None` if it does not fit.
-pub(super) type Outcome = Result<Option<u64>, CallError>;
+pub(super) type Outcome = Result<Option<u64>, SyncError>;
 
 /// A manifest is not on disk, and no control plane or peer returned it in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -264,11 +264,11 @@ impl ManifestCache {
         if self.store.is_enabled() {
             let saving = self
                 .run_blocking(id, None, move |cache, id| Some(cache.save(id, bytes.into(), mode)));
-            return saving.await.unwrap_or_else(|| Err(write_error()));
+            return saving.await.unwrap_or(Err(SyncError::Unavailable));
         }
         match self.check_stored(id, mode).await {
             Some(outcome) => outcome,
-            None => self.parse_and_save(id, None, bytes).await.map(|_| Some(0)),
+            None => Ok(self.parse_and_save(id, None, bytes).await.map(|_| Some(0))?),
         }
     }
 
@@ -301,10 +301,7 @@ impl ManifestCache {
             if !self.store.has_free_space() {
                 return Ok(None);
             }
-            let written = self.store.write_encoded(Kind::Manifests, id, bytes, is_synced);
-            if written == 0 {
-                return Err(write_error());
-            }
+            let written = self.store.write_encoded(Kind::Manifests, id, bytes, is_synced)?;
             self.written_bytes.fetch_add(written, Relaxed);
         }
         self.bases.add(id, size);
@@ -361,10 +358,6 @@ impl Entries {
         }
         evicted
     }
-}
-
-fn write_error() -> CallError {
-    CallError::Failed("cannot write to node.state_dir".to_owned())
 }
 
 /// Returns the size of a Walrus Site's manifest, or 0 for a deployed site.

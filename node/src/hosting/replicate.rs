@@ -8,7 +8,11 @@ use std::{
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use rand::seq::SliceRandom as _;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::Notify,
+    task::spawn_blocking,
+    time::{Instant, timeout},
+};
 use wcdn_types::{
     Backoff, Jitter, Position,
     pb::edge::v1::{ListRoutesRequest, PeerManifestLoad},
@@ -20,15 +24,16 @@ use super::{
     manifests::{Batch, Outcome, Prefetch},
     transfer::CopiedRoutes,
 };
-use crate::names::{NameCache, RouteWork, VaultSettings};
+use crate::{
+    names::{NameCache, RouteWork, VaultSettings},
+    replication::{Progress, Replica, Schedule, SyncError},
+};
 
 /// Interval between passes while no work is queued, and between retries of skipped manifests.
 const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Minimum delay after a failed pass, even if more work is queued.
-const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
-
-const BACKOFF: Backoff = Backoff::new(MIN_RETRY_DELAY, IDLE_INTERVAL).with_jitter(Jitter::Half);
+const BACKOFF: Backoff =
+    Backoff::new(Duration::from_millis(100), IDLE_INTERVAL).with_jitter(Jitter::Half);
 
 /// Time for which a control plane waits for the manifests of the next deploy.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,38 +57,6 @@ const MAX_FAILED_PASSES: u32 = 3;
 const MAX_WALRUS_BYTES: u64 = 256 << 20;
 
 impl Hosting {
-    /// Loads the routes and manifests that `names` queues. Never returns.
-    pub(crate) async fn replicate_sites(&self, names: &NameCache) {
-        let mut replicator = Replicator {
-            hosting: self,
-            names,
-            work: RouteWork::default(),
-            listed_at: None,
-            copied: None,
-            failed_passes: 0,
-            next_listing: Instant::now(),
-            listing_backoff: BACKOFF,
-            skipped: HashSet::new(),
-            skipped_since: Instant::now(),
-            walrus_sizes: HashMap::new(),
-        };
-        let mut backoff = BACKOFF;
-        loop {
-            let result = replicator.run_pass().await;
-            if let Err(error @ CallError::Failed(_)) = &result {
-                tracing::warn!(%error, "cannot load every site in advance; retrying");
-            }
-            let delay = if result == Ok(true) {
-                backoff = BACKOFF;
-                IDLE_INTERVAL
-            } else {
-                sleep(MIN_RETRY_DELAY).await;
-                backoff.next_delay()
-            };
-            let _was_notified = timeout(delay, names.route_work_queued().notified()).await.is_ok();
-        }
-    }
-
     /// Loads the manifests of a deploy that is about to go live.
     pub(crate) async fn prepare_deploy(&self, manifests: &[String]) {
         let Ok(api) = self.api() else { return };
@@ -156,15 +129,18 @@ impl Hosting {
         }
         if mode == Prefetch::Bulk && outcomes.values().any(Result::is_ok) {
             let store = self.store.clone();
-            drop(tokio::task::spawn_blocking(move || store.sync_all()).await);
+            if let Ok(Err(error)) = spawn_blocking(move || store.sync_all()).await {
+                outcomes.values_mut().for_each(|outcome| *outcome = Err(error.clone().into()));
+            }
         }
         outcomes
     }
 }
 
-struct Replicator<'a> {
-    hosting: &'a Hosting,
-    names: &'a NameCache,
+/// The replica of the routes and manifests that `names` queues. The name cache's checkpoint saves the routes.
+pub(crate) struct SiteReplica {
+    hosting: Arc<Hosting>,
+    names: Arc<NameCache>,
     work: RouteWork,
     /// The position of a complete listing whose manifests are still loading.
     listed_at: Option<Position>,
@@ -182,10 +158,22 @@ struct Replicator<'a> {
     walrus_sizes: HashMap<String, u64>,
 }
 
-impl Replicator<'_> {
-    /// Does the queued work, and returns whether none is left.
-    async fn run_pass(&mut self) -> Result<bool, CallError> {
-        let (hosting, names) = (self.hosting, self.names);
+impl Replica for SiteReplica {
+    const NAME: &'static str = "site manifests";
+    const SCHEDULE: Schedule = Schedule {
+        min_interval: Duration::ZERO,
+        idle_interval: IDLE_INTERVAL,
+        backoff: BACKOFF,
+        pull_needs_disk: false,
+    };
+
+    fn changed(&self) -> &Notify {
+        self.names.route_work_queued()
+    }
+
+    async fn pull(&mut self) -> Result<Progress, SyncError> {
+        let hosting = Arc::clone(&self.hosting);
+        let names = Arc::clone(&self.names);
         if self.skipped_since.elapsed() >= IDLE_INTERVAL {
             self.skipped_since = Instant::now();
             self.work.names.extend(self.skipped.drain());
@@ -203,7 +191,10 @@ impl Replicator<'_> {
         // An outage alone is no failure: the queue also has the names of deleted sites.
         let has_failed = manifests.is_err() || matches!(routes, Err(CallError::Failed(_)));
         *hosting.replication_problem.lock() = self.problem(has_failed);
-        self.record_progress(matches!(manifests, Err(CallError::Failed(_))));
+        self.record_progress(matches!(
+            manifests,
+            Err(SyncError::Failed(_) | SyncError::Storage(_))
+        ));
         // Before a listing, the manifests of missing routes would seem unused.
         if names.has_loaded_sites()
             || self.listed_at.is_some()
@@ -211,12 +202,37 @@ impl Replicator<'_> {
         {
             hosting.manifests.trim(|| self.retained_manifests()).await;
         }
-        routes.and(manifests)?;
-        let is_done = self.work.names.is_empty() && !self.work.needs_listing;
-        if let Some(at) = self.listed_at.take_if(|_| is_done) {
+        manifests?;
+        routes?;
+        if !self.work.names.is_empty() || self.work.needs_listing {
+            return Err(SyncError::Unavailable);
+        }
+        if let Some(at) = self.listed_at.take() {
             names.mark_sites_loaded(at);
         }
-        Ok(is_done)
+        let is_out_of_space = !self.skipped.is_empty() && self.has_space_for_walrus_sites();
+        match hosting.store.low_space_error().filter(|_| is_out_of_space) {
+            Some(error) => Err(error.into()),
+            None => Ok(Progress::Current),
+        }
+    }
+}
+
+impl SiteReplica {
+    pub(crate) fn new(hosting: Arc<Hosting>, names: Arc<NameCache>) -> Self {
+        Self {
+            hosting,
+            names,
+            work: RouteWork::default(),
+            listed_at: None,
+            copied: None,
+            failed_passes: 0,
+            next_listing: Instant::now(),
+            listing_backoff: BACKOFF,
+            skipped: HashSet::new(),
+            skipped_since: Instant::now(),
+            walrus_sizes: HashMap::new(),
+        }
     }
 
     /// Marks the sites as loaded if their source cannot supply the missing manifests, so that one broken site does not
@@ -285,7 +301,7 @@ impl Replicator<'_> {
     }
 
     /// Loads the manifests of the queued routes, and dequeues those that did not fail.
-    async fn load_manifests(&mut self) -> Result<(), CallError> {
+    async fn load_manifests(&mut self) -> Result<(), SyncError> {
         let queued = self.work.names.len();
         let mode = if queued > BULK_NAMES { Prefetch::Bulk } else { Prefetch::Few };
         let with_route = |name: &Arc<str>| Some((Arc::clone(name), self.names.route(name)?));

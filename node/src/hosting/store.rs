@@ -1,7 +1,7 @@
 //! Owner-only copies of hosting state in `sites/` in the node's state directory.
 //!
 //! Each item is one file, named by the hash of its key, that holds a protobuf message followed by its BLAKE3 hash. A file
-//! that fails its checksum is fetched again. All functions block on disk I/O, and log failures instead of returning them.
+//! that fails its checksum is fetched again. All functions block on disk I/O.
 
 use std::{
     collections::HashSet,
@@ -14,7 +14,7 @@ use std::{
 
 use prost::Message;
 
-use crate::state_file;
+use crate::{state_file, storage_health::WriteError};
 
 /// Free space that manifests must leave for the journal, unless that is more than a quarter of the file system.
 const RESERVED_BYTES: u64 = 256 << 20;
@@ -57,6 +57,12 @@ impl Store {
         })
     }
 
+    /// Returns the error to report while manifests are skipped for lack of space, if the node has a state directory.
+    pub(super) fn low_space_error(&self) -> Option<WriteError> {
+        let cause = "less than 256 MiB are free, and that space is reserved for the event journal";
+        Some(WriteError::new(self.state_dir()?, &cause))
+    }
+
     /// Reads an item. Returns `None` if it is missing or corrupt.
     pub(super) fn read<M: Message + Default>(&self, kind: Kind, key: &str) -> Option<M> {
         M::decode(&self.read_encoded(kind, key)?[..]).ok()
@@ -75,7 +81,12 @@ impl Store {
     }
 
     /// Replaces an item atomically and durably, and returns the number of bytes written.
-    pub(super) fn write(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
+    pub(super) fn write(
+        &self,
+        kind: Kind,
+        key: &str,
+        message: &impl Message,
+    ) -> Result<u64, WriteError> {
         self.write_encoded(kind, key, message.encode_to_vec(), true)
     }
 
@@ -86,28 +97,21 @@ impl Store {
     }
 
     /// Syncs the whole file system, which is faster than syncing thousands of files.
-    pub(super) fn sync_all(&self) {
-        if let Some(dir) = self.state_dir()
-            && let Err(error) = fs::File::open(dir).and_then(|it| Ok(rustix::fs::syncfs(it)?))
-        {
-            warn_unsaved(&error, dir);
-        }
+    pub(super) fn sync_all(&self) -> Result<(), WriteError> {
+        let Some(dir) = self.state_dir() else { return Ok(()) };
+        let synced = fs::File::open(dir).and_then(|it| Ok(rustix::fs::syncfs(it)?));
+        synced.map_err(|error| WriteError::new(dir, &error))
     }
 
-    /// Like [`Self::write`], but leaves syncing to the operating system.
-    pub(super) fn write_unsynced(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
-        self.write_encoded(kind, key, message.encode_to_vec(), false)
-    }
-
-    /// Replaces an item with an encoded message, and returns the number of bytes written, or 0 after a failure.
+    /// Replaces an item with an encoded message, and returns the number of bytes written.
     pub(super) fn write_encoded(
         &self,
         kind: Kind,
         key: &str,
         encoded: Vec<u8>,
         is_synced: bool,
-    ) -> u64 {
-        let Some(folder) = self.folder(kind) else { return 0 };
+    ) -> Result<u64, WriteError> {
+        let Some(folder) = self.folder(kind) else { return Ok(0) };
         let bytes = state_file::with_checksum(encoded);
         let write = || -> io::Result<()> {
             DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
@@ -118,13 +122,8 @@ impl Store {
             folder.ancestors().skip(1).take(2).try_for_each(state_file::sync_dir)?;
             state_file::replace(&folder, &file_name(key), &bytes)
         };
-        match write() {
-            Ok(()) => bytes.len() as u64,
-            Err(error) => {
-                warn_unsaved(&error, &folder);
-                0
-            }
-        }
+        write().map_err(|error| WriteError::new(&folder, &error))?;
+        Ok(bytes.len() as u64)
     }
 
     /// Deletes the oldest items until at most `max_bytes` remain in addition to those whose keys are in `keep`.
@@ -173,10 +172,6 @@ impl Store {
     }
 }
 
-fn warn_unsaved(error: &io::Error, folder: &Path) {
-    tracing::warn!(%error, dir = %folder.display(), "cannot save site data; after a restart, this edge will need a control plane to serve sites");
-}
-
 fn file_name(key: &str) -> String {
     blake3::hash(key.as_bytes()).to_hex().as_str().into()
 }
@@ -199,7 +194,8 @@ mod tests {
     fn items_are_private_checksummed_and_trimmed() {
         let dir = tempfile::tempdir().unwrap();
         let (store, kind) = (Store::new(Some(dir.path())), Kind::Certificates);
-        let sizes = ["../a", "b", "c"].map(|key| store.write(kind, key, &"secret".to_owned()));
+        let sizes =
+            ["../a", "b", "c"].map(|key| store.write(kind, key, &"secret".to_owned()).unwrap());
         assert_eq!(
             store.list(kind).iter().map(|file| file.bytes).sum::<u64>(),
             sizes.iter().sum::<u64>()

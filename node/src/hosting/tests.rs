@@ -1,13 +1,12 @@
 mod crash_model;
 mod transfers;
 
-use std::{convert::Infallible, fs, path::Path, time::Duration};
+use std::{convert::Infallible, fs, path::Path};
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, future::BoxFuture, stream};
 use parking_lot::Mutex;
 use prost::Message;
-use tokio::{sync::Notify, time::sleep};
 use wcdn_daemon::tls::covers_name;
 use wcdn_types::{
     BlobId, ContentId,
@@ -24,7 +23,12 @@ use wcdn_types::{
 };
 
 use super::{store::Kind, *};
-use crate::clients::Clients;
+use crate::{
+    clients::Clients,
+    event_log::Log,
+    names::NameCache,
+    replication::{Progress, Replica as _, SyncError},
+};
 
 /// Builds a manifest in which each file's ID is its path.
 fn wire_manifest(paths: &[&str], redirects: &str) -> GetManifestResponse {
@@ -195,6 +199,18 @@ fn start(dir: &Path, api: Option<&FakeControlPlane>) -> Hosting {
     hosting
 }
 
+fn replica(dir: &Path, api: &FakeControlPlane) -> (Arc<Hosting>, HostReplica) {
+    let hosting = Arc::new(start(dir, Some(api)));
+    let names = NameCache::new(&Config::default().names, true, Log::none(), Arc::default());
+    (Arc::clone(&hosting), HostReplica::new(hosting, Arc::new(names)))
+}
+
+async fn refresh(replica: &mut HostReplica) -> Result<Progress, SyncError> {
+    let pulled = replica.pull().await;
+    replica.save().await?;
+    pulled
+}
+
 fn selects(hosting: &Hosting, server_name: &str, id: &str) -> bool {
     covers_name(&hosting.select_certificate(Some(server_name)).unwrap(), &format!("{id}.id.test"))
 }
@@ -213,7 +229,7 @@ async fn load(
 async fn certificates_are_selected_by_sni_and_survive_a_restart() {
     let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
     api.0.lock().certificates = vec![issue("shop.test", "one")];
-    start(dir.path(), Some(&api)).refresh_hosts().await.unwrap();
+    refresh(&mut replica(dir.path(), &api).1).await.unwrap();
 
     let hosting = start(dir.path(), None);
     assert!(hosting.find_site(|| Some(b"shop.test")).unwrap().is_custom_domain());
@@ -245,50 +261,61 @@ async fn certificates_are_selected_by_sni_and_survive_a_restart() {
 #[tokio::test]
 async fn a_certificate_is_kept_until_it_is_replaced_or_its_domain_is_removed() {
     let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
-    let hosting = start(dir.path(), Some(&api));
+    let (hosting, mut replica) = replica(dir.path(), &api);
     api.0.lock().certificates = vec![issue("shop.test", "one")];
-    hosting.refresh_hosts().await.unwrap();
-    hosting.refresh_hosts().await.unwrap();
+    refresh(&mut replica).await.unwrap();
+    refresh(&mut replica).await.unwrap();
     assert_eq!(api.take_calls(), ["list", "certificates", "list"]);
 
     api.0.lock().certificates = vec![issue("shop.test", "two"), issue("new.test", "three")];
     api.0.lock().failing = Some(("certificates", CallError::Failed("timeout".into())));
-    hosting.refresh_hosts().await.unwrap_err();
+    refresh(&mut replica).await.unwrap_err();
     assert!(
         selects(&hosting, "shop.test", "one") && hosting.find_site(|| Some(b"new.test")).is_some()
     );
     api.0.lock().failing = None;
-    hosting.refresh_hosts().await.unwrap();
+    refresh(&mut replica).await.unwrap();
     assert!(selects(&hosting, "shop.test", "two"));
 
     api.0.lock().certificates =
         vec![HostCertificate { key_pem: String::new(), ..issue("shop.test", "bad") }];
-    hosting.refresh_hosts().await.unwrap();
+    refresh(&mut replica).await.unwrap();
     assert!(selects(&hosting, "shop.test", "two") && selects(&hosting, "new.test", "main"));
 
     api.0.lock().certificates.clear();
-    hosting.refresh_hosts().await.unwrap();
+    refresh(&mut replica).await.unwrap();
     assert_eq!(fs::read_dir(dir.path().join("sites/certificates")).unwrap().count(), 0);
 }
 
-#[tokio::test(start_paused = true)]
-async fn errors_are_retried_with_backoff_and_an_old_control_plane_is_tolerated() {
+#[tokio::test]
+async fn hosts_count_as_synced_if_the_control_plane_is_too_old_but_not_if_it_fails() {
     let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
-    let (hosting, changed) = (start(dir.path(), Some(&api)), Notify::new());
-    api.0.lock().failing = Some(("list", CallError::Failed("timeout".into())));
-    changed.notify_one();
-    let check = async {
-        sleep(Duration::from_secs(10)).await;
-        assert!(!hosting.has_synced_hosts());
-        assert!((6..=7).contains(&api.take_calls().len()));
-        api.0.lock().failing = Some(("list", CallError::Unimplemented));
-        sleep(Duration::from_secs(60)).await;
-        assert!(hosting.has_synced_hosts());
-    };
-    tokio::select! {
-        () = hosting.keep_hosts_fresh(&changed) => unreachable!(),
-        () = check => {}
+    let (hosting, mut replica) = replica(dir.path(), &api);
+    for (error, is_synced) in
+        [(CallError::Failed("timeout".into()), false), (CallError::Unimplemented, true)]
+    {
+        api.0.lock().failing = Some(("list", error));
+        assert_eq!(refresh(&mut replica).await.is_ok(), is_synced);
+        assert_eq!(hosting.has_synced_hosts(), is_synced);
     }
+}
+
+#[tokio::test]
+async fn hosts_that_cannot_be_saved_are_served_exported_and_saved_later() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    let (hosting, mut replica) = replica(dir.path(), &api);
+    api.0.lock().certificates = vec![issue("shop.test", "one")];
+    fs::write(dir.path().join("sites"), "not a folder").unwrap();
+    for _ in 0..2 {
+        assert!(matches!(refresh(&mut replica).await, Err(SyncError::Storage(_))));
+    }
+    assert!(hosting.has_synced_hosts() && selects(&hosting, "shop.test", "one"));
+    assert_eq!(hosting.export_hosts().unwrap().1.len(), 1);
+
+    fs::remove_file(dir.path().join("sites")).unwrap();
+    api.0.lock().failing = Some(("list", CallError::NotConnected));
+    assert_eq!(refresh(&mut replica).await, Err(SyncError::Unavailable));
+    assert!(selects(&start(dir.path(), None), "shop.test", "one"));
 }
 
 #[tokio::test]

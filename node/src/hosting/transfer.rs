@@ -1,20 +1,14 @@
 //! Copying the host list to a new edge, and deciding when that edge has its sites.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, atomic::Ordering::Release},
-};
+use std::sync::atomic::Ordering::Release;
 
+use bytes::Bytes;
 use wcdn_types::{
     Position,
     pb::edge::v1::{HostCertificate, ListHostsResponse},
 };
 
-use super::{
-    Hosting,
-    refresh::{self, HOST_LIST_KEY},
-    store::Kind,
-};
+use super::Hosting;
 use crate::names::NameCache;
 
 /// The state that replication shares with transfers between edges.
@@ -52,25 +46,17 @@ impl Hosting {
         if self.hosts.load().is_empty() {
             return Some(Default::default());
         }
-        let list: ListHostsResponse = self.store.read(Kind::Hosts, HOST_LIST_KEY)?;
-        let hosts = list.hosts.iter();
-        let certificates = hosts
-            .filter_map(|it| self.store.read::<HostCertificate>(Kind::Certificates, &it.host))
-            .collect();
+        let list = self.saved_hosts.list()?;
+        let certificates =
+            list.hosts.iter().filter_map(|it| self.saved_hosts.certificate(&it.host)).collect();
         Some((list, certificates))
     }
 
-    /// Applies and saves a peer's host list. It has no version, so the next refresh replaces it. Blocks on disk I/O.
-    pub(crate) fn import_hosts(&self, list: &ListHostsResponse, certificates: &[HostCertificate]) {
-        let mut by_host = HashMap::new();
-        for certificate in certificates {
-            self.store.write_unsynced(Kind::Certificates, &certificate.host, certificate);
-            by_host.insert(certificate.host.as_str(), certificate);
-        }
-        refresh::save(&self.store, list);
-        let table =
-            refresh::build_table(list, |host| refresh::parse_certificate(by_host.get(host)?));
-        self.hosts.store(Arc::new(table));
+    /// Applies and saves a peer's host list without its version, so that the next refresh replaces it. Blocks on disk I/O.
+    pub(crate) fn import_hosts(&self, list: ListHostsResponse, certificates: Vec<HostCertificate>) {
+        self.apply_hosts(ListHostsResponse { version: Bytes::new(), ..list }, certificates);
+        // The replica retries and reports a failed save.
+        drop(self.saved_hosts.flush());
         self.is_synced.store(true, Release);
     }
 

@@ -7,6 +7,7 @@ use tokio::sync::watch;
 use wcdn_types::pb::edge::v1::WarmReport;
 
 use super::copies::CopyState;
+use crate::storage_health::StorageHealth;
 
 /// The result of the last sweep. Clones share it.
 #[derive(Debug, Clone, Default)]
@@ -40,7 +41,7 @@ pub(super) struct ByteCounts {
 
 impl WarmReports {
     /// Returns the report for a vault. An unknown vault has no bytes.
-    pub(crate) fn report(&self, vault: &str) -> WarmReport {
+    pub(crate) fn report(&self, vault: &str, storage: &StorageHealth) -> WarmReport {
         let census = self.0.borrow();
         let bytes = census.vaults.get(vault).map(|vault| vault.bytes).unwrap_or_default();
         WarmReport {
@@ -51,6 +52,7 @@ impl WarmReports {
             failed_bytes: bytes.failed,
             disk_full_bytes: bytes.disk_full,
             blocked_bytes: bytes.blocked,
+            has_storage_problem: !storage.problems().is_empty(),
         }
     }
 }

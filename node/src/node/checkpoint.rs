@@ -9,13 +9,16 @@ use std::{
 };
 
 use tokio::{task::spawn_blocking, time::sleep};
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
+use super::startup;
 use crate::{
+    edge::Edge,
     event_log::{Log, disk::Disk},
     names::NameCache,
     peer::view::View,
     state_file,
+    storage_health::StorageHealth,
 };
 
 /// Minimum interval between saves. Large files are saved less often, to stay within [`MAX_BYTES_PER_SECOND`].
@@ -26,19 +29,45 @@ const MAX_BYTES_PER_SECOND: u64 = 512 << 10;
 const PEERS_FILE: &str = "peers";
 const MAX_SAVED_PEERS: usize = 8;
 
+/// Restores the names and the drain state from `dir`, and starts saving their changes.
+pub(super) fn restore_and_save(
+    edge: &Edge,
+    disk: &Arc<Disk>,
+    dir: &Path,
+    health: &StorageHealth,
+    tasks: &TaskTracker,
+    shutdown: &CancellationToken,
+) {
+    let drain = &edge.viewers.region_drain;
+    tasks.spawn(drain.persist(dir.to_owned(), health.clone(), shutdown.clone()));
+    edge.names.restore(dir, &disk.take_history());
+    let catching_up = startup::finish_catch_up(Arc::clone(&edge.log), Arc::clone(disk));
+    tasks.spawn(shutdown.clone().run_until_cancelled_owned(catching_up));
+    let checkpointer = Checkpointer {
+        dir: dir.to_owned(),
+        disk: Arc::clone(disk),
+        log: Arc::clone(&edge.log),
+        names: Arc::clone(&edge.names),
+        view: edge.view.clone(),
+        health: health.clone(),
+    };
+    tasks.spawn(Arc::new(checkpointer).run(shutdown.clone()));
+}
+
 /// The state to save.
 #[derive(Debug)]
-pub(super) struct Checkpointer {
-    pub(super) dir: PathBuf,
-    pub(super) disk: Arc<Disk>,
-    pub(super) log: Arc<Log>,
-    pub(super) names: Arc<NameCache>,
-    pub(super) view: View,
+struct Checkpointer {
+    dir: PathBuf,
+    disk: Arc<Disk>,
+    log: Arc<Log>,
+    names: Arc<NameCache>,
+    view: View,
+    health: StorageHealth,
 }
 
 impl Checkpointer {
     /// Saves changes until `shutdown`, and then everything.
-    pub(super) async fn run(self: Arc<Self>, shutdown: CancellationToken) {
+    async fn run(self: Arc<Self>, shutdown: CancellationToken) {
         let saving = async {
             let mut interval = MIN_INTERVAL;
             while shutdown.run_until_cancelled(sleep(interval)).await.is_some() {
@@ -53,11 +82,10 @@ impl Checkpointer {
     async fn run_blocking(self: &Arc<Self>, save: fn(&Self) -> io::Result<u64>) -> u64 {
         let this = Arc::clone(self);
         let result = spawn_blocking(move || save(&this)).await.map_err(io::Error::other);
-        result.flatten().unwrap_or_else(|error| {
-            let dir = self.dir.display();
-            tracing::warn!(%error, %dir, "cannot save file names and site routes to disk");
-            0
-        })
+        let result = result.flatten();
+        // After a failure, the files stay marked as changed, so the next pass writes them again.
+        self.health.record("names, routes and vaults", &self.dir, &result);
+        result.unwrap_or_default()
     }
 
     /// Returns the number of bytes of names written.

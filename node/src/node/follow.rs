@@ -1,6 +1,7 @@
 //! How a node follows the log of its control plane.
 
 mod registration;
+mod replicas;
 
 use std::{
     io,
@@ -16,7 +17,7 @@ use wcdn_gossip::driver::EdgePlane;
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 use wcdn_walrus::Resolver;
 
-use super::{checkpoint::Checkpointer, startup};
+use super::checkpoint;
 use crate::{
     bootstrap::Importer,
     cache::fill::prefetch::Prefetcher,
@@ -24,7 +25,7 @@ use crate::{
     control::{
         ControlCatchup, OpenSessions, Sessions,
         committee::CommitteeUpdater,
-        endpoint, hosting,
+        endpoint,
         inspect::Inspector,
         join_status::JoinStatus,
         lookups::{find_copy, find_names},
@@ -33,8 +34,6 @@ use crate::{
         report::Sources,
         session::Context,
         traffic::{self, TrafficMeters, TrafficRecorder},
-        vault_replica::replicate_vaults,
-        warm_feed::WarmFeed,
     },
     edge::Edge,
     event_log::{
@@ -88,8 +87,13 @@ pub(super) fn kept(config: &Config, metrics: &Metrics) -> io::Result<Option<(Arc
         );
         return Ok(None);
     };
-    let (disk, kept) = Disk::open(dir, &config.node.id, Arc::clone(&metrics.events))?;
-    Ok(Some((Arc::new(disk), kept)))
+    let with_path = |error: io::Error| match error.raw_os_error() {
+        Some(_) => io::Error::new(error.kind(), format!("{}: {error}", dir.display())),
+        None => error,
+    };
+    let (disk, kept) =
+        Disk::open(dir, &config.node.id, Arc::clone(&metrics.events)).map_err(with_path)?;
+    Ok(Some((Arc::new(disk.reporting_to(metrics.storage.clone())), kept)))
 }
 
 /// What is known of the log at the start.
@@ -144,23 +148,15 @@ pub(super) fn start(
     let origins = PoolSelection::new(edge.fills.pool().clone(), disk.clone(), kept);
     let committees = CommitteeUpdater::new(Arc::clone(&edge.membership), disk.clone());
     if let (Some(disk), Some(dir)) = (&disk, &config.node.state_dir) {
-        tasks.spawn(edge.viewers.region_drain.persist(dir.clone(), shutdown.clone()));
-        let names = Arc::clone(&edge.names);
-        names.restore(dir, &disk.take_history());
-        let releasing = startup::release_startup_lock(Arc::clone(&log), Arc::clone(disk));
-        tasks.spawn(shutdown.clone().run_until_cancelled_owned(releasing));
-        let (disk, log) = (Arc::clone(disk), Arc::clone(&log));
-        let state = Checkpointer { dir: dir.clone(), disk, log, names, view: edge.view.clone() };
-        tasks.spawn(Arc::new(state).run(shutdown.clone()));
+        checkpoint::restore_and_save(edge, disk, dir, &metrics.storage, tasks, shutdown);
     }
     let fills = edge.fills.clone();
     let sink = Applier::new(fills, Arc::clone(&cache), redis, disk.clone(), Arc::clone(&outcomes));
     let sink = Arc::new(sink.with_names(Arc::clone(&edge.names)));
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
-    follow_warm_feed(config, edge, open_sessions.clone(), peers.clone(), tasks, shutdown);
     let warm_reports = keep_warm(edge, metrics, peers.clone(), tasks, shutdown);
-    hosting::start(edge, open_sessions.clone(), peers, tasks, shutdown);
+    replicas::start(config, edge, open_sessions.clone(), peers, &metrics.storage, tasks, shutdown);
     let sessions = open_sessions.clone();
     edge.pending
         .connect(Box::new(move |request| Box::pin(pending::read(sessions.clone(), request))));
@@ -205,10 +201,13 @@ pub(super) fn start(
             meters,
             cache: Arc::clone(&cache),
             machine,
+            storage: metrics.storage.clone(),
+            disk_cache_path: config.cache.disk.path.clone(),
         },
         inspector: Inspector::new(cache, edge.fills.clone())
             .with_self_test(self_test)
             .with_warm_reports(warm_reports)
+            .with_storage_health(metrics.storage.clone())
             .with_edge(Arc::clone(shared)),
         origins,
         committees,
@@ -260,7 +259,7 @@ pub(super) fn session_check(
     }
 }
 
-/// Starts loading the vault replica and serving name lookups.
+/// Starts serving name lookups.
 fn tell_names(
     names: Arc<NameCache>,
     open_sessions: OpenSessions,
@@ -268,8 +267,6 @@ fn tell_names(
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
 ) {
-    let replicating = replicate_vaults(Arc::clone(&names), open_sessions.clone());
-    tasks.spawn(shutdown.clone().run_until_cancelled_owned(replicating));
     let telling = async move {
         let find = |question| find_names(open_sessions.clone(), question, names.liveness);
         let query_peers = |request: &FindNamesRequest| {
@@ -278,26 +275,6 @@ fn tell_names(
         names.serve_lookups(find, query_peers).await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
-}
-
-/// Starts updating the index of warm files, if the edge has one.
-fn follow_warm_feed(
-    config: &Config,
-    edge: &Edge,
-    sessions: OpenSessions,
-    peers: Option<Peers>,
-    tasks: &TaskTracker,
-    shutdown: &CancellationToken,
-) {
-    let Some(index) = edge.names.warm_index() else { return };
-    let feed = WarmFeed {
-        index: Arc::clone(index),
-        region: config.node.region.to_string(),
-        log: Arc::clone(&edge.log),
-        sessions,
-        peers: peers.filter(|_| config.shares_state()),
-    };
-    tasks.spawn(shutdown.clone().run_until_cancelled_owned(feed.run()));
 }
 
 /// Begins to have requests told what else the same bytes are called.
@@ -338,6 +315,7 @@ fn tell_traffic(
         open_sessions,
         spool: Arc::new(Spool::new(dir.clone(), waiting.clone())),
         machine: Arc::clone(&machine),
+        storage: metrics.storage.clone(),
     });
     // It is not cut at the end, when it tells what is left.
     tasks.spawn(Arc::new(recorder).run(shutdown.clone()));

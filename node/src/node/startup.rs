@@ -55,8 +55,15 @@ pub(super) async fn resume_in_outage(log: Arc<Log>, sessions: JoinStatus) {
 }
 
 /// Releases the state directory's startup lock once the edge has caught up.
-pub(super) async fn release_startup_lock(log: Arc<Log>, disk: Arc<Disk>) {
-    poll_until(|| log.positions.has_caught_up()).await;
+///
+/// An edge that cannot write its journal never catches up. It uses its caches once the events that it missed are in force
+/// in memory, like an edge whose volume failed after startup.
+pub(super) async fn finish_catch_up(log: Arc<Log>, disk: Arc<Disk>) {
+    let is_current_in_memory = || disk.is_journal_failing() && log.positions.has_enforced_head();
+    poll_until(|| log.positions.has_caught_up() || is_current_in_memory()).await;
+    if !log.positions.has_caught_up() {
+        log.positions.resume();
+    }
     disk.finish_startup();
 }
 

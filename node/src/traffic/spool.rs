@@ -23,7 +23,7 @@ use super::{
     journal,
     records::{RecordQueue, SequenceNumbering},
 };
-use crate::state_file::replace;
+use crate::{state_file::replace, storage_health::StorageHealth};
 
 /// A persistent queue of traffic records.
 #[derive(Debug)]
@@ -165,11 +165,18 @@ impl Spool {
         self.changed.notified().await;
     }
 
+    /// Like [`Self::save`], but records the result in `health`.
+    pub(crate) async fn save_and_report(self: &Arc<Self>, health: &StorageHealth) {
+        if let Some(dir) = &self.dir {
+            health.record("traffic records", dir, &self.save().await);
+        }
+    }
+
     /// Writes pending changes, if the node has a data directory.
     ///
     /// # Errors
     /// Any I/O error. The next save then rewrites the whole file.
-    pub(crate) async fn save(self: &Arc<Self>) -> io::Result<()> {
+    async fn save(self: &Arc<Self>) -> io::Result<()> {
         let Some(dir) = self.dir.clone() else { return Ok(()) };
         let write_guard = Arc::clone(&self.write_lock).lock_owned().await;
         let spool = Arc::clone(self);

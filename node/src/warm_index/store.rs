@@ -47,7 +47,7 @@ pub(crate) enum IndexError {
     StalePage,
     #[error("the index file is damaged: {0}")]
     Damaged(String),
-    #[error("cannot access the index file: {0}")]
+    #[error("{0}")]
     Io(String),
 }
 

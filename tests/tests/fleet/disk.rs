@@ -22,6 +22,8 @@ mod serving;
 mod status;
 #[path = "disk/variants.rs"]
 mod variants;
+#[path = "disk/volumes.rs"]
+mod volumes;
 
 use std::{
     ops::{Deref, DerefMut},

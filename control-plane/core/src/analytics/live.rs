@@ -104,6 +104,20 @@ impl LiveTrafficStats {
         self.sorted_nodes().into_iter().filter_map(failure).collect()
     }
 
+    /// Returns the paths that nodes cannot write, as of their current reports.
+    pub(crate) fn storage_problems(&self) -> Vec<(NodeId, edge::StorageProblem)> {
+        let now = Instant::now();
+        let mut problems = Vec::new();
+        for (id, node) in self.sorted_nodes() {
+            let node = node.lock();
+            if node.reported_within(now, STALE_AFTER.as_secs()) {
+                let reported = node.last_report.storage_problems.iter();
+                problems.extend(reported.map(|problem| (id.clone(), problem.clone())));
+            }
+        }
+        problems
+    }
+
     /// Returns the latest sample of each node, and their total.
     pub fn snapshot(&self) -> WatchTrafficResponse {
         let (mut total, mut nodes) = (BucketCounters::default(), Vec::new());

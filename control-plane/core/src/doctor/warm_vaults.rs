@@ -89,6 +89,7 @@ fn list_problems(progress: &[WarmRegion]) -> Vec<String> {
                 ColdReason::OverAllowance => "over_allowance",
                 ColdReason::NoDisk => "no_disk",
                 ColdReason::DiskFull => "disk_full",
+                ColdReason::StorageFailing => "storage_failing",
                 ColdReason::FetchFailed => "fetch_failed",
                 ColdReason::EdgeTooOld => "edge_too_old",
                 ColdReason::UnknownRegion => "unknown_region",

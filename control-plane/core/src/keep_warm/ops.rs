@@ -69,5 +69,8 @@ fn message(reason: ColdReason) -> &'static str {
         ColdReason::NamesNotLoaded => "an edge has not confirmed the current list of files yet",
         ColdReason::EdgeTooOld => "an edge is too old to keep files warm; upgrade it",
         ColdReason::UnknownRegion => "the region has no connected edge; check its name",
+        ColdReason::StorageFailing => {
+            "an edge cannot save the list of files; run `wcdn doctor` for the path and the cause"
+        }
     }
 }

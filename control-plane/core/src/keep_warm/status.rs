@@ -103,7 +103,11 @@ impl Copies {
                 Ok(report) => {
                     copies.add_report(report);
                     if !summary.is_covered_by(region, &report.cursor) {
-                        copies.add(ColdReason::NamesNotLoaded, 0);
+                        let reason = match report.has_storage_problem {
+                            true => ColdReason::StorageFailing,
+                            false => ColdReason::NamesNotLoaded,
+                        };
+                        copies.add(reason, 0);
                     }
                 }
             }
@@ -111,7 +115,9 @@ impl Copies {
         // No edge counts the blobs that it has not heard of, or that are still assigned to a lost edge.
         let unassigned = u128::from(expected).saturating_sub(copies.total());
         if unassigned > 0 {
-            *copies.cold.entry(ColdReason::Fetching).or_default() += unassigned;
+            let is_stuck = copies.cold.contains_key(&ColdReason::StorageFailing);
+            let reason = if is_stuck { ColdReason::StorageFailing } else { ColdReason::Fetching };
+            *copies.cold.entry(reason).or_default() += unassigned;
         }
         copies
     }
@@ -203,6 +209,8 @@ mod tests {
         let reports = [Ok(holding(100))];
         let behind = WarmSummary { blob_bytes: 100, last_seq: 1, ..WarmSummary::default() };
         assert_eq!(status(&behind, &reports), (0.99, vec![(ColdReason::NamesNotLoaded, 0)]));
+        let stuck = [Ok(WarmReport { has_storage_problem: true, ..holding(25) })];
+        assert_eq!(status(&behind, &stuck), (0.25, vec![(ColdReason::StorageFailing, 75)]));
         let over = WarmSummary { blob_bytes: 100, rejected_bytes: 300, ..WarmSummary::default() };
         assert_eq!(status(&over, &reports), (0.25, vec![(ColdReason::OverAllowance, 300)]));
     }

@@ -5,8 +5,10 @@ use std::{
     time::Duration,
 };
 
+use wcdn_proto::{NodeId, pb::edge::v1::StorageProblem};
+
 use super::answer::{Answer, Level, Unreadable};
-use crate::{backups::format_age, renewal::text::count};
+use crate::{backups::format_age, doctor::storage, renewal::text::count};
 
 /// Share of failed requests, in percent, from which a region counts as failing. The alert `errors` uses the same.
 const MAX_ERROR_PERCENT: u64 = 5;
@@ -17,6 +19,7 @@ const MIN_REQUESTS: u64 = 20;
 #[derive(Debug)]
 pub(super) struct ServingFacts {
     pub(super) edges: Vec<Edge>,
+    pub(super) storage_problems: Vec<(NodeId, StorageProblem)>,
     pub(super) drained_regions: Result<BTreeSet<String>, Unreadable>,
     pub(super) aggregators: Result<Aggregators, Unreadable>,
     /// The reached traffic caps, each named like "vault photos".
@@ -62,6 +65,9 @@ pub(super) fn assess(facts: &ServingFacts) -> Answer {
     let mut answer = Answer::default();
     assess_errors(&facts.traffic, &mut answer);
     assess_regions(facts, &mut answer);
+    for (edge, problem) in &facts.storage_problems {
+        answer.add(Level::Warning, format!("edge {edge} {}", storage::describe(problem)));
+    }
     for Edge { name, state, .. } in &facts.edges {
         match state {
             EdgeState::Serving | EdgeState::Stopped => {}

@@ -56,6 +56,7 @@ impl StatusSources {
         let aggregators = self.aggregators(store).await;
         ServingFacts {
             edges: self.edges(),
+            storage_problems: self.traffic.storage_problems(),
             drained_regions: drained_regions.map_err(log_unreadable),
             aggregators: aggregators.map_err(log_unreadable),
             reached_caps: reached_caps.map_err(log_unreadable),

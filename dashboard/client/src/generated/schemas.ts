@@ -378,7 +378,7 @@ export type ColdContent = {
   message: string;
   /**
    * `pending`, `over_allowance`, `no_disk`, `disk_full`, `fetching`, `fetch_failed`, `blocked`, `names_not_loaded`,
-   * `edge_too_old` or `unknown_region`. Later versions may add reasons.
+   * `edge_too_old`, `unknown_region` or `storage_failing`. Later versions may add reasons.
    */
   reason: string;
 };

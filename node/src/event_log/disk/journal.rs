@@ -110,6 +110,15 @@ impl<'a> Journal<'a> {
     }
 }
 
+/// Reads the journal of a volume that is full or read-only. Also returns whether the records are known to be durable.
+pub(super) fn read_without_repair(dir: &Path) -> io::Result<(Contents, bool)> {
+    // Without a lock file, no process has written the journal.
+    let _lock = File::open(dir.join(LOCK_FILE)).and_then(|file| file.lock().map(|()| file));
+    let path = dir.join(FILE);
+    let contents = decode(&state_file::read(&path)?).0;
+    Ok((contents, state_file::sync_path(&path, dir).is_ok()))
+}
+
 /// Reads only [`Contents::base`], without the lock.
 pub(super) fn base(dir: &Path) -> io::Result<Position> {
     let mut start = Vec::new();

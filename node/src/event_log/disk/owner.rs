@@ -14,48 +14,63 @@ use std::{
 use tokio::{task::spawn_blocking, time::sleep};
 use wcdn_types::NodeId;
 
-use super::{read, replace};
+use crate::state_file::{overwrite, read, replace};
 
 const OWNER: &str = "node";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const POLLS_BEFORE_WARNING: u64 = 100;
 
-/// Takes the folder for this node. The number of this start: the time, in nanoseconds, or one more
-/// than the latest, should the clock have been set back.
+/// Returns the number of a new start: the time in nanoseconds, or one more than the latest if the clock was set back.
 ///
 /// # Errors
 /// When it is another node's, or the disk's.
-pub(super) fn claim(dir: &Path, node: &NodeId) -> io::Result<u64> {
-    let text = read(&dir.join(OWNER))?;
-    let latest = match parse(&text) {
-        Some((owner, _)) if owner != node.as_str() => {
-            let (dir, problem) = (dir.display(), ErrorKind::InvalidInput);
-            let text = format!(
-                "{dir} belongs to node {owner}, but this node is {node}; each node needs its own state directory"
-            );
-            return Err(io::Error::new(problem, text));
-        }
-        Some((_, latest)) => latest,
-        None => 0,
-    };
-    let incarnation = by_clock().max(latest.saturating_add(1));
-    replace(dir, OWNER, format!("{node} {incarnation}\n").as_bytes())?;
-    Ok(incarnation)
+pub(super) fn next_incarnation(dir: &Path, node: &NodeId) -> io::Result<u64> {
+    Ok(by_clock().max(latest_incarnation(dir, node)?.saturating_add(1)))
 }
 
-/// Locks the file that [`claim`] wrote, until the result is dropped.
-pub(super) fn lock(dir: &Path) -> io::Result<File> {
+/// Records a start, and locks the file until the result is dropped.
+pub(super) fn claim(dir: &Path, node: &NodeId, incarnation: u64) -> io::Result<File> {
+    replace(dir, OWNER, format!("{node} {incarnation}\n").as_bytes())?;
     let file = File::options().append(true).open(dir.join(OWNER))?;
     file.lock()?;
     Ok(file)
 }
 
-/// Waits while a process that started after `incarnation` holds the [`lock`].
-pub(super) async fn wait_for_successor(dir: &Path, incarnation: u64) {
+/// Locks the previous start's file, for a process whose [`claim`] failed. It does not wait, because the previous
+/// process may still hold the lock.
+pub(super) fn lock_existing(dir: &Path) -> Option<File> {
+    File::open(dir.join(OWNER)).ok().filter(|file| file.try_lock().is_ok())
+}
+
+/// Records a start whose [`claim`] failed, unless a later one is recorded. A new file would hide the lock on this one.
+pub(super) fn claim_late(dir: &Path, node: &NodeId, incarnation: u64) -> io::Result<()> {
+    if latest_incarnation(dir, node)? >= incarnation {
+        return Ok(());
+    }
+    overwrite(dir, OWNER, format!("{node} {incarnation}\n").as_bytes())
+}
+
+fn latest_incarnation(dir: &Path, node: &NodeId) -> io::Result<u64> {
+    match parse(&read(&dir.join(OWNER))?) {
+        Some((owner, _)) if owner != node.as_str() => {
+            let dir = dir.display();
+            let text = format!(
+                "{dir} belongs to node {owner}, but this node is {node}; each node needs its own state directory"
+            );
+            Err(io::Error::new(ErrorKind::InvalidInput, text))
+        }
+        Some((_, latest)) => Ok(latest),
+        None => Ok(0),
+    }
+}
+
+/// Waits while another process holds the lock. `holds_lock` is whether this one has not released its own yet.
+pub(super) async fn wait_for_successor(dir: &Path, incarnation: u64, holds_lock: bool) {
     for polls in 0..u64::MAX {
         let dir = dir.to_owned();
-        let is_locked = spawn_blocking(move || is_locked_by_successor(&dir, incarnation));
+        let is_locked =
+            spawn_blocking(move || is_locked_by_successor(&dir, incarnation, holds_lock));
         if !is_locked.await.unwrap_or_default() {
             return;
         }
@@ -68,11 +83,12 @@ pub(super) async fn wait_for_successor(dir: &Path, incarnation: u64) {
     }
 }
 
-fn is_locked_by_successor(dir: &Path, incarnation: u64) -> bool {
+fn is_locked_by_successor(dir: &Path, incarnation: u64, holds_lock: bool) -> bool {
     let Ok(file) = File::open(dir.join(OWNER)) else { return false };
     let is_later = |text: String| parse(text.as_bytes()).is_some_and(|it| it.1 > incarnation);
+    // A successor on a full volume may hold the lock without having written its number.
     matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock))
-        && io::read_to_string(&file).is_ok_and(is_later)
+        && (!holds_lock || io::read_to_string(&file).is_ok_and(is_later))
 }
 
 /// The number of a start of a node that keeps nothing.
@@ -92,24 +108,43 @@ mod tests {
 
     use super::*;
 
+    fn start(dir: &Path, node: &NodeId) -> io::Result<u64> {
+        let incarnation = next_incarnation(dir, node)?;
+        claim(dir, node, incarnation).map(|_lock| incarnation)
+    }
+
+    #[test]
+    fn a_successor_that_cannot_write_is_noticed_by_its_lock() {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path();
+        let node: NodeId = "edge-1".parse().unwrap();
+        replace(dir, OWNER, b"edge-1 7\n").unwrap();
+        let _lock = lock_existing(dir).unwrap();
+        assert!(is_locked_by_successor(dir, 7, false));
+        claim_late(dir, &node, 8).unwrap();
+        claim_late(dir, &node, 7).unwrap();
+        assert!(is_locked_by_successor(dir, 7, true));
+        assert!(!is_locked_by_successor(dir, 8, true));
+    }
+
     #[test]
     fn each_start_has_a_larger_number_even_if_the_clock_was_set_back() {
         let home = tempfile::tempdir().unwrap();
         let node: NodeId = "edge-1".parse().unwrap();
-        let first = claim(home.path(), &node).unwrap();
-        assert!(claim(home.path(), &node).unwrap() > first);
+        let first = start(home.path(), &node).unwrap();
+        assert!(start(home.path(), &node).unwrap() > first);
         let ahead = by_clock() + (1 << 60);
         replace(home.path(), OWNER, format!("edge-1 {ahead}\n").as_bytes()).unwrap();
-        assert_eq!(claim(home.path(), &node).unwrap(), ahead + 1);
+        assert_eq!(start(home.path(), &node).unwrap(), ahead + 1);
     }
 
     #[test]
     fn a_folder_of_another_node_is_refused() {
         let home = tempfile::tempdir().unwrap();
-        claim(home.path(), &"edge-1".parse().unwrap()).unwrap();
-        let refused = claim(home.path(), &"edge-2".parse().unwrap()).unwrap_err().to_string();
+        start(home.path(), &"edge-1".parse().unwrap()).unwrap();
+        let refused = start(home.path(), &"edge-2".parse().unwrap()).unwrap_err().to_string();
         assert!(refused.contains("edge-1") && refused.contains("edge-2"), "{refused}");
-        assert!(claim(home.path(), &"edge-1".parse().unwrap()).is_ok());
+        assert!(start(home.path(), &"edge-1".parse().unwrap()).is_ok());
     }
 
     proptest! {

@@ -32,11 +32,11 @@ impl Disk {
 
     /// Saves the proof from [`Self::keep_proof`]. Blocks on disk I/O.
     pub(super) fn save_proof(&self) {
-        if self.is_proof_unsaved.swap(false, Relaxed)
-            && let Err(error) = self.append(&Record { proof: self.proof(), ..Record::default() })
-        {
-            tracing::warn!(%error, dir = %self.dir.display(), "cannot save the signed log position to disk");
-            self.is_proof_unsaved.store(true, Relaxed);
+        if !self.is_proof_unsaved.swap(false, Relaxed) {
+            return;
         }
+        let saved = self.append(&Record { proof: self.proof(), ..Record::default() });
+        self.is_proof_unsaved.fetch_or(saved.is_err(), Relaxed);
+        self.record_save("signed log position", &saved);
     }
 }

@@ -1,4 +1,4 @@
-use std::{fs::File, io::Write as _};
+use std::{fs::File, io::Write as _, path::Path};
 
 use proptest::prelude::*;
 use wcdn_types::{BlobId, Change, Events, QuiltPatchId};
@@ -203,8 +203,10 @@ async fn a_failed_journal_write_is_counted_and_retried_until_it_succeeds() {
     let mut writing = std::pin::pin!(disk.journal(kept().words));
     assert!(timeout(Duration::from_secs(60), &mut writing).await.is_err());
     assert!(metrics.blocks_not_kept.get() > 3);
+    assert!(disk.is_journal_failing());
     fs::create_dir(&dir).unwrap();
     writing.await;
+    assert!(!disk.is_journal_failing());
     assert_eq!(open(&dir).unwrap().1.words, kept().words);
 }
 
@@ -237,7 +239,7 @@ fn half_written_leftovers_are_eventually_discarded() {
     let (old, new) = (home.path().join("events.state.7.new"), home.path().join("a.8.new"));
     let old = (File::create(&old).unwrap(), old);
     File::create(&new).unwrap();
-    old.0.set_modified(std::time::SystemTime::now() - 2 * LEFT_AFTER).unwrap();
+    old.0.set_modified(std::time::SystemTime::now() - Duration::from_secs(120)).unwrap();
     open(home.path()).unwrap();
     assert!(!old.1.exists() && new.exists());
 }

@@ -87,7 +87,7 @@ impl<'a> Batch<'a> {
             claim.wait_for_rest().await;
             self.load(&claim.ids).await;
         }
-        let remaining = self.aborted.unwrap_or(Err(self.error));
+        let remaining = self.aborted.unwrap_or(Err(self.error.into()));
         for id in ids {
             self.outcomes.entry(id.clone()).or_insert_with(|| remaining.clone());
         }

@@ -8,16 +8,16 @@ use wcdn_tests::{deploy::told, eventually};
 
 use super::process::{Blob, DiskProcess};
 
-/// Returns true inside a private mount namespace. Outside, it runs the named test again in one, and returns false once
+/// Returns true inside a private mount namespace. Outside, it runs the test `disk::TEST` again in one, and returns false once
 /// that has passed. Mounts then need no root, and disappear with the test.
-fn enter_mount_namespace(test: &str) -> bool {
+pub(super) fn enter_mount_namespace(test: &str) -> bool {
     const INSIDE: &str = "TEST_MOUNT_NAMESPACE";
     if env::var_os(INSIDE).is_some() {
         return true;
     }
     let mut command = Command::new("unshare");
     command.args(["--map-root-user", "--mount"]).arg(env::current_exe().unwrap()).env(INSIDE, "1");
-    command.args(["--ignored", "--exact", &format!("disk::faults::{test}")]);
+    command.args(["--ignored", "--exact", &format!("disk::{test}")]);
     let output = command.output().unwrap();
     let passed = String::from_utf8_lossy(&output.stdout).contains(" 1 passed;");
     assert!(passed, "{}", told(output));
@@ -36,7 +36,7 @@ async fn assert_degraded(node: &DiskProcess, blob: &Blob) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers() {
-    if !enter_mount_namespace("a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers") {
+    if !enter_mount_namespace("faults::a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers") {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -74,7 +74,7 @@ async fn a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers() {
     }
 }
 
-fn mount_tmpfs(directory: &Path, options: &str) {
+pub(super) fn mount_tmpfs(directory: &Path, options: &str) {
     let mut mount = Command::new("mount");
     mount.args(["--types", "tmpfs", "--options", options, "tmpfs"]).arg(directory);
     assert_eq!(told(mount.output().unwrap()), "");
@@ -83,7 +83,7 @@ fn mount_tmpfs(directory: &Path, options: &str) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_full_disk_is_bypassed_until_it_has_space() {
-    if !enter_mount_namespace("a_full_disk_is_bypassed_until_it_has_space") {
+    if !enter_mount_namespace("faults::a_full_disk_is_bypassed_until_it_has_space") {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -108,7 +108,8 @@ async fn a_full_disk_is_bypassed_until_it_has_space() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk() {
-    if !enter_mount_namespace("a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk") {
+    if !enter_mount_namespace("faults::a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk")
+    {
         return;
     }
     let directory = tempfile::tempdir().unwrap();

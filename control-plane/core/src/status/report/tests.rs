@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use wcdn_proto::pb::edge::v1::StorageProblem;
+
 use super::*;
 use crate::{
     jobs::JobFailure,
@@ -22,6 +24,7 @@ fn healthy() -> Facts {
     Facts {
         serving: ServingFacts {
             edges: vec![edge("eu", "eu-1"), edge("eu", "eu-2"), edge("us", "us-1")],
+            storage_problems: Vec::new(),
             drained_regions: Ok(BTreeSet::new()),
             aggregators: Ok(Aggregators { total: 2, unavailable: 0 }),
             reached_caps: Ok(Vec::new()),
@@ -45,6 +48,15 @@ fn funds(facts: &mut Facts) -> &mut FundingFacts {
 
 fn drain(facts: &mut Facts, regions: &[&str]) {
     facts.serving.drained_regions = Ok(regions.iter().map(ToString::to_string).collect());
+}
+
+fn fill_volume(facts: &mut Facts) {
+    let problem = StorageProblem {
+        path: "/state".into(),
+        cause: "full".into(),
+        stores: vec!["hosts".into()],
+    };
+    facts.serving.storage_problems.push(("eu-1".parse().unwrap(), problem));
 }
 
 fn fail_job(facts: &mut Facts, duration_ms: u64) {
@@ -72,6 +84,7 @@ fn serving_covers_edges_drains_origins_errors_and_caps() {
         (|_| {}, "ok", "3 edges in 2 regions are serving."),
         (|it| it.serving.edges[0].state = EdgeState::Stopped, "ok", "2 edges in 2 regions"),
         (|it| it.serving.edges[0].state = EdgeState::Cordoned, "warning", "Edge eu-1 is cordoned."),
+        (fill_volume, "warning", "Edge eu-1 cannot write to /state (hosts): full."),
         (|it| it.serving.edges[0].state = LOST, "warning", "Edge eu-1 has been unreachable for 8 min"),
         (|it| it.serving.edges[2].state = LOST, "critical", "No edge in region us is live"),
         (|it| it.serving.edges[2].state = EdgeState::Stopped, "critical", "No edge in region us"),

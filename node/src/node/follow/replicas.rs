@@ -1,0 +1,50 @@
+//! Starts every replica of control plane state.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+use crate::{
+    config::Config,
+    control::{OpenSessions, hosting::SiteSources, vault_replica::VaultFeed, warm_feed::WarmFeed},
+    edge::Edge,
+    hosting::{HostReplica, SiteReplica},
+    peer::Peers,
+    replication::run,
+    storage_health::StorageHealth,
+    warm_index::IndexWriter,
+};
+
+pub(super) fn start(
+    config: &Config,
+    edge: &Edge,
+    sessions: OpenSessions,
+    peers: Option<Peers>,
+    health: &StorageHealth,
+    tasks: &TaskTracker,
+    shutdown: &CancellationToken,
+) {
+    let Edge { hosting, names, .. } = edge;
+    hosting.connect(SiteSources { sessions: sessions.clone(), peers: peers.clone() });
+    let hosts = HostReplica::new(Arc::clone(hosting), Arc::clone(names));
+    let sites = SiteReplica::new(Arc::clone(hosting), Arc::clone(names));
+    let vaults = VaultFeed { names: Arc::clone(names), sessions: sessions.clone() };
+    let warm_index = names.warm_index().map(|index| WarmFeed {
+        index: Arc::clone(index),
+        writer: IndexWriter::new(Arc::clone(index)),
+        region: config.node.region.to_string(),
+        log: Arc::clone(&edge.log),
+        sessions,
+        peers: peers.filter(|_| config.shares_state()),
+    });
+    let replicas = [
+        Some(run(hosts, health.clone()).boxed()),
+        Some(run(sites, health.clone()).boxed()),
+        Some(run(vaults, health.clone()).boxed()),
+        warm_index.map(|feed| run(feed, health.clone()).boxed()),
+    ];
+    for replica in replicas.into_iter().flatten() {
+        tasks.spawn(shutdown.clone().run_until_cancelled_owned(replica));
+    }
+}

@@ -1,0 +1,231 @@
+//! Edges whose state volume or cache volume is full or read-only.
+
+use std::{
+    fs::{self, File},
+    io,
+    path::Path,
+    process::Command,
+};
+
+use http::{Method, StatusCode};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use wcdn_proto::{BlobId, Span, pb::admin::v1::NodeState};
+use wcdn_tests::{bytes, eventually, operator::line, uploader::Uploader};
+
+use super::{
+    faults::{enter_mount_namespace, mount_tmpfs},
+    process::DiskProcess,
+};
+use crate::{keep_warm::support::keep_warm_in, names::changed};
+
+#[derive(Debug, Clone, Copy)]
+enum Fault {
+    Full,
+    ReadOnly,
+}
+
+/// A tmpfs. It must be created inside a mount namespace.
+struct Volume(TempDir);
+
+impl Volume {
+    fn mount() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        mount_tmpfs(directory.path(), "size=48m");
+        Self(directory)
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    /// Injects a fault. A volume becomes read-only only while no file on it is open for writing.
+    fn inject(&self, fault: Fault) {
+        match fault {
+            Fault::Full => {
+                let mut filler = File::create(self.path().join("filler")).unwrap();
+                io::copy(&mut io::repeat(0), &mut filler).unwrap_err();
+            }
+            Fault::ReadOnly => mount_tmpfs(self.path(), "remount,ro"),
+        }
+    }
+
+    fn repair(&self, fault: Fault) {
+        match fault {
+            Fault::Full => fs::remove_file(self.path().join("filler")).unwrap(),
+            Fault::ReadOnly => mount_tmpfs(self.path(), "remount,rw"),
+        }
+    }
+
+    /// Waits until the metric, the status and the doctor report the fault, with its path and cause.
+    async fn assert_reported(&self, node: &DiskProcess, fault: Fault, store: &str) {
+        let cause = match fault {
+            Fault::Full => "No space left on device",
+            Fault::ReadOnly => "Read-only file system",
+        };
+        let expected = [self.path().to_str().unwrap(), store, cause];
+        let is_named = |text: &str| expected.iter().all(|part| text.contains(part));
+        eventually(&format!("the status names {expected:?}"), async || {
+            let serving = node.fleet.operator().status().await.health.unwrap().serving.unwrap();
+            is_named(&serving.summary) || serving.details.iter().any(|it| is_named(it))
+        })
+        .await;
+        assert!(node.edge.metric("wcdn_storage_problems", "").await > 0.0);
+        let report = api(node, Method::POST, "/doctor").await;
+        let is_warning = |check: &Value| {
+            check["name"] == "edge-storage" && is_named(check["message"].as_str().unwrap())
+        };
+        assert!(report["checks"].as_array().unwrap().iter().any(is_warning), "{report}");
+    }
+}
+
+impl Drop for Volume {
+    fn drop(&mut self) {
+        drop(Command::new("umount").arg("--lazy").arg(self.path()).status());
+    }
+}
+
+async fn api(node: &DiskProcess, method: Method, path: &str) -> Value {
+    Uploader::of(&node.fleet).ask(method, path, "application/json", "").await.json()
+}
+
+async fn status_of(node: &DiskProcess, path: &str) -> StatusCode {
+    node.fleet.client.get(&format!("{}/cdn/{path}", node.edge.url)).await.status
+}
+
+async fn wait_for_recovery(node: &DiskProcess) {
+    eventually("every store is saved", async || {
+        node.edge.metric("wcdn_storage_problems", "").await == 0.0
+    })
+    .await;
+}
+
+async fn restart_on_failing_state_volume(fault: Fault) {
+    let state = Volume::mount();
+    let cache = tempfile::tempdir().unwrap();
+    let state_dir = Some(state.path().to_owned());
+    let mut node = DiskProcess::start(cache.path(), |it| it.node.state_dir = state_dir).await;
+    node.wait_for_state("ready").await;
+    node.fleet.operator().sees(1).await;
+    let [cached, purged, blocked, blocked_later] = node.fill([9_000; 4]).await;
+    let owner = Uploader::of(&node.fleet);
+    owner.has_vault(json!({"name": "photos", "access": "public"})).await;
+    let file = owner.upload("a.bin", &bytes(9, 100)).await;
+    owner.sees(&file, "certified", 0).await;
+    eventually("the file is public", async || status_of(&node, "n/photos/a.bin").await == 200)
+        .await;
+    let private = json!({"access": "private"});
+    changed(&node.fleet, &owner, (Method::PATCH, "/vaults/photos"), &private).await;
+    node.fleet.operator().purge(&[purged.id]).await;
+    node.fleet.operator().block(&[blocked.id]).await;
+    node.edge.kill();
+    state.inject(fault);
+
+    // Without a control plane, only the saved state knows the confirmed changes.
+    node.fleet.stop_control_plane().await;
+    node.restart().await;
+    node.assert_on_disk(&cached).await;
+    node.assert_from_origin(&purged).await;
+    assert_eq!(status_of(&node, &blocked.id.to_string()).await, 451);
+    assert_ne!(status_of(&node, "n/photos/a.bin").await, 200);
+
+    // The edge misses a block that does not fit in the journal's last page.
+    node.edge.kill();
+    node.fleet.start_control_plane_unsettled().await;
+    let mut ids: Vec<_> = (0..=u8::MAX).map(|n| BlobId::from_bytes([n; 32])).collect();
+    ids.push(blocked_later.id);
+    let block = node.fleet.operator().begin_block(&ids).await;
+    node.fleet.fault_all(json!({"refuse": true})).await;
+    node.fleet.fault_storage_nodes(json!({"refuse": true})).await;
+    node.restart().await;
+    state.assert_reported(&node, fault, "event journal").await;
+    assert_eq!(status_of(&node, &blocked_later.id.to_string()).await, 451);
+    eventually("the edge uses its disk cache", async || {
+        status_of(&node, &cached.id.to_string()).await == 200
+    })
+    .await;
+    let receipt = node.fleet.operator().receipt(&block).await;
+    assert_ne!(line(&receipt, "edge").unwrap().state(), NodeState::Applied);
+
+    state.repair(fault);
+    node.fleet.operator().applied_by("edge", &block).await;
+    wait_for_recovery(&node).await;
+    node.edge.kill();
+    node.fleet.stop_control_plane().await;
+    node.restart().await;
+    assert_eq!(status_of(&node, &blocked_later.id.to_string()).await, 451);
+    node.assert_on_disk(&cached).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn an_edge_restarts_on_a_full_state_volume() {
+    if enter_mount_namespace("volumes::an_edge_restarts_on_a_full_state_volume") {
+        Box::pin(restart_on_failing_state_volume(Fault::Full)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn an_edge_restarts_on_a_read_only_state_volume() {
+    if enter_mount_namespace("volumes::an_edge_restarts_on_a_read_only_state_volume") {
+        Box::pin(restart_on_failing_state_volume(Fault::ReadOnly)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
+    if !enter_mount_namespace("volumes::a_new_edge_that_can_save_nothing_enforces_blocks") {
+        return;
+    }
+    let volume = Volume::mount();
+    volume.inject(Fault::ReadOnly);
+    let node = DiskProcess::start(&volume.path().join("cache"), |config| {
+        config.node.state_dir = Some(volume.path().join("state"));
+        config.control.start_grace = Span::secs(1);
+    })
+    .await;
+    volume.assert_reported(&node, Fault::ReadOnly, "event journal").await;
+    let blob = node.store(1, 9_000).await;
+    node.assert_from_origin(&blob).await;
+    let block = node.fleet.operator().begin_block(&[blob.id]).await;
+    eventually("the block is enforced", async || {
+        status_of(&node, &blob.id.to_string()).await == 451
+    })
+    .await;
+
+    volume.repair(Fault::ReadOnly);
+    node.fleet.operator().applied_by("edge", &block).await;
+    wait_for_recovery(&node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn a_full_cache_volume_is_the_reason_that_a_vault_is_cold() {
+    if !enter_mount_namespace("volumes::a_full_cache_volume_is_the_reason_that_a_vault_is_cold") {
+        return;
+    }
+    let cache = Volume::mount();
+    let node = DiskProcess::start(cache.path(), |_| {}).await;
+    node.wait_for_state("ready").await;
+    node.fleet.operator().sees(1).await;
+    cache.inject(Fault::Full);
+    let owner = Uploader::of(&node.fleet);
+    owner.has_vault(json!({"name": "photos", "access": "public"})).await;
+    let file = owner.upload("a.bin", &bytes(1, 9_000)).await;
+    owner.sees(&file, "certified", 0).await;
+    let path = "/vaults/photos/keep-warm";
+    let enabled = owner.ask(Method::PUT, path, "application/json", r#"{"enabled": true}"#).await;
+    assert_eq!(enabled.status, StatusCode::OK);
+
+    cache.assert_reported(&node, Fault::Full, "warm index").await;
+    let progress = api(&node, Method::GET, path).await["progress"][0].take();
+    let cold = progress["cold"].as_array().unwrap();
+    let has_reason = |reason: &str| cold.iter().any(|it| it["reason"] == reason);
+    assert!(has_reason("storage_failing") && !has_reason("fetching"), "{progress}");
+
+    cache.repair(Fault::Full);
+    keep_warm_in(&owner, "photos", progress["region"].as_str().unwrap()).await;
+    wait_for_recovery(&node).await;
+}
