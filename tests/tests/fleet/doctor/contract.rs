@@ -106,6 +106,11 @@ async fn purchases_stop_when_their_network_or_price_is_in_doubt() {
     network.run().await.assert("publisher.batch", "skip", "more than its list price");
     assert_eq!(network.paid().await, 480_000);
 
+    // A publisher that requires a token: the report names the option.
+    let mut network = Network::small().await;
+    network.options.remove("--publisher-secret-file");
+    network.run().await.assert("publisher.upload", "fail", "pass --publisher-secret-file");
+
     // A 500 may follow a payment, so it counts.
     let network = Network::small().await;
     network.simulator.change_publisher_faults(|faults| faults.fail_after_payment = true);
