@@ -5,7 +5,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize, QuiltPatchId};
-use wcdn_tests::{bytes, client::Reply, region};
+use wcdn_tests::{bytes, client::Reply, eventually, region};
 use wcdn_walrus::quilt::{NewPatch, QuiltIndex};
 
 use super::{DiskFleet, sliceable_encoding};
@@ -159,6 +159,10 @@ async fn files_are_read_out_of_a_large_quilt_that_is_on_disk() {
     .await;
     let (quilt, _) = large_quilt(&fleet).await;
     assert!(fleet.get(&format!("/cdn/{quilt}")).await.complete);
+    // A viewer has the last slice before its fill has queued it for the disk.
+    let has_ended = async || fleet.metric_of(0, "wcdn_fills_in_flight", "").await == 0.0;
+    eventually("the fills have ended", has_ended).await;
+    fleet.wait_until_written(0, 1).await;
     fleet.restart(0, |_| {}).await;
     let paths = ["app.css", "film.mp4", "map.bin"].map(|name| format!("/cdn/{quilt}/{name}"));
     let mut originals = Vec::new();
