@@ -17,6 +17,7 @@ mod gateway;
 pub(crate) mod metrics;
 
 use std::{
+    future::pending,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -25,12 +26,12 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use futures_util::future::BoxFuture;
 use moka::sync::Cache;
 use parking_lot::Mutex;
 use tokio::{
     sync::Semaphore,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node};
 pub(crate) use wcdn_types::ipfs::{block_id, blocking_ids, id};
@@ -45,6 +46,7 @@ use self::{
 use crate::{
     config::Config,
     event_log::Log,
+    fetch::race::{Contest, race},
     origin::{Origin, Permit, Pool, attempt::AttemptError, rate_limit::RateLimit},
     single_flight::SingleFlight,
 };
@@ -255,44 +257,19 @@ impl IpfsClient {
             return Ok(bytes);
         }
         cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
-        let IpfsClientInner { pool, receive_budget, metrics, .. } = &*self.shared;
+        let pool = &self.shared.pool;
         let id = id(cid);
-        let mut failover = GatewayFailover::new(id, pool.ranked(&id, None));
-        let hedge_delay = pool
-            .patience()
-            .unwrap_or(HEDGE_DELAY_RANGE.1)
-            .clamp(HEDGE_DELAY_RANGE.0, HEDGE_DELAY_RANGE.1);
-        let bytes_received = AtomicUsize::new(0);
-        let mut in_flight = FuturesUnordered::new();
-        let mut should_try_next = true;
-        loop {
-            if should_try_next {
-                match failover.next_gateway() {
-                    Some(permit) => {
-                        in_flight.push(self.request_block(permit, cid, max_bytes, &bytes_received))
-                    }
-                    None if in_flight.is_empty() => return Err(failover.exhausted_error()),
-                    None => {}
-                }
-            }
-            should_try_next = match timeout(hedge_delay, in_flight.next()).await {
-                Ok(Some((origin, Ok(block)))) => {
-                    failover.record_success(&origin);
-                    metrics.record_verified_block(block.len());
-                    return Ok(block);
-                }
-                Ok(Some((origin, Err(error)))) => {
-                    failover.record_failure(&origin, &error)?;
-                    true
-                }
-                Ok(None) => true,
-                // Do not hedge while a gateway is making progress, or when there is no memory for another response.
-                Err(_) => {
-                    bytes_received.swap(0, Relaxed) < MIN_PROGRESS_BYTES
-                        && receive_budget.available_permits() * KIB >= max_bytes
-                }
-            };
-        }
+        let (shortest, longest) = HEDGE_DELAY_RANGE;
+        let mut search = BlockSearch {
+            client: self,
+            cid,
+            max_bytes,
+            failover: GatewayFailover::new(id, pool.ranked(&id, None)),
+            hedge_delay: pool.patience().unwrap_or(longest).clamp(shortest, longest),
+            bytes_received: &AtomicUsize::new(0),
+            has_failed: false,
+        };
+        race(&mut search, &mut Vec::new()).await
     }
 
     async fn request_block(
@@ -323,6 +300,62 @@ impl IpfsClient {
         let _reservation = receive_budget.acquire_many(bytes_to_kib(max_bytes)).await;
         let block = response.read_to_end(max_bytes, bytes_received).await?;
         if cid.verifies(&block) { Ok(block) } else { Err(AttemptError::Lied) }
+    }
+}
+
+/// The rules for querying gateways for one block.
+struct BlockSearch<'a> {
+    client: &'a IpfsClient,
+    cid: &'a Cid,
+    max_bytes: usize,
+    failover: GatewayFailover,
+    hedge_delay: Duration,
+    /// Bytes that all requests have received since the last check for progress.
+    bytes_received: &'a AtomicUsize,
+    /// Whether a request has failed since the last one started.
+    has_failed: bool,
+}
+
+impl<'a> Contest for BlockSearch<'a> {
+    type Attempt = BoxFuture<'a, (Arc<Origin>, Result<Bytes, AttemptError>)>;
+    type Output = Result<Bytes, IpfsError>;
+
+    async fn next_attempt(&mut self, running: usize) -> Result<Self::Attempt, Self::Output> {
+        let Self { client, cid, max_bytes, bytes_received, .. } = *self;
+        let mut is_due = running == 0 || self.has_failed;
+        // Do not hedge while a gateway is making progress, or when there is no memory for another response.
+        while !is_due {
+            sleep(self.hedge_delay).await;
+            is_due = bytes_received.swap(0, Relaxed) < MIN_PROGRESS_BYTES
+                && client.shared.receive_budget.available_permits() * KIB >= max_bytes;
+        }
+        self.has_failed = false;
+        match self.failover.next_gateway() {
+            Some(permit) => {
+                Ok(Box::pin(client.request_block(permit, cid, max_bytes, bytes_received)))
+            }
+            None if running == 0 => Err(Err(self.failover.exhausted_error())),
+            None => pending().await,
+        }
+    }
+
+    fn judge(
+        &mut self,
+        _: Self::Attempt,
+        (origin, result): (Arc<Origin>, Result<Bytes, AttemptError>),
+        _: &[Self::Attempt],
+    ) -> Option<Self::Output> {
+        match result {
+            Ok(block) => {
+                self.failover.record_success(&origin);
+                self.client.shared.metrics.record_verified_block(block.len());
+                Some(Ok(block))
+            }
+            Err(error) => {
+                self.has_failed = true;
+                self.failover.record_failure(&origin, &error).err().map(Err)
+            }
+        }
     }
 }
 

@@ -29,6 +29,7 @@
 //! - [`names`]: what names in vaults lead to
 //! - `hosting`: host names, certificates and manifests of sites
 //! - [`entry`]: a blob, or a part of it, as it is kept in memory
+//! - `fetch`: the order in which sources are tried, and the loop that fails over and hedges between them
 //! - [`storage_nodes`]: what blobs are proved by
 //! - [`verify`]: whether bytes are the blob they claim to be
 //! - [`origin`]: which aggregator to ask, and what its failures mean
@@ -67,6 +68,7 @@ pub mod edge;
 pub mod entry;
 pub mod event_log;
 pub mod events;
+mod fetch;
 pub mod histogram;
 mod hosting;
 mod ipfs;

@@ -328,14 +328,14 @@ impl Origin {
         self.record.lock().health.refused(length, Instant::now());
     }
 
-    /// It began to serve a blob of this length, after so long.
-    pub(crate) fn began(&self, length: u64, took: Duration) {
+    /// Records the head of a response with `body_length` bytes of a blob of `length`.
+    pub(crate) fn began(&self, length: u64, body_length: u64, took: Duration) {
         let mut record = self.record.lock();
         record.health.serves(length);
         record.latency.note(took, Instant::now());
         drop(record);
         self.traffic.head(took);
-        self.shared.hedging.lock().head(took);
+        self.shared.hedging.lock().record_head(body_length, took);
     }
 
     /// So many bytes of a body came.

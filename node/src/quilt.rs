@@ -11,6 +11,7 @@ mod large_file;
 mod part_source;
 mod prefetch;
 mod regions;
+mod sources;
 mod stored_quilt;
 mod strategy;
 mod whole_quilt;
@@ -26,9 +27,11 @@ pub use self::QuiltReadContext as Means;
 #[allow(deprecated)]
 pub use self::context::Context;
 pub(crate) use self::from_disk::StoredFile;
-pub(crate) use self::from_peers::PeerFile;
+use self::from_peers::PeerFile;
 pub(crate) use self::large_file::SharedLargeFile;
 use self::part_source::timeout_error;
+pub(crate) use self::sources::FoundFile;
+use self::sources::{FilePart, IndexPart, PartRead};
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
 pub use crate::entry::quilt_index::CachedQuiltIndex;
 #[allow(deprecated)]
@@ -198,13 +201,14 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<File, QuiltServeError> {
-        if let Some(PeerFile::Entry(entry)) = Box::pin(self.file_from_peers(id, account)).await {
-            return Ok(File::Entry(entry));
+        let part = FilePart { id, started_at: Instant::now(), accepts_peer_ranges: false };
+        match self.find(part, account, patience).await?.0 {
+            FoundFile::Fetched(file) => Ok(file),
+            FoundFile::OnPeer(_) => unreachable!("the read did not accept ranges from a peer"),
         }
-        Ok(self.fetch_file(id, account, patience, Instant::now()).await?.0)
     }
 
-    /// Like [`Self::patch`] for a file that no peer holds, and also returns the tier that supplied it.
+    /// Like [`Self::patch`], but a large file may stay on a peer. Also returns the tier that supplied the file.
     /// The hedge delay counts from `started_at`.
     pub(crate) async fn fetch_file(
         &self,
@@ -212,15 +216,26 @@ impl Quilts {
         account: &Account,
         patience: Duration,
         started_at: Instant,
-    ) -> Sourced<File> {
+    ) -> Sourced<FoundFile> {
+        self.find(FilePart { id, started_at, accepts_peer_ranges: true }, account, patience).await
+    }
+
+    async fn find(
+        &self,
+        part: FilePart,
+        account: &Account,
+        patience: Duration,
+    ) -> Sourced<FoundFile> {
         for _ in 0..MAX_OVERTAKEN {
-            let finding = timeout(patience, Box::pin(self.find(id, account, patience, started_at)));
+            let finding = timeout(patience, PartRead::new(self, account, patience, part).run());
             let (file, source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
-                File::Entry(entry) => entry.record().token,
-                File::Large(file) => file.log_position(),
+                FoundFile::Fetched(File::Entry(entry)) => entry.record().token,
+                FoundFile::Fetched(File::Large(file)) => file.log_position(),
+                // Each of its ranges is checked when it is read.
+                FoundFile::OnPeer(_) => return Ok((file, source)),
             };
-            if self.admits(&id.quilt(), token) {
+            if self.admits(&part.id.quilt(), token) {
                 return Ok((file, source));
             }
         }
@@ -229,20 +244,6 @@ impl Quilts {
 
     fn admits(&self, quilt: &BlobId, token: Position) -> bool {
         self.cache().log().admits(quilt, token, Tier::Fill)
-    }
-
-    async fn find(
-        &self,
-        id: QuiltPatchId,
-        account: &Account,
-        patience: Duration,
-        started_at: Instant,
-    ) -> Sourced<File> {
-        if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
-            return Ok((File::Entry(entry), ServedFrom::Disk));
-        }
-        let by_strategy = Box::pin(self.file_by_strategy(id, account, patience, started_at));
-        self.file_from_regions_or(id, account, by_strategy).await
     }
 
     /// Returns the index of a quilt that is read by column, or `None` if the whole quilt should be fetched instead.
@@ -294,14 +295,7 @@ impl Quilts {
         if let Some(indexed) = self.kept(&id) {
             return Ok((indexed, ServedFrom::Memory));
         }
-        if let Some(indexed) = Box::pin(self.stored_index(id, patience)).await {
-            return Ok((indexed, ServedFrom::Disk));
-        }
-        if let Some(indexed) = Box::pin(self.index_from_peers(id, account)).await {
-            return Ok((indexed, ServedFrom::Peer));
-        }
-        let by_strategy = Box::pin(self.index_by_strategy(id, account, patience));
-        self.index_from_regions_or(id, account, by_strategy).await
+        PartRead::new(self, account, patience, IndexPart(id)).run().await
     }
 }
 

@@ -12,9 +12,9 @@ mod nodes;
 mod recovery;
 mod slivers;
 
-use std::{sync::Arc, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration, vec};
 
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use futures_util::future::BoxFuture;
 use tokio::{
     sync::Notify,
     time::{Instant, sleep, timeout},
@@ -29,6 +29,7 @@ pub use self::{
     nodes::{Node, Nodes},
 };
 use crate::{
+    fetch::race::{Contest, race},
     single_flight::{Flight, SingleFlight},
     storage_nodes::metrics::ProofMetrics,
 };
@@ -143,27 +144,10 @@ impl StorageNodes {
 
     /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
     async fn fetch_hashes(&self, id: &BlobId, urgency: &Notify) -> Option<SliverHashes> {
-        let mut untried = self.nodes.pick_healthiest(MAX_NODES_CONTACTED).into_iter();
-        let fetch = |node: Arc<Node>| async move {
-            (self.fetch_hashes_from(Arc::clone(&node), id).await, node)
-        };
-        let (mut in_flight, mut lacking) = (FuturesUnordered::new(), 0);
-        in_flight.push(fetch(untried.next()?));
-        loop {
-            tokio::select! {
-                biased;
-                result = in_flight.next() => match result? {
-                    (Some(hashes), _) => return Some(hashes),
-                    (None, node) => lacking += usize::from(!node.is_in_backoff()),
-                },
-                () = urgency.notified(), if in_flight.len() == 1 => {}
-                () = sleep(self.nodes.average_latency().hedge_delay()), if untried.len() > 0 => {}
-            }
-            if lacking >= MAX_NODES_TRIED_PER_BLOB {
-                return None;
-            }
-            in_flight.extend(untried.next().map(fetch));
-        }
+        let untried = self.nodes.pick_healthiest(MAX_NODES_CONTACTED).into_iter();
+        let mut search =
+            HashSearch { client: self, id, urgency, untried, lacking: 0, has_failed: false };
+        race(&mut search, &mut Vec::new()).await
     }
 
     async fn fetch_hashes_from(&self, node: Arc<Node>, id: &BlobId) -> Option<SliverHashes> {
@@ -209,6 +193,55 @@ impl StorageNodes {
         node.failed();
         self.metrics.record_node_failure();
         None
+    }
+}
+
+/// The rules for querying storage nodes for one blob's hashes.
+struct HashSearch<'a> {
+    client: &'a StorageNodes,
+    id: &'a BlobId,
+    urgency: &'a Notify,
+    untried: vec::IntoIter<Arc<Node>>,
+    /// Number of working nodes that do not have the blob.
+    lacking: usize,
+    /// Whether a request has failed since the last one started.
+    has_failed: bool,
+}
+
+impl<'a> Contest for HashSearch<'a> {
+    type Attempt = BoxFuture<'a, (Option<SliverHashes>, Arc<Node>)>;
+    type Output = Option<SliverHashes>;
+
+    async fn next_attempt(&mut self, running: usize) -> Result<Self::Attempt, Self::Output> {
+        let Self { client, id, .. } = *self;
+        if running > 0 && !self.has_failed {
+            tokio::select! {
+                () = self.urgency.notified(), if running == 1 => {}
+                () = sleep(client.nodes.average_latency().hedge_delay()) => {}
+            }
+        }
+        self.has_failed = false;
+        match self.untried.next() {
+            Some(node) => Ok(Box::pin(async move {
+                (client.fetch_hashes_from(Arc::clone(&node), id).await, node)
+            })),
+            None if running == 0 => Err(None),
+            None => pending().await,
+        }
+    }
+
+    fn judge(
+        &mut self,
+        _: Self::Attempt,
+        (hashes, node): (Option<SliverHashes>, Arc<Node>),
+        _: &[Self::Attempt],
+    ) -> Option<Self::Output> {
+        if hashes.is_some() {
+            return Some(hashes);
+        }
+        self.has_failed = true;
+        self.lacking += usize::from(!node.is_in_backoff());
+        (self.lacking >= MAX_NODES_TRIED_PER_BLOB).then_some(None)
     }
 }
 

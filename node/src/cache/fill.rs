@@ -23,9 +23,8 @@ mod from_peers;
 mod from_redis;
 mod from_regions;
 mod handover;
-mod hedge;
+pub(crate) mod hedge;
 mod in_place;
-mod latch;
 mod limits;
 pub mod metrics;
 mod old_names;
@@ -42,6 +41,7 @@ mod recovery;
 mod request;
 mod row_proofs;
 mod slicing;
+mod sources;
 mod state;
 mod stored;
 mod table;
@@ -76,8 +76,8 @@ pub use self::{
     state::Head,
 };
 use self::{
-    demand::Demand, latch::Latch, limits::Limits, metrics::FillMetrics, reads::Reads,
-    request::FillRequest, state::State,
+    demand::Demand, limits::Limits, metrics::FillMetrics, reads::Reads, request::FillRequest,
+    state::State,
 };
 pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource, stored::StoredBody};
 use super::{Cache, redis::Redis};
@@ -85,6 +85,7 @@ use crate::{
     config::Config,
     entry::{Entry, Key, budget::Budget},
     event_log::Log,
+    fetch::Latch,
     origin::Pool,
     peer::{Peers, notes::Notes, regions::Regions, wire::Priority},
     verify::Verifier,

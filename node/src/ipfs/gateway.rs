@@ -62,7 +62,8 @@ impl GatewayResponse {
         let response = in_time(&permit, fetch, send_request(http, request, accept)).await?;
         let length = response.headers().get(header::CONTENT_LENGTH);
         let length = length.and_then(|length| length.to_str().ok()?.parse().ok());
-        permit.origin().began(length.unwrap_or_default(), started_at.elapsed());
+        // A gateway streams, so the time to its head does not depend on the length.
+        permit.origin().began(length.unwrap_or_default(), 0, started_at.elapsed());
         let (idle_timeout, min_rate) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
         Ok(Self { permit, body: response.into_body(), length, received: 0, idle_timeout, min_rate })
     }

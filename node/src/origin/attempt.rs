@@ -241,7 +241,7 @@ impl Download {
     }
 
     fn new(response: BlobResponse, permit: Permit, asked: Instant, fetch: &Fetch) -> Self {
-        permit.origin().began(response.total(), asked.elapsed());
+        permit.origin().began(response.total(), response.body_length(), asked.elapsed());
         let (idle, meter) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
         let (length, now) = (response.body_length(), Instant::now());
         let reading = permit.origin().record.lock().speed.record_head(length, now - asked);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::quantile::Quantile;
+use super::{quantile::Quantile, speed::SAMPLE_BYTES};
 
 /// What heads took lately, over all origins, and how many more requests may be made because of it.
 /// Pure.
@@ -12,7 +12,10 @@ use super::quantile::Quantile;
 /// which would make them slower.
 #[derive(Debug)]
 pub struct Hedging {
+    /// The heads of small responses.
     heads: Quantile,
+    /// The heads of the others. An aggregator reads a response before it sends the head, so these take much longer.
+    large_heads: Quantile,
     /// Hedges that each request allows for.
     share: f64,
     saved: f64,
@@ -30,7 +33,12 @@ const MOST_SAVED: f64 = 10.0;
 impl Hedging {
     /// Nothing is known yet; `share` of all requests may be hedged, 0 for none.
     pub fn new(share: f64) -> Self {
-        Self { heads: Quantile::default(), share, saved: MOST_SAVED }
+        Self {
+            heads: Quantile::default(),
+            large_heads: Quantile::default(),
+            share,
+            saved: MOST_SAVED,
+        }
     }
 
     /// Notes a request.
@@ -38,16 +46,34 @@ impl Hedging {
         self.saved = (self.saved + self.share).min(MOST_SAVED);
     }
 
-    /// Notes what a head took.
+    /// Records the time to the head of a small response.
     pub fn head(&mut self, took: Duration) {
         self.heads.note(took);
+    }
+
+    /// Records the time to the head of a response of `length` bytes.
+    pub(crate) fn record_head(&mut self, length: u64, took: Duration) {
+        let heads = if length <= SAMPLE_BYTES { &mut self.heads } else { &mut self.large_heads };
+        heads.note(took);
     }
 
     /// How long to wait for a head before another origin is asked; `None` while that is not
     /// known, or never to be done.
     pub fn patience(&self) -> Option<Duration> {
-        let patience = self.heads.at(IN_TIME).filter(|_| self.share > 0.0)?;
-        Some(patience.max(LEAST_PATIENCE))
+        self.patience_for(None)
+    }
+
+    /// Like [`Self::patience`], for a response of `length` bytes if that is known.
+    pub(crate) fn patience_for(&self, length: Option<u64>) -> Option<Duration> {
+        let small = self.heads.at(IN_TIME);
+        let large = || self.large_heads.at(IN_TIME);
+        let patience = match length {
+            Some(length) if length <= SAMPLE_BYTES => small,
+            Some(_) => large().or(small),
+            // Most blobs are small.
+            None => small.or_else(large),
+        };
+        Some(patience.filter(|_| self.share > 0.0)?.max(LEAST_PATIENCE))
     }
 
     /// Takes one hedge from the budget; `false` if there is none left.
@@ -61,7 +87,7 @@ impl Hedging {
 
     /// The time that `share` of the recent heads did not exceed.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
-        self.heads.at(share)
+        self.heads.at(share).or_else(|| self.large_heads.at(share))
     }
 }
 
@@ -84,6 +110,17 @@ mod tests {
             hedges += u32::from(hedging.take());
         }
         assert!((100..=110).contains(&hedges), "{hedges}");
+    }
+
+    #[test]
+    fn slow_heads_of_large_responses_do_not_delay_the_hedges_of_small_ones() {
+        let mut hedging = Hedging::new(0.1);
+        (0..100).for_each(|_| hedging.record_head(8 << 20, Duration::from_secs(8)));
+        assert_eq!(hedging.patience_for(Some(9_000)), None);
+        (0..20).for_each(|_| hedging.record_head(9_000, Duration::from_millis(1)));
+        assert_eq!(hedging.patience_for(Some(9_000)), Some(LEAST_PATIENCE));
+        assert_eq!(hedging.patience_for(None), Some(LEAST_PATIENCE));
+        assert!(hedging.patience_for(Some(8 << 20)) >= Some(Duration::from_secs(8)));
     }
 
     #[test]

@@ -194,6 +194,11 @@ impl Pool {
         self.shared.of_all.hedging.lock().patience()
     }
 
+    /// Like [`Self::patience`], for a response of `length` bytes if that is known.
+    pub(crate) fn patience_for(&self, length: Option<u64>) -> Option<Duration> {
+        self.shared.of_all.hedging.lock().patience_for(length)
+    }
+
     /// Returns whether any origin has the `/byte-range` route.
     pub(crate) fn serves_ranges(&self) -> bool {
         self.shared.origins.load().iter().any(|origin| origin.aggregator().has_byte_range())

@@ -2,13 +2,19 @@
 
 use std::time::Duration;
 
-/// Times counted in buckets that grow by a fourth root of two, old ones fading. Pure.
+use tokio::time::Instant;
+
+/// Times counted in buckets that grow by a fourth root of two, old ones fading by count and by age.
 ///
 /// The relative error is below a fifth, which is enough to decide when waiting becomes odd.
 #[derive(Debug)]
 pub struct Quantile {
     counts: [u32; BUCKETS],
     total: u32,
+    /// Whether enough times were ever counted. A quiet period does not undo that.
+    is_known: bool,
+    /// When the counts were last halved for their age.
+    faded_at: Instant,
 }
 
 /// From 1 ms to over 60 s.
@@ -20,12 +26,15 @@ const STEPS: f64 = 4.0;
 /// When so many times are counted, each counts half: what was long ago is forgotten.
 const HALVED_AT: u32 = 512;
 
+/// Age at which a time counts half, however few have followed it.
+const HALF_LIFE: Duration = Duration::from_secs(120);
+
 /// Times below which their distribution is not known.
 const LEAST_KNOWN: u32 = 20;
 
 impl Default for Quantile {
     fn default() -> Self {
-        Self { counts: [0; BUCKETS], total: 0 }
+        Self { counts: [0; BUCKETS], total: 0, is_known: false, faded_at: Instant::now() }
     }
 }
 
@@ -33,19 +42,32 @@ impl Quantile {
     /// Counts one time.
     pub fn note(&mut self, time: Duration) {
         if self.total >= HALVED_AT {
-            self.counts.iter_mut().for_each(|count| *count /= 2);
-            self.total = self.counts.iter().sum();
+            self.halve(1);
+        }
+        // Until the distribution is known, every time is needed.
+        let half_lives = self.faded_at.elapsed().as_secs() / HALF_LIFE.as_secs();
+        if half_lives > 0 && self.is_known {
+            self.halve(u32::try_from(half_lives).unwrap_or(u32::MAX));
+        }
+        if half_lives > 0 {
+            self.faded_at = Instant::now();
         }
         let ms = time.as_secs_f64() * 1e3;
         let steps = ms.log2() * STEPS;
         let bucket = (0..BUCKETS - 1).find(|n| steps <= *n as f64).unwrap_or(BUCKETS - 1);
         self.counts[bucket] += 1;
         self.total += 1;
+        self.is_known |= self.total >= LEAST_KNOWN;
+    }
+
+    fn halve(&mut self, times: u32) {
+        self.counts.iter_mut().for_each(|count| *count = count.checked_shr(times).unwrap_or(0));
+        self.total = self.counts.iter().sum();
     }
 
     /// The time that `share` of the recent ones do not exceed; `None` while too few are known.
     pub fn at(&self, share: f64) -> Option<Duration> {
-        if self.total < LEAST_KNOWN {
+        if !self.is_known {
             return None;
         }
         let wanted = f64::from(self.total) * share;
@@ -86,6 +108,15 @@ mod tests {
         let mut times = Quantile::default();
         (0..500).for_each(|_| times.note(Duration::from_secs(2)));
         (0..5_000).for_each(|_| times.note(Duration::from_millis(10)));
+        assert!(times.at(0.95).unwrap() < Duration::from_millis(12));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_period_fades_with_time_although_few_responses_follow() {
+        let mut times = Quantile::default();
+        (0..500).for_each(|_| times.note(Duration::from_secs(8)));
+        tokio::time::advance(Duration::from_secs(3_600)).await;
+        times.note(Duration::from_millis(10));
         assert!(times.at(0.95).unwrap() < Duration::from_millis(12));
     }
 

@@ -171,10 +171,11 @@ impl Peer {
         let asked = Instant::now();
         let opened = Arc::clone(&self).head(&ask, priority).await;
         match &opened {
-            Ok(_) => {
+            Ok(download) => {
                 // The peer does not hedge a background fill, so its latency would delay the hedges of viewers.
                 if priority == Priority::Viewer {
-                    self.context.hedging.lock().head(asked.elapsed());
+                    let length = download.found().total;
+                    self.context.hedging.lock().record_head(length, asked.elapsed());
                 }
                 self.context.metrics.request("found");
             }

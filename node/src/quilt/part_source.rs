@@ -2,8 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use tokio::time::{Instant, sleep, sleep_until};
+use futures_util::FutureExt as _;
 use wcdn_types::Span;
 
 use crate::{
@@ -12,6 +11,7 @@ use crate::{
         fill::{
             error::{FillError, Tried},
             failover::Failover,
+            hedge::{OriginRace, OriginRequest},
         },
     },
     config::Fetch,
@@ -56,77 +56,21 @@ impl OriginFailover {
     ///
     /// # Errors
     /// [`FillError::NotFound`] or [`FillError::Blocked`] if enough origins agree; otherwise [`FillError::Exhausted`].
-    pub(super) async fn next_response<T, F>(
+    pub(super) async fn next_response<'a, T, F>(
         &mut self,
         send: impl Fn(Permit) -> F,
     ) -> Result<T, FillError>
     where
-        F: Future<Output = Result<T, AttemptError>>,
+        F: Future<Output = Result<T, AttemptError>> + Send + 'a,
     {
-        let send = &send;
-        let begin = |permit: Permit| {
-            let (origin, started_at) = (Arc::clone(permit.origin()), Instant::now());
-            async move { (origin, started_at, send(permit).await) }
-        };
-        let head_timeout = self.pool.fetch().head_timeout.duration();
-        let hedge_delay = self.pool.patience().unwrap_or(head_timeout).min(head_timeout);
-        let (mut requests, mut in_flight, mut may_hedge) =
-            (FuturesUnordered::new(), Vec::new(), true);
-        let mut failover_at = Instant::now() + head_timeout;
+        let send = |permit: Permit| OriginRequest::new(permit, |permit| send(permit).boxed());
         loop {
-            if requests.is_empty() {
-                let permit = self.origins.next()?;
-                in_flight.push((Arc::clone(permit.origin()), Instant::now()));
-                requests.push(begin(permit));
+            let mut running = vec![send(self.origins.next()?)];
+            let race = OriginRace::new(&self.pool, &mut self.origins, None, &send);
+            match race.run(&mut running).await {
+                Ok(response) => return Ok(response),
+                Err((origin, error)) => self.origins.failed(&origin, &error),
             }
-            let is_only_request = requests.len() == 1 && self.origins.may_hedge();
-            tokio::select! {
-                biased;
-                Some((origin, started_at, response)) = requests.next() => {
-                    in_flight.retain(|(other, _)| !Arc::ptr_eq(other, &origin));
-                    match response {
-                        Ok(response) => {
-                            self.origins.heard_of(&origin);
-                            self.release_hedged_origins(in_flight, started_at);
-                            return Ok(response);
-                        }
-                        Err(error) => self.origins.failed(&origin, &error),
-                    }
-                }
-                () = sleep(hedge_delay), if may_hedge && is_only_request => {
-                    may_hedge = false;
-                    if self.pool.may_hedge() && let Some(permit) = self.origins.spare() {
-                        in_flight.push((Arc::clone(permit.origin()), Instant::now()));
-                        requests.push(begin(permit));
-                    }
-                }
-                // The longer timeout must not delay failover from a hung origin, so this needs no hedging budget.
-                () = sleep_until(failover_at), if self.origins.may_hedge() => {
-                    failover_at = Instant::now() + head_timeout;
-                    if let Some(permit) = self.origins.spare() {
-                        in_flight.push((Arc::clone(permit.origin()), Instant::now()));
-                        requests.push(begin(permit));
-                    }
-                }
-            }
-        }
-    }
-
-    /// Records the hedge result for abandoned requests, and makes their origins available again.
-    fn release_hedged_origins(
-        &mut self,
-        in_flight: Vec<(Arc<Origin>, Instant)>,
-        winner_started_at: Instant,
-    ) {
-        for (origin, started_at) in in_flight {
-            let is_overtaken = started_at < winner_started_at;
-            self.pool.metrics().hedge(if is_overtaken { "won" } else { "lost" });
-            if is_overtaken {
-                origin.overtaken(started_at.elapsed());
-            } else {
-                origin.kept_waiting(started_at.elapsed());
-            }
-            self.origins.put_back(origin);
         }
     }
 

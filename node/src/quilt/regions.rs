@@ -22,15 +22,16 @@ use wcdn_walrus::{
 };
 
 use super::{
-    CachedQuiltIndex, File, Load, PeerFile, Quilts, Sourced,
+    CachedQuiltIndex, File, Load, PeerFile, Quilts,
     file_entry::{self, Provenance},
     from_disk, key, whole,
 };
 use crate::{
     cache::{Lookup, fill::StoredBody, payload::PayloadSource},
     clients::Account,
-    content::{ServedFrom, Source},
+    content::Source,
     entry::{self, Entry, Key, Level, Part, budget::Reservation},
+    fetch::Latch,
     peer::{
         cached::Cached,
         client::Peer,
@@ -67,30 +68,26 @@ struct Received {
 }
 
 impl Quilts {
-    /// Reads a file from another region, or else with `fallback`.
-    pub(super) async fn file_from_regions_or(
+    /// Reads a file from another region. Sets `released` when Walrus should be read too.
+    pub(super) async fn file_from_regions(
         &self,
         id: QuiltPatchId,
         account: &Account,
-        fallback: impl Future<Output = Sourced<File>> + Unpin,
-    ) -> Sourced<File> {
-        match self.start_search(key(id), account).await {
-            Some(search) => search.race(Box::pin(search.read_file(id)), fallback).await,
-            None => fallback.await,
-        }
+        released: &Latch,
+    ) -> Option<File> {
+        let search = self.start_search(key(id), account).await?;
+        search.with_head_start(Box::pin(search.read_file(id)), released).await
     }
 
-    /// Reads an index from another region, or else with `fallback`.
-    pub(super) async fn index_from_regions_or(
+    /// Like [`Self::file_from_regions`], for an index.
+    pub(super) async fn index_from_regions(
         &self,
         id: BlobId,
         account: &Account,
-        fallback: impl Future<Output = Sourced<Arc<CachedQuiltIndex>>> + Unpin,
-    ) -> Sourced<Arc<CachedQuiltIndex>> {
-        match self.start_search(Key { id, part: INDEX }, account).await {
-            Some(search) => search.race(Box::pin(search.read_index()), fallback).await,
-            None => fallback.await,
-        }
+        released: &Latch,
+    ) -> Option<Arc<CachedQuiltIndex>> {
+        let search = self.start_search(Key { id, part: INDEX }, account).await?;
+        search.with_head_start(Box::pin(search.read_index()), released).await
     }
 
     /// Returns a file or an index that an edge of this region holds, for another region.
@@ -146,7 +143,6 @@ impl Quilts {
     async fn start_search<'a>(&'a self, key: Key, account: &'a Account) -> Option<Search<'a>> {
         let regions = self.fills().regions()?;
         if !account.may_charge()
-            || !self.cache().log().positions.trusts_caches()
             || !matches!(self.cache().lookup(&whole(key.id)), Lookup::Miss)
             || Box::pin(self.can_load_whole(key.id, account)).await
         {
@@ -165,44 +161,27 @@ impl Quilts {
 }
 
 impl Search<'_> {
-    /// Runs `remote`, and also `fallback` if no region makes an offer within the head start.
-    async fn race<T>(
+    /// Runs `read`, and sets `released` if no region makes an offer within the head start.
+    async fn with_head_start<T>(
         &self,
-        mut remote: impl Future<Output = Option<T>> + Unpin,
-        mut fallback: impl Future<Output = Sourced<T>> + Unpin,
-    ) -> Sourced<T> {
+        mut read: impl Future<Output = Option<T>> + Unpin,
+        released: &Latch,
+    ) -> Option<T> {
         let mut deadline = Instant::now();
         if !self.regions.has_missed_other_part(self.key) {
             deadline += self.regions.head_start;
         }
+        // Other requests for this part wait, and then find it in the cache.
         let load = Load::RegionPart(self.key);
         let permit = self.quilts.single_flight.acquire(load, self.regions.timeout).await;
-        let found = match timeout_at(deadline, &mut remote).await {
-            Ok(found) => {
-                drop(permit);
-                found
-            }
-            Err(_) if self.has_offer.load(Relaxed) => {
-                let found = remote.await;
-                drop(permit);
-                found
-            }
-            Err(_) => {
-                drop(permit);
-                tokio::select! {
-                    found = &mut remote => found,
-                    result = &mut fallback => match result {
-                        Ok(read) => return Ok(read),
-                        // In an outage, aggregators can fail sooner than a distant region responds.
-                        Err(error) => Some(remote.await.ok_or(error)?),
-                    },
-                }
-            }
-        };
-        match found {
-            Some(found) => Ok((found, ServedFrom::Region)),
-            None => fallback.await,
+        if let Ok(found) = timeout_at(deadline, &mut read).await {
+            return found;
         }
+        if !self.has_offer.load(Relaxed) {
+            drop(permit);
+            released.set();
+        }
+        read.await
     }
 
     async fn read_file(&self, id: QuiltPatchId) -> Option<File> {

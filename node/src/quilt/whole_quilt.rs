@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use tokio::{
     sync::SemaphorePermit,
     time::{Instant, sleep_until, timeout},
@@ -21,6 +22,7 @@ use crate::{
         self, Entry,
         quilt_index::{IndexWithoutReservation, QuiltLayout},
     },
+    fetch::race::{Role, with_backup},
 };
 
 /// Delay until a column read is hedged. One silent storage node stalls columns for 10 s, but not a whole blob.
@@ -169,41 +171,18 @@ impl Quilts {
     }
 }
 
-/// Returns the result of `primary`, unless `hedge`, which starts at `hedge_time`, succeeds first.
-pub(super) async fn hedged<T, E>(
-    primary: impl Future<Output = Result<T, E>>,
-    hedge: impl Future<Output = Result<T, E>>,
+/// Returns the result of `by_columns`, unless `from_whole`, which starts at `hedge_time`, succeeds first.
+pub(super) async fn hedged<'a, T: 'a>(
+    by_columns: BoxFuture<'a, Sourced<T>>,
+    from_whole: BoxFuture<'a, Sourced<T>>,
     hedge_time: Option<Instant>,
-) -> Result<T, E> {
-    let delayed = async {
-        sleep_until(hedge_time?).await;
-        hedge.await.ok()
-    };
-    tokio::select! {
-        biased;
-        result = primary => result,
-        Some(value) = delayed => Ok(value),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    async fn after(seconds: u64, result: Result<u8, ()>) -> Result<u8, ()> {
-        tokio::time::sleep(Duration::from_secs(seconds)).await;
-        result
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_hedge_wins_only_if_it_succeeds_before_a_slow_read() {
-        for (latency, hedge, winner, elapsed) in
-            [(2, Ok(2), 1, 2), (13, Ok(2), 2, 4), (13, Err(()), 1, 13)]
-        {
-            let start = Instant::now();
-            let read = hedged(after(latency, Ok(1)), after(1, hedge), Some(start + HEDGE_DELAY));
-            assert_eq!(read.await, Ok(winner));
-            assert_eq!(start.elapsed().as_secs(), elapsed);
-        }
-    }
+) -> Sourced<T> {
+    let is_due = Box::pin(async move {
+        let Some(hedge_time) = hedge_time else { return false };
+        sleep_until(hedge_time).await;
+        true
+    });
+    let accept =
+        |role: Role, read: Sourced<T>| (role == Role::Primary || read.is_ok()).then_some(read);
+    with_backup(by_columns, is_due, from_whole, accept).await.1
 }

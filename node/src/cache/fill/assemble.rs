@@ -151,11 +151,15 @@ impl Task {
         };
         let is_first = wanted.may_split && !wanted.is_begun;
         let (is_whole_blob, sent_at) = (wanted.range.is_none(), tokio::time::Instant::now());
-        let mut request = Some(self.send(permit, wanted.range.clone()));
+        let mut running = vec![self.send(permit, wanted.range.clone())];
         let opened = tokio::select! {
             biased;
-            opened = self.await_head(&mut request, failover, wanted.range) => opened,
-            hashes = self.hashes_for_ranges(), if is_first => return Err(Stop::Ranges(hashes, request)),
+            opened = self.await_head(&mut running, failover, wanted.range) => opened,
+            hashes = self.hashes_for_ranges(), if is_first => {
+                let first = running.into_iter().next();
+                let first = first.map(|request| PendingRequest { request, is_whole_blob });
+                return Err(Stop::Ranges(hashes, first));
+            }
         };
         let opened = match (opened, pending_hashes) {
             (Ok(download), Some(pending)) if is_first && self.is_parallel(download.total()) => {

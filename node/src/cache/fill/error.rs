@@ -39,7 +39,7 @@ pub enum FillError {
         tried: Tried,
     },
     /// No answer came in the time a viewer is kept waiting.
-    #[error("no origin responded within {waited:.1?}: {tried}")]
+    #[error("no origin responded within {waited:.1?}{}", tried.as_suffix())]
     Slow {
         /// How long the viewer waited.
         waited: Duration,
@@ -107,6 +107,11 @@ impl Tried {
     /// Adds a failure.
     pub fn push(&mut self, origin: OriginName, error: &dyn fmt::Display) {
         self.0.push((origin, error.to_string()));
+    }
+
+    /// Formats the failures for the end of a message. A request that is still waiting is not among them.
+    fn as_suffix(&self) -> String {
+        if self.0.is_empty() { String::new() } else { format!(": {self}") }
     }
 }
 

@@ -46,7 +46,8 @@ impl Task {
             true => Ok(None),
             false => self.hashes_for_streaming(opened.size()).await,
         };
-        let partial = rows.and_then(|rows| self.begin(opened.size(), rows));
+        let rows = rows.map_err(|failure| self.stop_reason(failure))?;
+        let partial = self.begin(opened.size(), rows).await;
         let mut partial = partial.map_err(|failure| self.stop_reason(failure))?;
         partial.begin_part(Upstream::Ipfs);
         let range = match self.fill.key.part {

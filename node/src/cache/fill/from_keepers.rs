@@ -1,4 +1,4 @@
-//! Cache fills of warm blobs from the disks of other edges in the region.
+//! Cache fills from the memory and disks of other edges in the region.
 //!
 //! These requests start no fill on the peer, so even a blob's owner can send them without causing a loop. A peer sends
 //! only bytes that it has verified, so no storage node is needed.
@@ -10,15 +10,12 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::{
-    assemble::Stop, error::FillError, request::FillSource, slicing::Slicer, task::Task,
-    upstream::Upstream,
-};
+use super::{assemble::Stop, slicing::Slicer, task::Task, upstream::Upstream};
 use crate::{
     content::media_type,
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
     event_log::metrics::Tier,
-    overload::ShedReason,
+    fetch::plan::Source,
     peer::{
         cached::Cached,
         client::{Download, Peer},
@@ -31,25 +28,18 @@ use crate::{
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Task {
-    /// Returns whether other edges of the region are expected to store this blob.
-    pub(super) fn is_kept_warm(&self) -> bool {
-        let log = self.shared.cache.log();
-        matches!(self.way, FillSource::Walrus)
-            // Without verification, no copy is stored on disk and no attestation is accepted.
-            && self.shared.limits.checks
-            && log.positions.trusts_caches()
-            && log.warm.contains(&self.fill.key.id)
-    }
-
     /// Copies the entry from the first peer that stores it.
     ///
     /// # Errors
-    /// [`Stop::Large`] if the blob is too large to hold in one entry, or [`FillError::Shed`] if there is no memory for it.
-    pub(super) async fn load_from_keepers(&self) -> Result<Option<Arc<Entry>>, Stop> {
+    /// [`Stop::Large`] if the blob is too large to hold in one entry, or a failure if there is no memory for it.
+    pub(super) async fn load_from_peers(&self, source: Source) -> Result<Option<Arc<Entry>>, Stop> {
         let Some(peers) = &self.shared.peers else { return Ok(None) };
         let key = self.fill.key;
         let mut waited = Duration::ZERO;
-        for peer in peers.possible_keepers(&key.id) {
+        let mut holders = peers.possible_keepers(&key.id);
+        // An ejected peer is worth a timeout only if it is expected to have a copy.
+        holders.retain(|peer| source == Source::Keepers || peer.is_well(Instant::now()));
+        for peer in holders {
             if waited >= SEARCH_TIMEOUT {
                 break;
             }
@@ -80,7 +70,6 @@ impl Task {
                 _ => {}
             }
         }
-        *self.share.lock() = None;
         Ok(None)
     }
 
@@ -111,9 +100,12 @@ impl Task {
         let range = key.part.range(total, self.shared.limits.slice_of(self.total));
         let length = range.end - range.start;
         // Any other source needs the same memory, so an aggregator request would be wasted.
-        let reservation =
-            self.make_room(entry::cost(length)).ok_or(FillError::Shed(ShedReason::Memory))?;
-        Ok(Box::pin(self.read_copy(key, download, length, reservation)).await)
+        let reservation = self.wait_for_room(entry::cost(length)).await?;
+        let entry = Box::pin(self.read_copy(key, download, length, reservation)).await;
+        if entry.is_none() {
+            *self.share.lock() = None;
+        }
+        Ok(entry)
     }
 
     async fn read_copy(

@@ -1,6 +1,6 @@
 //! Reading through the node of the region that owns the blob, before any origin is asked.
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use std::{collections::VecDeque, future::pending, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
 use wcdn_types::{ContentId, Position};
@@ -10,6 +10,7 @@ use super::{
     assemble::Stop,
     error::FillError,
     failover::Failover,
+    in_place::pin_in_place,
     task::Task,
     upstream::{Download, Opened, Upstream, UpstreamError},
 };
@@ -18,6 +19,7 @@ use crate::{
     content::{Source, UnavailableReason},
     entry::{Entry, Key, Level, Part},
     event_log::metrics::Tier,
+    fetch::race::{Role, with_backup},
     origin::attempt::ByteRange,
     peer::{
         Peers,
@@ -117,54 +119,42 @@ impl Task {
         failover: &mut Failover,
         wanted: &Wanted,
     ) -> Result<Opened, Stop> {
-        let mut first = Box::pin(self.ask(peer, wanted.got));
-        let early = match peers.patience() {
-            Some(patience) => {
-                // Most of a peer's responses are hits, but this one may be waiting for an origin.
-                let miss = self.shared.pool.fastest().latency * 3 / 2;
-                self.until_hedge_is_due(patience.max(miss), first.as_mut()).await
-            }
-            None => Some(first.as_mut().await),
-        };
-        match early {
-            Some(opened) => return self.heard(opened, wanted),
-            None if peers.may_hedge() => {}
-            None => {
-                let opened = first.await;
-                return self.heard(opened, wanted);
-            }
-        }
-        let mut second = Box::pin(async {
+        let first = pin_in_place(|| async { self.heard(self.ask(peer, wanted.got).await, wanted) });
+        let is_due = Box::pin(async {
+            let Some(patience) = peers.patience() else { return false };
+            // Most of a peer's responses are hits, but this one may be waiting for an origin.
+            let miss = self.shared.pool.fastest().latency * 3 / 2;
+            self.until_hedge_is_due(patience.max(miss), pending::<()>()).await;
+            peers.may_hedge()
+        });
+        let second = pin_in_place(|| async {
             match route.waiting.pop_front() {
                 Some(peer) => Ok(self.ask(peer, wanted.got).await),
                 None => self.open_origin(failover, wanted.clone()).await,
             }
         });
-        tokio::select! {
-            biased;
-            opened = first.as_mut() => {
-                peers.metrics().hedge(if opened.is_ok() { "lost" } else { "won" });
-                match self.heard(opened, wanted)? {
-                    Ok(download) => Ok(Ok(download)),
-                    Err(_passed_over) => second.await.and_then(|opened| self.heard(opened, wanted)),
+        let mut origin_failure = None;
+        let accept = |role: Role, opened: Result<Opened, Stop>| {
+            let has_hedge_won = (role == Role::Backup) == matches!(opened, Ok(Ok(_)));
+            peers.metrics().hedge(if has_hedge_won { "won" } else { "lost" });
+            match opened {
+                Ok(Ok(_)) | Err(Stop::Ranges(..)) => Some(opened),
+                Err(_) if role == Role::Primary => Some(opened),
+                Ok(Err((Upstream::Origin(origin), UpstreamError::Origin(error)))) => {
+                    origin_failure = Some((origin, error));
+                    None
                 }
+                // A peer's failure was recorded where it was queried. Without origins, the first peer is all there is.
+                Ok(Err(_)) | Err(_) => None,
             }
-            opened = second.as_mut() => {
-                let is_of_use = matches!(opened, Ok(Ok(_)));
-                peers.metrics().hedge(if is_of_use { "won" } else { "lost" });
-                drop(second);
-                match opened {
-                    Ok(Ok(download)) => return self.heard(Ok(download), wanted),
-                    Ok(Err((Upstream::Origin(origin), UpstreamError::Origin(error)))) => {
-                        failover.failed(&origin, &error);
-                    }
-                    Err(stop @ Stop::Ranges(..)) => return Err(stop),
-                    // A peer was noted where it was asked. Without origins the first is all there is.
-                    Ok(Err(_)) | Err(_) => {}
-                }
-                let opened = first.await;
-                self.heard(opened, wanted)
-            }
+        };
+        let (role, opened) = with_backup(first, is_due, second, accept).await;
+        if let Some((origin, error)) = origin_failure {
+            failover.failed(&origin, &error);
+        }
+        match role {
+            Role::Primary => opened,
+            Role::Backup => self.heard(opened?, wanted),
         }
     }
 

@@ -45,15 +45,13 @@ impl Fills {
 }
 
 impl Task {
-    /// Asks the region's Redis, if there is one and it may have the blob. A node that does not know
-    /// yet what was removed before it started leaves Redis alone.
+    /// Reads the blob from the region's Redis, which holds only whole blobs.
     ///
     /// # Errors
     /// When readers were promised the blob, and neither Redis nor any origin has the rest of it.
     pub(super) async fn ask_region(&self) -> Result<FromRedis, FillError> {
-        let may_ask =
-            self.fill.key.part == Part::Whole && self.shared.cache.log().positions.trusts_caches();
-        let Some(redis) = self.shared.redis.as_ref().filter(|_| may_ask) else {
+        let Some(redis) = self.shared.redis.as_ref().filter(|_| self.fill.key.part == Part::Whole)
+        else {
             return Ok(FromRedis::Nothing);
         };
         // Room for whatever is found, before it comes.

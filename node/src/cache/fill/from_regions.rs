@@ -14,21 +14,14 @@ use tokio::time::sleep;
 use wcdn_types::{BlobId, Position};
 
 use super::{
-    Fills, Reader, Shared,
-    assemble::{Assembly, Stop},
-    error::FillError,
-    failover::Failover,
-    from_peers::Route,
-    in_place::pin_in_place,
-    latch::{Latch, SetOnDrop},
-    task::Task,
-    upstream::Download,
+    Fills, Reader, Shared, assemble::Stop, task::Task, upstream::Download,
     verification::LONG_PROOF_PATIENCE,
 };
 use crate::{
     content::{ServedFrom, Source},
     entry::{Entry, Key, Part, budget::Reservation},
     event_log::metrics::Tier,
+    fetch::{Latch, SetOnDrop},
     peer::{
         cached::Cached,
         client,
@@ -42,9 +35,9 @@ use crate::{
 #[derive(Default)]
 pub(super) struct RegionLookup {
     /// Set when the sources in this region have missed.
-    needed: Latch,
+    pub(super) needed: Latch,
     /// Set when aggregator requests may start.
-    released: Latch,
+    pub(super) released: Latch,
     /// The response that the fill reads next.
     opened: Mutex<Option<Box<client::Download>>>,
     /// Memory for the unread bytes of that response, until the fill reserves the whole body.
@@ -54,7 +47,7 @@ pub(super) struct RegionLookup {
 }
 
 /// The result of a successful lookup.
-enum RegionCopy {
+pub(super) enum RegionCopy {
     Body(Box<client::Download>, Position, Reservation),
     /// The blob must be read in slices. Its length is verified.
     Large {
@@ -169,35 +162,16 @@ impl Reader {
 }
 
 impl Task {
-    /// Runs [`Self::assemble`], and restarts it with another region's copy if one is found in time.
-    pub(super) async fn assemble_with_regions(
-        &self,
-        route: &mut Route,
-        failover: &mut Failover,
-    ) -> Result<Assembly, Stop> {
-        let lookup = &self.region_lookup;
-        let mut assembling = pin_in_place(|| self.assemble(route, failover));
-        let regions = self.shared.regions.get().filter(|_| !lookup.released.is_set());
-        let Some(regions) = regions else { return assembling.await };
-        let mut searching = Box::pin(self.search_regions(regions));
-        let copy = tokio::select! {
-            biased;
-            assembled = assembling.as_mut() => match assembled {
-                // In an outage, aggregators can fail sooner than a distant region responds.
-                Err(Stop::Failed(error @ FillError::Exhausted { .. }))
-                    if lookup.needed.is_set() => searching.await.ok_or(error)?,
-                assembled => return assembled,
-            },
-            copy = searching.as_mut() => match copy {
-                Some(copy) => copy,
-                None => return assembling.await,
-            },
-        };
-        drop(assembling);
+    /// Makes another region's response the start of the body, in place of anything that aggregators sent.
+    ///
+    /// # Errors
+    /// [`Stop::Large`] if the region reported that the blob must be read in slices.
+    pub(super) fn start_from_region(&self, copy: RegionCopy) -> Result<(), Stop> {
         let (download, token, window) = match copy {
             RegionCopy::Body(download, token, window) => (download, token, window),
             RegionCopy::Large { total } => return Err(Stop::Large { total }),
         };
+        let lookup = &self.region_lookup;
         lookup.token.get_or_init(|| token);
         *lookup.opened.lock() = Some(download);
         *lookup.window.lock() = Some(window);
@@ -205,13 +179,11 @@ impl Task {
             state.restart();
             state.is_from_region = true;
         });
-        route.clear();
-        Box::pin(self.assemble(route, failover)).await
+        Ok(())
     }
 
     /// Waits until an aggregator request may start. Returns another region's response, if that replaces the request.
     pub(super) async fn wait_for_regions(&self) -> Option<Download> {
-        self.shared.regions.get()?;
         let lookup = &self.region_lookup;
         lookup.needed.set();
         lookup.released.wait().await;
@@ -247,8 +219,10 @@ impl Task {
         verifier.prove(id, Arc::clone(entry), hashes).await
     }
 
-    async fn search_regions(&self, regions: &Regions) -> Option<RegionCopy> {
+    /// Looks for the content in other regions, once the fill needs an aggregator.
+    pub(super) async fn search_regions(&self) -> Option<RegionCopy> {
         let _release = SetOnDrop(&self.region_lookup.released);
+        let regions = self.shared.regions.get()?;
         self.region_lookup.needed.wait().await;
         if !self.may_use_regions() {
             return None;
@@ -304,8 +278,9 @@ impl Task {
         let limits = &self.shared.limits;
         let log = self.shared.cache.log();
         let total = offer.total();
-        // Anything less than a whole blob can be verified only with the hashes from storage nodes.
-        let is_whole = ask.key.part == Part::Whole && total <= limits.whole;
+        // Anything less than a whole blob can be verified only with the hashes from storage nodes. The length of a blob
+        // that fits in memory needs none: it counts as unverified, like an aggregator's, and the blob is read whole.
+        let is_whole = matches!(ask.key.part, Part::Whole | Part::Probe) && total <= limits.whole;
         if !is_whole && limits.checks {
             // Aggregators start during this wait, so it can outlast a silent storage node.
             let hashes = self.coming()?.within(LONG_PROOF_PATIENCE.max(limits.hash_wait)).await?;

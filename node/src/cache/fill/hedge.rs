@@ -1,144 +1,228 @@
-//! Asking an origin, and another one too when the first lets us wait longer than is usual.
+//! Hedged requests to aggregators: a second one is queried when the first takes longer than usual.
 
-use std::{future::ready, sync::Arc};
-
-use futures_util::{FutureExt as _, future::BoxFuture};
-use tokio::time::{Instant, timeout_at};
-
-use super::{failover::Failover, in_place::pin_in_place, task::Task};
-use crate::origin::{
-    Origin, Permit,
-    attempt::{AttemptError, ByteRange, Download},
+use std::{
+    future::{pending, ready},
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
 };
 
-/// A download whose head has come, or who failed to give one and why.
-type Opened = Result<Download, (Arc<Origin>, AttemptError)>;
+use futures_util::{FutureExt as _, future::BoxFuture};
+use tokio::time::{Instant, sleep_until};
 
-/// A request to an origin whose response has not been read yet. It can move to another download.
-pub(super) struct PendingRequest {
+use super::{failover::Failover, in_place::pin_in_place, task::Task};
+use crate::{
+    fetch::{
+        Latch,
+        race::{Contest, race},
+    },
+    origin::{
+        Origin, Permit, Pool,
+        attempt::{AttemptError, ByteRange, Download},
+    },
+};
+
+/// A response, or the last origin that failed. The caller records that failure.
+pub(crate) type Answer<T> = Result<T, (Arc<Origin>, AttemptError)>;
+
+/// A request to an origin whose response has not arrived yet.
+pub(crate) struct OriginRequest<'a, T> {
     pub(super) origin: Arc<Origin>,
     pub(super) sent_at: Instant,
+    pub(super) response: BoxFuture<'a, Result<T, AttemptError>>,
+}
+
+/// A request for a blob that can move to another download.
+pub(super) struct PendingRequest {
+    pub(super) request: OriginRequest<'static, Download>,
     pub(super) is_whole_blob: bool,
-    pub(super) response: BoxFuture<'static, Result<Download, AttemptError>>,
+}
+
+/// The rules for hedging one request.
+pub(crate) struct OriginRace<'r, F> {
+    pool: &'r Pool,
+    failover: &'r mut Failover,
+    send: F,
+    /// Set once a viewer waits. Without one, a usual delay is not worth a second request.
+    viewer_joined: Option<&'r Latch>,
+    /// When to hedge within the budget. This happens at most once.
+    hedge_at: Option<Instant>,
+    /// When the origins count as silent, and another is queried regardless of the budget. They keep running, because
+    /// they may be reading a large blob.
+    failover_at: Instant,
+}
+
+impl<'a, T> OriginRequest<'a, T> {
+    /// Creates the request that `send` makes with this permit.
+    pub(crate) fn new(
+        permit: Permit,
+        send: impl FnOnce(Permit) -> BoxFuture<'a, Result<T, AttemptError>>,
+    ) -> Self {
+        let origin = Arc::clone(permit.origin());
+        Self { origin, sent_at: Instant::now(), response: send(permit) }
+    }
+}
+
+impl<T> Future for OriginRequest<'_, T> {
+    type Output = Result<T, AttemptError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.response.poll_unpin(context)
+    }
 }
 
 impl PendingRequest {
     /// Wraps a request whose head has arrived.
     pub(super) fn opened(download: Download, sent_at: Instant, is_whole_blob: bool) -> Self {
         let origin = Arc::clone(download.origin());
-        Self { origin, sent_at, is_whole_blob, response: ready(Ok(download)).boxed() }
+        let request = OriginRequest { origin, sent_at, response: ready(Ok(download)).boxed() };
+        Self { request, is_whole_blob }
+    }
+}
+
+impl<'r, 'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> OriginRace<'r, F> {
+    /// Creates the rules for a response of `length` bytes, if that is known. `send` repeats the request at another origin.
+    pub(crate) fn new(
+        pool: &'r Pool,
+        failover: &'r mut Failover,
+        length: Option<u64>,
+        send: F,
+    ) -> Self {
+        let now = Instant::now();
+        let hedge_at = pool.patience_for(length).map(|delay| now + delay);
+        let failover_at = now + pool.fetch().head_timeout.duration();
+        Self { pool, failover, send, viewer_joined: None, hedge_at, failover_at }
+    }
+
+    /// Waits for the first response to the request in `running`, which afterwards holds the requests that it overtook.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: unfinished requests stay in `running`.
+    pub(crate) async fn run(mut self, running: &mut Vec<OriginRequest<'a, T>>) -> Answer<T> {
+        let (answer, sent_at) = race(&mut self, running).await;
+        // An origin that lost did nothing wrong, so it may be queried again.
+        running.retain(|loser| {
+            let is_overtaken = loser.sent_at < sent_at;
+            if is_overtaken {
+                loser.origin.overtaken(loser.sent_at.elapsed());
+            } else {
+                loser.origin.kept_waiting(loser.sent_at.elapsed());
+            }
+            self.failover.put_back(Arc::clone(&loser.origin));
+            is_overtaken
+        });
+        answer
+    }
+}
+
+impl<'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> Contest for OriginRace<'_, F> {
+    type Attempt = OriginRequest<'a, T>;
+    /// The answer, and when its request was sent.
+    type Output = (Answer<T>, Instant);
+
+    async fn next_attempt(&mut self, _: usize) -> Result<Self::Attempt, Self::Output> {
+        while self.failover.may_hedge() {
+            let is_allowed = tokio::select! {
+                biased;
+                () = sleep_until(self.failover_at) => {
+                    self.failover_at = Instant::now() + self.pool.fetch().head_timeout.duration();
+                    true
+                }
+                () = hedge_is_due(self.hedge_at, self.viewer_joined) => self.pool.may_hedge(),
+            };
+            self.hedge_at = None;
+            if is_allowed && let Some(permit) = self.failover.spare() {
+                return Ok((self.send)(permit));
+            }
+        }
+        pending().await
+    }
+
+    fn judge(
+        &mut self,
+        request: Self::Attempt,
+        result: Result<T, AttemptError>,
+        others: &[Self::Attempt],
+    ) -> Option<Self::Output> {
+        let OriginRequest { origin, sent_at, .. } = request;
+        if let Some(oldest) = others.first() {
+            let is_hedge = oldest.sent_at < sent_at;
+            self.pool.metrics().hedge(if is_hedge == result.is_ok() { "won" } else { "lost" });
+        }
+        match result {
+            Ok(response) => {
+                self.failover.heard_of(&origin);
+                Some((Ok(response), sent_at))
+            }
+            Err(error) if others.is_empty() => Some((Err((origin, error)), sent_at)),
+            Err(error) => {
+                self.failover.failed(&origin, &error);
+                None
+            }
+        }
+    }
+}
+
+async fn hedge_is_due(at: Option<Instant>, viewer_joined: Option<&Latch>) {
+    let Some(at) = at else { return pending().await };
+    sleep_until(at).await;
+    if let Some(viewer_joined) = viewer_joined {
+        viewer_joined.wait().await;
     }
 }
 
 impl Task {
-    /// Opens a download at the origin of `permit`, or at the next of the course if that one's head
-    /// comes sooner. Who is overtaken may be asked again later on: it did nothing wrong. If one
-    /// fails, that is noted, and the other is waited for.
+    /// Opens a download at the origin of `permit`, or at another one whose head arrives sooner.
     ///
     /// # Cancel safety
-    /// Cancel safe: the course asks whoever was asked again.
+    /// Cancel safe: `failover` returns the origins that were queried again.
     pub(super) async fn open(
         &self,
         permit: Permit,
         failover: &mut Failover,
         wanted: Option<ByteRange>,
-    ) -> Opened {
-        self.await_head(&mut Some(self.send(permit, wanted.clone())), failover, wanted).await
+    ) -> Answer<Download> {
+        self.await_head(&mut vec![self.send(permit, wanted.clone())], failover, wanted).await
     }
 
     /// Creates a request for `wanted`, or for the whole blob.
-    pub(super) fn send(&self, permit: Permit, wanted: Option<ByteRange>) -> PendingRequest {
-        let (pool, id) = (self.shared.pool.clone(), self.fill.key.id);
-        let (origin, hashes) = (Arc::clone(permit.origin()), self.proof.get().cloned().flatten());
-        let is_whole_blob = wanted.is_none();
-        let response = pin_in_place(move || async move {
-            Download::open_part(permit, &id, wanted, pool.fetch(), hashes).await
-        });
-        PendingRequest { origin, sent_at: Instant::now(), is_whole_blob, response }
+    pub(super) fn send(
+        &self,
+        permit: Permit,
+        wanted: Option<ByteRange>,
+    ) -> OriginRequest<'static, Download> {
+        let pool = self.shared.pool.clone();
+        let id = self.fill.key.id;
+        let hashes = self.proof.get().cloned().flatten();
+        OriginRequest::new(permit, |permit| {
+            pin_in_place(move || async move {
+                Download::open_part(permit, &id, wanted, pool.fetch(), hashes).await
+            })
+        })
     }
 
     /// Like [`Self::open`] for a request that exists already.
     ///
     /// # Cancel safety
-    /// Cancel safe: the request stays in `first` unless it has completed.
+    /// Cancel safe: unfinished requests stay in `running`.
     pub(super) async fn await_head(
         &self,
-        first: &mut Option<PendingRequest>,
+        running: &mut Vec<OriginRequest<'static, Download>>,
         failover: &mut Failover,
         wanted: Option<ByteRange>,
-    ) -> Opened {
-        let opened = self.race(first, failover, wanted).await;
-        if let Ok(download) = &opened {
-            failover.heard_of(download.origin());
-        }
-        opened
+    ) -> Answer<Download> {
+        let length = wanted.as_ref().map(|it| it.range.end() - it.range.start() + 1);
+        let send = |permit: Permit| self.send(permit, wanted.clone());
+        let mut race = OriginRace::new(&self.shared.pool, failover, length, send);
+        race.viewer_joined = Some(&self.fill.viewer_joined);
+        let answer = race.run(running).await;
+        running.drain(..).for_each(|overtaken| self.see_out(overtaken));
+        answer
     }
 
-    async fn race(
-        &self,
-        first: &mut Option<PendingRequest>,
-        failover: &mut Failover,
-        wanted: Option<ByteRange>,
-    ) -> Opened {
-        let pool = &self.shared.pool;
-        if !failover.may_hedge() {
-            return head(first).await;
-        }
-        // From then on it may be reading a large blob, or be silent: another is asked, as if it had failed.
-        let late = pool.fetch().head_timeout.duration();
-        let patience = pool.patience().unwrap_or(late).min(late);
-        let late_at = Instant::now() + late;
-        let early = Box::pin(self.until_hedge_is_due(patience, head(first)));
-        if let Ok(Some(opened)) = timeout_at(late_at, early).await {
-            return opened;
-        }
-        if Instant::now() < late_at
-            && !pool.may_hedge()
-            && let Ok(opened) = timeout_at(late_at, head(first)).await
-        {
-            return opened;
-        }
-        let Some(permit) = failover.spare() else {
-            return head(first).await;
-        };
-        let other = Arc::clone(permit.origin());
-        let hedged = Instant::now();
-        let mut second = Some(self.send(permit, wanted));
-        let (won, opened) = tokio::select! {
-            biased;
-            opened = head(first) => (false, opened),
-            opened = head(&mut second) => (true, opened),
-        };
-        pool.metrics().hedge(if won == opened.is_ok() { "won" } else { "lost" });
-        match (won, opened) {
-            (false, Ok(download)) => {
-                other.kept_waiting(hedged.elapsed());
-                failover.put_back(other);
-                Ok(download)
-            }
-            (true, Ok(download)) => {
-                if let Some(overtaken) = first.take() {
-                    overtaken.origin.overtaken(overtaken.sent_at.elapsed());
-                    failover.put_back(Arc::clone(&overtaken.origin));
-                    self.see_out(overtaken);
-                }
-                Ok(download)
-            }
-            (false, Err((origin, error))) => {
-                failover.failed(&origin, &error);
-                head(&mut second).await
-            }
-            (true, Err((origin, error))) => {
-                failover.failed(&origin, &error);
-                head(first).await
-            }
-        }
-    }
-
-    /// Waits, on the side, for the head that was overtaken, under its deadline and permit: how
-    /// slow an origin is, and that it has fallen silent, would never be known if whoever lets us
-    /// wait were let off each time.
-    fn see_out(&self, PendingRequest { origin, response, .. }: PendingRequest) {
+    /// Waits in the background for a request that was overtaken, under its own deadline. Otherwise the edge would never
+    /// learn that its origin has become silent.
+    fn see_out(&self, OriginRequest { origin, response, .. }: OriginRequest<'static, Download>) {
         let shutdown = self.shared.shutdown.clone();
         self.shared.tasks.spawn(async move {
             if let Some(Err(error)) = shutdown.run_until_cancelled(response).await {
@@ -146,16 +230,4 @@ impl Task {
             }
         });
     }
-}
-
-/// Waits for the head of the request in `slot`, and then empties the slot.
-///
-/// # Cancel safety
-/// Cancel safe.
-async fn head(slot: &mut Option<PendingRequest>) -> Opened {
-    let request = slot.as_mut().expect("a request is awaited only until it completes");
-    let opened =
-        (&mut request.response).await.map_err(|error| (Arc::clone(&request.origin), error));
-    *slot = None;
-    opened
 }

@@ -109,7 +109,7 @@ impl Task {
         let total = hashes.length();
         let partial = match partial {
             Some(partial) => partial,
-            none => match self.begin(total, Some(Arc::clone(&hashes))) {
+            none => match self.begin(total, Some(Arc::clone(&hashes))).await {
                 Ok(begun) => none.insert(begun),
                 Err(Trouble::Stop(stop)) => {
                     if let (Stop::Large { .. }, Some(first)) = (&stop, first) {
@@ -157,9 +157,10 @@ impl<'a> ParallelDownload<'a> {
         let mut origins = pool.ranked(&task.fill.key.id, Some(partial.total));
         origins.truncate(pool.fetch().spread);
         let first_origin = first.as_ref().map(|first| {
-            let known = origins.iter().position(|origin| Arc::ptr_eq(origin, &first.origin));
+            let known =
+                origins.iter().position(|origin| Arc::ptr_eq(origin, &first.request.origin));
             known.unwrap_or_else(|| {
-                origins.push(Arc::clone(&first.origin));
+                origins.push(Arc::clone(&first.request.origin));
                 origins.len() - 1
             })
         });
@@ -177,9 +178,9 @@ impl<'a> ParallelDownload<'a> {
             // Another run races a request for the whole blob, so both may buffer the same block.
             let duplicate = if first.is_whole_blob { layout.block_len } else { 0 };
             if let Some(memory) = task.shared.cache.reserve(duplicate) {
-                let id = download.plan.adopt(origin, first.sent_at, first.is_whole_blob);
+                let id = download.plan.adopt(origin, first.request.sent_at, first.is_whole_blob);
                 let end = if first.is_whole_blob { partial.total } else { partial.length };
-                download.add_run(id, first.response, 0..end, Some(memory));
+                download.add_run(id, first.request.response, 0..end, Some(memory));
             }
         }
         download
@@ -272,7 +273,7 @@ impl<'a> ParallelDownload<'a> {
                 Ok(_) => return stream::once(ready(RunEvent::Failed(Trouble::Lied))).boxed(),
                 Err(error) => return stream::once(ready(RunEvent::Failed(error.into()))).boxed(),
             };
-            download.hurry(task.idle().max(MIN_IDLE_TIMEOUT));
+            download.hurry(task.idle(download.total()).max(MIN_IDLE_TIMEOUT));
             let reader = Some((BlockReader::new(download.into(), verifier), memory));
             let blocks = stream::unfold(reader, move |reader| async move {
                 let (mut reader, memory) = reader?;

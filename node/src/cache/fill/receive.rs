@@ -8,6 +8,8 @@ use std::{
 };
 
 use bytes::{Buf as _, Bytes, BytesMut};
+use tokio::time::sleep;
+use wcdn_types::Backoff;
 use wcdn_walrus::SliverHashes;
 
 use super::{
@@ -33,6 +35,10 @@ use crate::{
 
 /// How long a body may stand still at least.
 const LEAST_IDLE: Duration = Duration::from_secs(1);
+
+/// Retries for memory, which wait about half a second in all. Polling keeps the release of memory free of any cost.
+const ROOM_RETRIES: u32 = 8;
+const ROOM_BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(120));
 
 /// Pieces below this grow before another is begun.
 const SMALL_PIECE: usize = 4 << 10;
@@ -118,7 +124,7 @@ impl Task {
             Some(partial) => partial,
             none => {
                 let hashes = self.hashes_for_streaming(download.total()).await?;
-                let begun = self.begin(download.total(), hashes);
+                let begun = self.begin(download.total(), hashes).await;
                 none.insert(begun.map_err(|trouble| trouble.of(&download))?)
             }
         };
@@ -126,7 +132,7 @@ impl Task {
         // Seeks get their own streams only from a peer, and only until an origin has been tried.
         let has_left_region = self.asked.get().is_some() || self.is_from_region();
         self.set_sequential(partial.rows.is_none() || has_left_region);
-        download.hurry(self.idle());
+        download.hurry(self.idle(partial.length - partial.got));
         let mut skip = if partial.takes_whole { partial.got } else { 0 };
         if partial.streams && partial.length == 0 {
             self.publish_head(partial);
@@ -152,10 +158,10 @@ impl Task {
         });
     }
 
-    /// How long a body may stand still: as long as heads take, since another can go on with it; and longer each time
-    /// that somebody did.
-    pub(super) fn idle(&self) -> Duration {
-        let usual = self.shared.pool.patience().unwrap_or_default().max(LEAST_IDLE);
+    /// Returns how long a body of `length` bytes may stall. That is the time that another origin would need to respond,
+    /// and it grows with each stall.
+    pub(super) fn idle(&self, length: u64) -> Duration {
+        let usual = self.shared.pool.patience_for(Some(length)).unwrap_or_default().max(LEAST_IDLE);
         usual.saturating_mul(4_u32.saturating_pow(self.stalls.load(Relaxed)))
     }
 
@@ -208,7 +214,7 @@ impl Task {
     }
 
     /// Makes room for a body, now that its length is known.
-    pub(super) fn begin(
+    pub(super) async fn begin(
         &self,
         total: u64,
         hashes: Option<Arc<SliverHashes>>,
@@ -232,8 +238,7 @@ impl Task {
                 None => Trouble::Large { total },
             });
         }
-        let held =
-            self.make_room(entry::cost(length)).ok_or(FillError::Shed(ShedReason::Memory))?;
+        let held = self.wait_for_room(entry::cost(length)).await?;
         self.has_length(length);
         Ok(PartialBody {
             base,
@@ -254,6 +259,22 @@ impl Task {
             hasher: Box::default(),
             part: None,
         })
+    }
+
+    /// Like [`Self::make_room`], but a viewer's fill waits briefly, because other fills and responses release memory all
+    /// the time.
+    pub(super) async fn wait_for_room(&self, bytes: u64) -> Result<Reservation, FillError> {
+        let mut retries = 0;
+        loop {
+            if let Some(reservation) = self.make_room(bytes) {
+                return Ok(reservation);
+            }
+            if retries == ROOM_RETRIES || !self.fill.viewer_joined.is_set() {
+                return Err(FillError::Shed(ShedReason::Memory));
+            }
+            sleep(ROOM_BACKOFF.delay(retries)).await;
+            retries += 1;
+        }
     }
 
     /// Room for a body, before it comes.

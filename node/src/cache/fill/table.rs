@@ -20,7 +20,6 @@ use super::{
     error::FillError,
     handover::Handover,
     in_place::pin_in_place,
-    latch::Latch,
     reads::Reads,
     request::{FillRequest, Want},
     state::State,
@@ -30,6 +29,7 @@ use crate::{
     cache::Lookup,
     clients::Account,
     entry::{Key, Part},
+    fetch::Latch,
     overload::ShedReason,
 };
 

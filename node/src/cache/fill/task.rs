@@ -20,10 +20,11 @@ use super::{
     charge::FillCharge,
     error::FillError,
     failover::Failover,
-    from_redis::FromRedis,
+    from_peers::Route,
     from_regions::RegionLookup,
     handover::Handover,
     hedge::PendingRequest,
+    in_place::pin_in_place,
     request::{FillRequest, FillSource},
     state::{Outcome, State},
     upstream::Upstream,
@@ -244,48 +245,10 @@ impl Task {
         }
     }
 
-    /// Gets the entry from disk, else from the region's Redis, else through a peer, else from origins; or, if it is none of Walrus, from IPFS.
-    async fn fetch(&self) -> Result<(Arc<Entry>, Source), Stop> {
-        if self.fill.key.id == self.shared.limits.empty_blob {
-            return Ok((self.admit_empty_blob()?, Source::Edge));
-        }
-        if self.shared.cache.disk().is_some()
-            && let Some(entry) = Box::pin(self.load_from_disk()).await?
-        {
-            return Ok((entry, Source::Memory));
-        }
-        // The request that started this fill was not charged. If it cannot be, every reader retries at its own cost.
-        self.charge.take(&self.shared.metrics).map_err(|_| FillError::Overtaken)?;
-        if self.is_kept_warm()
-            && let Some(entry) = Box::pin(self.load_from_keepers()).await?
-        {
-            return Ok((entry, Source::Peer));
-        }
-        if let FromRedis::Whole(entry) = self.ask_region().await? {
-            self.shared.offer_to_disk_if_owner(self.fill.key, &entry);
-            return Ok((entry, Source::Redis));
-        }
-        let (entry, source) = match &self.way {
-            FillSource::Walrus => self.gather().await?,
-            FillSource::Ipfs(body) | FillSource::Copy(body) => {
-                Box::pin(self.fetch_ipfs_body(body)).await?
-            }
-        };
-        if source != Source::Peer || self.is_from_region() {
-            self.shared.offer_to_redis(self.fill.key, &entry);
-        }
-        match source {
-            // Peers do not serve IPFS content, so no other edge would store it.
-            Source::Ipfs => self.shared.offer_to_disk(self.fill.key, &entry),
-            _ => self.shared.offer_to_disk_if_owner(self.fill.key, &entry),
-        }
-        Ok((entry, source))
-    }
-
-    async fn gather(&self) -> Result<(Arc<Entry>, Source), Stop> {
+    /// Assembles and verifies the body from the peers of `route`, aggregators and storage nodes.
+    pub(super) async fn gather(&self, mut route: Route) -> Result<(Arc<Entry>, Source), Stop> {
         let id = self.fill.key.id;
         let pool = &self.shared.pool;
-        let mut route = self.route();
         let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
         if self.slice().is_some() {
             failover = failover.preferring_byte_range();
@@ -301,7 +264,7 @@ impl Task {
             };
             let assembly = tokio::select! {
                 biased;
-                assembly = self.assemble_with_regions(&mut route, &mut failover) => assembly?,
+                assembly = pin_in_place(|| self.assemble(&mut route, &mut failover)) => assembly?,
                 never = seeks => match never {},
             };
             match self.verify_body(assembly, &mut failover).await? {

@@ -22,7 +22,7 @@ use crate::{
         error::ServeError,
         response::{About, CacheResult, Facts},
     },
-    quilt::{self, File, PeerFile, StoredFile},
+    quilt::{self, File, FoundFile, StoredFile},
 };
 
 /// Opens a file from memory, from disk, from a peer or from its quilt.
@@ -40,17 +40,6 @@ pub(super) async fn open(
     {
         return Ok(content);
     }
-    match Box::pin(edge.quilts.file_from_peers(patch, account)).await {
-        Some(PeerFile::Entry(entry)) => {
-            let result = CacheResult::Miss(entry.record().level);
-            return Ok(Content::entry(id, entry, result, ServedFrom::Peer));
-        }
-        Some(PeerFile::Large(file)) => {
-            let result = CacheResult::Miss(file.level());
-            return Ok(stream_stored(read, id, *file, result, ServedFrom::Peer));
-        }
-        None => {}
-    }
     let index_read = read.index_read.and_then(OnceLock::get);
     let started_at = index_read.map_or_else(Instant::now, |index| index.started_at);
     let (file, mut source) =
@@ -60,7 +49,11 @@ pub(super) async fn open(
         source = index_read.map_or(source, |index| index.source);
     }
     match file {
-        File::Entry(entry) => {
+        FoundFile::OnPeer(file) => {
+            let result = CacheResult::Miss(file.level());
+            Ok(stream_stored(read, id, *file, result, source))
+        }
+        FoundFile::Fetched(File::Entry(entry)) => {
             let level = entry.record().level;
             let result = match source {
                 ServedFrom::Memory | ServedFrom::Disk | ServedFrom::Redis => {
@@ -70,7 +63,7 @@ pub(super) async fn open(
             };
             Ok(Content::entry(id, entry, result, source))
         }
-        File::Large(file) => {
+        FoundFile::Fetched(File::Large(file)) => {
             let about = About::Described(Box::new(file.file_metadata()));
             let facts = Facts::of_id(about, CacheResult::Miss(file.level()), Source::Walrus);
             let length = file.length();

@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
-use http::{HeaderMap, Request, Response};
+use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::StreamBody;
 use hyper::{
     body::{Frame, Incoming},
@@ -46,6 +46,7 @@ use crate::{
     peer::{
         Peers,
         attestation::{Attestation, Voucher},
+        cached::{self, Cached},
         notes::Notes,
         ring::RingNode,
         tls,
@@ -79,6 +80,8 @@ pub(super) enum Reply {
     /// It says this of bytes, and gives them; then what it vouches for.
     Found(Found, Pieces, Option<HeaderMap>),
     Refused(Refusal),
+    /// The response to a lookup in its cache, which is empty.
+    NotCached,
     /// Nothing at all.
     Nothing,
     /// The other, once this is so.
@@ -122,7 +125,11 @@ impl FakePeer {
                 conversing.spawn(async move {
                     let Ok(stream) = acceptor.accept(stream).await else { return };
                     let service = service_fn(move |request: Request<Incoming>| {
-                        let (ask, _) = Ask::of_request(&request.into_parts().0).unwrap();
+                        let head = request.into_parts().0;
+                        if cached::parse_request(&head).is_some() {
+                            return response(Reply::NotCached);
+                        }
+                        let (ask, _) = Ask::of_request(&head).unwrap();
                         let reply = answer(&ask);
                         asks.lock().push(ask);
                         response(reply)
@@ -147,6 +154,12 @@ async fn response(mut reply: Reply) -> Result<Response<Body>, Infallible> {
     }
     Ok(match reply {
         Reply::Nothing | Reply::Once(..) => std::future::pending().await,
+        Reply::NotCached => {
+            let mut response = Response::new(empty());
+            *response.status_mut() = StatusCode::NO_CONTENT;
+            Cached::<()>::Missing.write(response.headers_mut());
+            response
+        }
         Reply::Refused(refusal) => {
             let mut response = Response::new(empty());
             *response.status_mut() = refusal.status();

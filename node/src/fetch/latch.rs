@@ -4,28 +4,28 @@ use tokio::sync::SetOnce;
 
 /// A one-way flag. Unlike a cancellation token, it needs no allocation, and no lock to read or drop it.
 #[derive(Debug, Default)]
-pub(super) struct Latch(SetOnce<()>);
+pub(crate) struct Latch(SetOnce<()>);
 
 /// A guard that sets a latch when it is dropped.
-pub(super) struct SetOnDrop<'a>(pub(super) &'a Latch);
+pub(crate) struct SetOnDrop<'a>(pub(crate) &'a Latch);
 
 impl Latch {
     /// Sets the flag and wakes all waiters.
-    pub(super) fn set(&self) {
+    pub(crate) fn set(&self) {
         let _was_set = self.0.set(()).is_err();
     }
 
-    pub(super) fn is_set(&self) -> bool {
+    pub(crate) fn is_set(&self) -> bool {
         self.0.initialized()
     }
 
     /// Waits until the flag is set.
-    pub(super) async fn wait(&self) {
+    pub(crate) async fn wait(&self) {
         self.0.wait().await;
     }
 
     /// Runs `work` until it completes or the flag is set. If the flag is already set, `work` does not start.
-    pub(super) async fn run_until_set<F: Future + Unpin>(&self, work: F) -> Option<F::Output> {
+    pub(crate) async fn run_until_set<F: Future + Unpin>(&self, work: F) -> Option<F::Output> {
         if self.is_set() {
             return None;
         }
