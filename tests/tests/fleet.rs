@@ -104,6 +104,8 @@ mod sites;
 mod smuggling;
 #[path = "fleet/smuggling_elsewhere.rs"]
 mod smuggling_elsewhere;
+#[path = "fleet/sources.rs"]
+mod sources;
 #[path = "fleet/split_files.rs"]
 mod split_files;
 #[path = "fleet/standin.rs"]
