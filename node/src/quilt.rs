@@ -19,7 +19,7 @@ mod whole_quilt;
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::{Instant, timeout};
-use wcdn_types::{BlobId, Position, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::QuiltError;
 
 #[doc(hidden)]
@@ -227,7 +227,8 @@ impl Quilts {
         patience: Duration,
     ) -> Sourced<FoundFile> {
         for _ in 0..MAX_OVERTAKEN {
-            let finding = timeout(patience, PartRead::new(self, account, patience, part).run());
+            let read = PartRead::new(self, account, patience, part);
+            let finding = timeout(patience, read.run(ContentId::Patch(part.id)));
             let (file, source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
                 FoundFile::Fetched(File::Entry(entry)) => entry.record().token,
@@ -295,7 +296,7 @@ impl Quilts {
         if let Some(indexed) = self.kept(&id) {
             return Ok((indexed, ServedFrom::Memory));
         }
-        PartRead::new(self, account, patience, IndexPart(id)).run().await
+        PartRead::new(self, account, patience, IndexPart(id)).run(ContentId::Blob(id)).await
     }
 }
 

@@ -36,6 +36,10 @@ pub struct UrlExplanation {
     redirects: Vec<UrlRedirect>,
     /// Suggested fixes, the most likely one first.
     fixes: Vec<UrlFix>,
+    /// The slowest fetches of the content in the last hour, from up to three edges, as text for people. Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    fetches: Vec<String>,
 }
 
 /// A redirect that was followed.
@@ -87,6 +91,7 @@ impl From<admin::ExplainUrlResponse> for UrlExplanation {
             rule: some(response.rule),
             redirects: redirects.collect(),
             fixes: fixes.collect(),
+            fetches: response.fetches,
         }
     }
 }

@@ -85,7 +85,7 @@ use crate::{
     config::Config,
     entry::{Entry, Key, budget::Budget},
     event_log::Log,
-    fetch::Latch,
+    fetch::{Latch, trace::Traces},
     origin::Pool,
     peer::{Peers, notes::Notes, regions::Regions, wire::Priority},
     verify::Verifier,
@@ -142,6 +142,7 @@ struct Shared {
     table: Mutex<Table>,
     /// Those, and the ones that an event overtook and that still have readers.
     running: AtomicUsize,
+    traces: Arc<Traces>,
     tasks: TaskTracker,
     shutdown: CancellationToken,
     metrics: Arc<FillMetrics>,
@@ -217,6 +218,7 @@ impl Fills {
             unread: Budget::new(limits.unread),
             table,
             running,
+            traces: Arc::default(),
             tasks,
             shutdown,
             metrics,
@@ -232,6 +234,11 @@ impl Fills {
     /// Runs `work` in the background until the edge shuts down.
     pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.shared.tasks.spawn(self.shared.shutdown.clone().run_until_cancelled_owned(work));
+    }
+
+    /// Returns the traces of recent fetches.
+    pub(crate) fn traces(&self) -> &Arc<Traces> {
+        &self.shared.traces
     }
 
     /// The least bytes of a slice of a blob too large to hold.

@@ -88,7 +88,13 @@ impl Inspector {
             load_manifests,
             dry_run: to_route,
             warm_vault,
+            trace_contents,
         } = ask;
+        if !trace_contents.is_empty() {
+            let ids = trace_contents.iter().filter_map(|id| ContentId::try_from(&id[..]).ok());
+            let trace = self.fills.traces().slowest(&ids.collect::<Vec<_>>());
+            return Answer { id, trace, ..Answer::default() };
+        }
         if !warm_vault.is_empty() {
             let report = self.warm.report(&warm_vault, &self.storage);
             return Answer { id, warm: Some(report), ..Answer::default() };

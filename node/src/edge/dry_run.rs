@@ -96,6 +96,7 @@ fn inspect(
     };
     let content = &resource.identity.content;
     let mut result = with_status(resource.status());
+    result.contents.push(content.to_vec().into());
     match &resource.kind {
         ResourceKind::Vault(VaultFile { file, .. }) => {
             result.file = file.id.to_string();
@@ -108,7 +109,9 @@ fn inspect(
             let is_one_blob = file.pending.is_none() && file.split().is_none();
             result.needs_fetch = is_one_blob && needs_fetch(edge, content)?;
             for part in file.part_ids() {
-                result.needs_fetch |= needs_fetch(edge, &ContentId::Blob(part))?;
+                let part = ContentId::Blob(part);
+                result.needs_fetch |= needs_fetch(edge, &part)?;
+                result.contents.push(part.to_vec().into());
             }
         }
         ResourceKind::WalrusSite(file) => {
@@ -121,7 +124,8 @@ fn inspect(
         )? {
             // The byte-range route can still reject the request.
             Some(content) => {
-                result = describe_reply(&respond::with_content(edge, request, &resource, content)?)
+                let reply = respond::with_content(edge, request, &resource, content)?;
+                result = DryRunResult { contents: result.contents, ..describe_reply(&reply) };
             }
             None => {
                 result.needs_fetch = needs_fetch(edge, content)?;

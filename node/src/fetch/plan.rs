@@ -23,6 +23,20 @@ pub(crate) enum Source {
     Network,
 }
 
+impl Source {
+    /// Returns the name of the source in a trace.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Disk => "disk",
+            Self::Keepers => "keepers",
+            Self::Redis => "redis",
+            Self::Neighbors => "neighbors",
+            Self::Regions => "regions",
+            Self::Network => "network",
+        }
+    }
+}
+
 /// The facts that decide a plan.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Request {

@@ -8,10 +8,12 @@ use std::{
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::time::{Instant, sleep_until};
+use wcdn_types::pb::edge::v1::FetchOutcome;
 
 use super::{
     plan::{Source, Step},
     race::{Contest, race},
+    trace::Trace,
 };
 
 /// One request for content, which can be read from each source.
@@ -35,6 +37,17 @@ pub(crate) enum Read<T, E> {
     Final(E),
 }
 
+impl<T, E> Read<T, E> {
+    fn outcome(&self) -> FetchOutcome {
+        match self {
+            Self::Found(_) => FetchOutcome::Found,
+            Self::Missing => FetchOutcome::Missing,
+            Self::Failed(_) => FetchOutcome::Failed,
+            Self::Final(_) => FetchOutcome::Decided,
+        }
+    }
+}
+
 impl<T, E> From<Option<T>> for Read<T, E> {
     fn from(found: Option<T>) -> Self {
         found.map_or(Self::Missing, Self::Found)
@@ -48,14 +61,17 @@ impl<T, E> From<Option<T>> for Read<T, E> {
 pub(crate) async fn run<C: Content>(
     content: &C,
     plan: &[Step],
+    trace: &Trace,
 ) -> Result<Option<C::Output>, C::Error> {
-    let mut progress = Progress { content, plan, started: 0, latest_since: None, failure: None };
+    let mut progress =
+        Progress { content, plan, trace, started: 0, latest_since: None, failure: None };
     race(&mut progress, &mut Vec::new()).await
 }
 
 struct Progress<'a, C: Content> {
     content: &'a C,
     plan: &'a [Step],
+    trace: &'a Trace,
     /// Number of steps that have started.
     started: usize,
     /// The start of the latest step, while it is running.
@@ -96,6 +112,7 @@ impl<'a, C: Content> Contest for Progress<'a, C> {
             (Some(_), None) => pending().await,
         }
         self.started += 1;
+        self.trace.start_step(step.source);
         self.latest_since = Some(Instant::now());
         Ok(RunningStep { index, read: self.content.read(step.source) })
     }
@@ -109,6 +126,7 @@ impl<'a, C: Content> Contest for Progress<'a, C> {
         if step.index + 1 == self.started {
             self.latest_since = None;
         }
+        self.trace.end_step(step.index, result.outcome());
         match result {
             Read::Found(output) => return Some(Ok(Some(output))),
             Read::Final(error) => return Some(Err(error)),
@@ -121,11 +139,13 @@ impl<'a, C: Content> Contest for Progress<'a, C> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::{sync::Arc, time::Duration};
 
     use tokio::time::sleep;
+    use wcdn_types::{BlobId, ContentId};
 
     use super::{Source::*, *};
+    use crate::fetch::trace::Traces;
 
     type Response = fn(Source) -> Read<Source, Source>;
 
@@ -168,7 +188,9 @@ mod tests {
             ([(1, MISSING), (1, MISSING), (1, MISSING)], Ok(None), 3),
         ] {
             let start = Instant::now();
-            let result = run(&Script(script), &PLAN).await;
+            let trace =
+                Arc::new(Traces::default()).start(ContentId::Blob(BlobId::from_bytes([1; 32])));
+            let result = run(&Script(script), &PLAN, &trace).await;
             assert_eq!((result, start.elapsed().as_secs()), (expected, seconds));
         }
     }

@@ -4,7 +4,7 @@ use std::{future::ready, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
-use wcdn_types::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{CachedQuiltIndex, File, PeerFile, QuiltServeError, Quilts, Sourced, StoredFile};
 use crate::{
@@ -58,8 +58,8 @@ impl<'a, P> PartRead<'a, P> {
         Self { quilts, account, patience, part, released: Latch::default() }
     }
 
-    /// Returns the part from the first source that has it.
-    pub(super) async fn run<T>(self) -> Sourced<T>
+    /// Returns the part from the first source that has it, and traces the fetch as one of `content`.
+    pub(super) async fn run<T>(self, content: ContentId) -> Sourced<T>
     where
         Self: Content<Output = (T, ServedFrom), Error = QuiltServeError>,
     {
@@ -75,7 +75,8 @@ impl<'a, P> PartRead<'a, P> {
         if !plan.iter().any(|step| step.source == Source::Regions) {
             self.released.set();
         }
-        fetch::run(&self, &plan).await?.ok_or_else(|| FillError::Abandoned.into())
+        let trace = fills.traces().start(content);
+        fetch::run(&self, &plan, &trace).await?.ok_or_else(|| FillError::Abandoned.into())
     }
 
     async fn read_regions<T>(&self, read: impl Future<Output = Option<T>>) -> PartResult<T> {

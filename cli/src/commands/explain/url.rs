@@ -55,6 +55,9 @@ pub(super) fn print(output: &Output, found: &ExplainUrlResponse) -> io::Result<(
     for note in &found.notes {
         field("note", note)?;
     }
+    for fetch in &found.fetches {
+        field("fetch", fetch)?;
+    }
     for fix in &found.fixes {
         field("fix", &format!("{}:", fix.description))?;
         // A wrapped command or URL could not be copied.

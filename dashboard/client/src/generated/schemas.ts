@@ -2781,6 +2781,8 @@ export type UrlExplanation = {
   deploy?: string | null;
   /** Name of the edge that routed the URL. */
   edge?: string | null;
+  /** The slowest fetches of the content in the last hour, from up to three edges, as text for people. Omitted if there are none. */
+  fetches?: string[];
   /** The file's name in the vault, or its path in the deploy. */
   file?: string | null;
   /** Suggested fixes, the most likely one first. */

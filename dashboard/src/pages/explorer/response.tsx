@@ -40,6 +40,7 @@ export function UrlResponsePanel({ explanation }: { explanation: UrlExplanation 
             [words.version, explanation.version ?? undefined],
             [words.rule, optional(explanation.rule)],
             [words.notes, lines(explanation.notes)],
+            [words.fetches, lines(explanation.fetches ?? [])],
           ]}
         />
         {fixes.map(({ description, command, url }) => (

@@ -29,6 +29,7 @@ export const words = selectTranslation({
       version: "Version",
       rule: "Rule",
       notes: "Notes",
+      fetches: "Slowest recent fetches",
     },
     filesNoun: "files",
     details: "Details",

@@ -105,6 +105,7 @@ impl<'r, 'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> OriginRace<'r, F> {
             let is_overtaken = loser.sent_at < sent_at;
             if is_overtaken {
                 loser.origin.overtaken(loser.sent_at.elapsed());
+                self.failover.record_overtaken(&loser.origin);
             } else {
                 loser.origin.kept_waiting(loser.sent_at.elapsed());
             }

@@ -38,7 +38,7 @@ impl Task {
         if !plan.iter().any(|step| step.source == Source::Regions) {
             self.region_lookup.released.set();
         }
-        match fetch::run(self, &plan).await?.ok_or(FillError::Abandoned)? {
+        match fetch::run(self, &plan, &self.trace).await?.ok_or(FillError::Abandoned)? {
             Fetched::Entry(entry, source) => Ok((entry, source)),
             Fetched::Offer(copy) => {
                 self.start_from_region(copy)?;

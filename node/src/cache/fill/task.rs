@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_types::Position;
+use wcdn_types::{ContentId, Position};
 
 use super::{
     Fill, Shared,
@@ -37,6 +37,7 @@ use crate::{
         media_type::{self, MediaType, SNIFFED},
     },
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
+    fetch::trace::Trace,
     storage_nodes::PendingHashes,
 };
 
@@ -67,6 +68,7 @@ pub(super) struct Task {
     /// A request that the fill of the whole blob sent before it knew that the blob is too large.
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
     pub(super) region_lookup: RegionLookup,
+    pub(super) trace: Trace,
 }
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
@@ -84,6 +86,7 @@ impl Task {
         shared.running.fetch_add(1, Relaxed);
         let FillRequest { total, min_position: least, .. } = *request;
         Self {
+            trace: shared.traces.start(ContentId::Blob(fill.key.id)),
             shared,
             fill,
             way: request.source.clone(),
@@ -140,6 +143,7 @@ impl Task {
             }
             Err(Stop::Failed(error)) => {
                 let result = self.note(&error);
+                self.trace.set_detail(&error.to_string());
                 (Outcome::Failed(Arc::new(error)), result)
             }
         };
@@ -272,6 +276,7 @@ impl Task {
                     acquit_or_accuse(&id, &entry, suspects);
                     // The others broke off, which is not forgiven because one went on.
                     sources.last().into_iter().for_each(|part| part.upstream.served());
+                    self.trace.set_detail(&describe_servers(&failover, &sources));
                     if entry.record().level.is_verified() {
                         failover.is_served();
                     }
@@ -313,6 +318,18 @@ impl Drop for Task {
         self.shared.metrics.fills.dec();
         self.shared.running.fetch_sub(1, Relaxed);
     }
+}
+
+/// Lists the servers that delayed a body, and the one that completed it.
+fn describe_servers(failover: &Failover, sources: &[From]) -> String {
+    let mut events = failover.setbacks();
+    events.extend(sources.last().map(|source| match &source.upstream {
+        Upstream::Origin(origin) => format!("read from {}", origin.name()),
+        Upstream::Peer(peer) => format!("read from edge {}", peer.node()),
+        Upstream::Ipfs => "read from IPFS gateways".to_owned(),
+        Upstream::Rows => "read in parallel ranges".to_owned(),
+    }));
+    events.join("; ")
 }
 
 /// Where a body came from: through the region, if all of it did.

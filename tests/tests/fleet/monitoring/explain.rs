@@ -191,6 +191,35 @@ async fn an_origin_outage_is_the_cause_only_for_uncached_files() {
 }
 
 #[tokio::test]
+async fn a_slow_fetch_is_explained_to_its_tenant_and_in_more_detail_to_the_operator() {
+    let network = Network::start(Database::Sqlite, |topology| {
+        topology.control.uploads.serve_pending = false;
+    })
+    .await;
+    let (ann, bob) = (network.tenant("ann").await, network.tenant("bob").await);
+    let id = text(&ann.store("ann", "slow", "one").await["blobId"]);
+    let by_name = format!("{EDGE}/cdn/n/ann/slow");
+    assert!(explain(&ann, &by_name).await["fetches"].is_null());
+
+    network.fleet.fault_all(json!({"latency_ms": 300})).await;
+    wait_for_status(&network, &by_name, 200).await;
+    eventually("the fetch has ended", async || explain(&ann, &by_name).await["fetches"].is_array())
+        .await;
+    let fetch = text(&explain(&ann, &by_name).await["fetches"][0]);
+    let (_, network_step) = fetch.split_once("Origins: found after ").expect(&fetch);
+    let milliseconds = network_step.split(' ').next();
+    assert!(milliseconds.unwrap().parse::<u64>().unwrap() >= 300, "{fetch}");
+    assert!(!fetch.contains("Details"), "{fetch}");
+
+    let printed = network.operator.run(&format!("cache explain {by_name}")).await;
+    assert!(printed.contains("Details: "), "{printed}");
+    for url in [by_name, format!("{EDGE}/cdn/{id}")] {
+        assert_mentions(&explain(&network.operator, &url).await, "read from");
+        assert!(explain(&bob, &url).await["fetches"].is_null());
+    }
+}
+
+#[tokio::test]
 async fn website_vault_urls_are_repaired() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;

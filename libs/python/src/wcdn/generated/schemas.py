@@ -3049,6 +3049,8 @@ class UrlExplanation(TypedDict):
     deploy: NotRequired[str | None]
     edge: NotRequired[str | None]
     """Name of the edge that routed the URL."""
+    fetches: NotRequired[list[str]]
+    """The slowest fetches of the content in the last hour, from up to three edges, as text for people. Omitted if there are none."""
     file: NotRequired[str | None]
     """The file's name in the vault, or its path in the deploy."""
     fixes: list[UrlFix]
