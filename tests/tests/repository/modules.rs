@@ -65,7 +65,7 @@ fn imports(krate: &str) -> Imports {
             if path.extension().is_none_or(|extension| extension != "rs") {
                 continue;
             }
-            let module = module(path.strip_prefix(&source).unwrap());
+            let module = module(krate, path.strip_prefix(&source).unwrap());
             let is_test = module.iter().any(|name| name.contains("test") || name == "fixtures");
             if is_test || ["lib", "main"].contains(&module[0].as_str()) {
                 continue;
@@ -115,9 +115,12 @@ fn resolve_reexports(imports: &Imports) -> Imports {
     resolved.collect()
 }
 
-fn module(file: &Path) -> Vec<String> {
+fn module(krate: &str, file: &Path) -> Vec<String> {
     let path: PathBuf = file.with_extension("");
-    path.iter().map(|name| name.to_str().unwrap().to_owned()).collect()
+    // The edge's top-level folders are not modules.
+    let folders = usize::from(krate == "node" && path.iter().count() > 1);
+    let names = path.iter().skip(folders).filter(|name| *name != "mod");
+    names.map(|name| name.to_str().unwrap().to_owned()).collect()
 }
 
 /// Collects the paths that start with `crate`, `super` or `self` in the code of `module`.
@@ -246,9 +249,33 @@ fn files_of_the_cli_have_no_import_cycles() {
 
 #[test]
 fn files_of_the_edge_have_no_import_cycles() {
+    let redesigned = ["edge::", "fetch::", "replication"];
     let mut uses = file_uses(&resolve_reexports(&imports("node")));
-    uses.retain(|file, _| file.starts_with("edge::"));
+    uses.retain(|file, _| redesigned.iter().any(|module| file.starts_with(module)));
     assert_no_file_cycles("node", uses);
+}
+
+/// The modules are ordered by the test of the crate's documentation, so their folders are too if each is one run of that order.
+#[test]
+fn folders_of_the_edge_follow_the_order_of_its_modules_and_of_the_architecture() {
+    let source = Path::new(ROOT).join("node/src");
+    let folders: Vec<_> = fs::read_dir(&source).unwrap().map(|it| it.unwrap().path()).collect();
+    let folder_of = |module: &String| {
+        let has_it = |folder: &&PathBuf| {
+            folder.join(module).is_dir() || folder.join(module).with_extension("rs").is_file()
+        };
+        let folder = folders.iter().find(has_it).unwrap_or_else(|| panic!("{module} has no part"));
+        folder.file_name().unwrap().to_str().unwrap()
+    };
+    // `site` is a crate that the edge re-exports.
+    let modules = listed("node").into_iter().filter(|module| module != "site");
+    let mut parts: Vec<&str> = modules.map(|module| folder_of(&module)).collect();
+    parts.dedup();
+
+    let architecture = fs::read_to_string(Path::new(ROOT).join("ARCHITECTURE.md")).unwrap();
+    let rows = architecture.lines().skip_while(|line| *line != "| Part | Contents |").skip(2);
+    let documented: Vec<&str> = rows.map_while(|row| row.split('`').nth(1)).collect();
+    assert_eq!(parts, documented);
 }
 
 #[test]
