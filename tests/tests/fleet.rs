@@ -24,6 +24,8 @@ mod bad_input;
 mod block;
 #[path = "fleet/cli.rs"]
 mod cli;
+#[path = "fleet/cluster_model.rs"]
+mod cluster_model;
 #[path = "fleet/conformance.rs"]
 mod conformance;
 #[path = "fleet/control_planes.rs"]

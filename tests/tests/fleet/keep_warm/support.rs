@@ -36,7 +36,7 @@ pub(crate) async fn keep_warm_in(rest: &Uploader, vault: &str, region: &str) {
 }
 
 /// Waits until a vault is fully warm in exactly these regions, and returns its status.
-pub(super) async fn wait_until_warm(rest: &Uploader, vault: &str, regions: &[&str]) -> Value {
+pub(crate) async fn wait_until_warm(rest: &Uploader, vault: &str, regions: &[&str]) -> Value {
     let expected: Value = regions.iter().map(|region| (*region, json!([]))).collect();
     // Until the name of its first file is published, a vault has neither warm nor cold bytes.
     let is_warm = |status: &Value| {
