@@ -249,7 +249,7 @@ fn files_of_the_cli_have_no_import_cycles() {
 
 #[test]
 fn files_of_the_edge_have_no_import_cycles() {
-    let redesigned = ["edge::", "fetch::", "replication"];
+    let redesigned = ["edge::", "fetch::", "replication", "cache::fill::"];
     let mut uses = file_uses(&resolve_reexports(&imports("node")));
     uses.retain(|file, _| redesigned.iter().any(|module| file.starts_with(module)));
     assert_no_file_cycles("node", uses);

@@ -7,6 +7,7 @@
 
 mod assemble;
 mod blame;
+mod body;
 mod capacity;
 mod charge;
 mod coalesce;
@@ -22,12 +23,14 @@ mod from_keepers;
 mod from_peers;
 mod from_redis;
 mod from_regions;
+mod gather;
 mod handover;
 pub(crate) mod hedge;
 mod in_place;
 mod limits;
 pub mod metrics;
 mod old_names;
+pub(crate) mod origin_request;
 mod peer_seeks;
 mod plan;
 pub mod prefetch;

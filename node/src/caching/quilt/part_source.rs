@@ -11,7 +11,8 @@ use crate::{
         fill::{
             error::{FillError, Tried},
             failover::Failover,
-            hedge::{OriginRace, OriginRequest},
+            hedge::OriginRace,
+            origin_request::OriginRequest,
         },
     },
     config::Fetch,

@@ -2,7 +2,7 @@
 
 use wcdn_types::BlobId;
 
-use super::{assemble::Source, failover::Failover, task::Task};
+use super::{body::Source, failover::Failover, task::Task};
 use crate::entry::Entry;
 
 /// A part of a body that several together gave and that was not the blob: whose part

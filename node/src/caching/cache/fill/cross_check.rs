@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 use super::{
-    assemble::Source as From, error::FillError, failover::Failover, task::Task,
+    body::Source as From, error::FillError, failover::Failover, task::Task,
     verification::BodyVerdict,
 };
 use crate::{

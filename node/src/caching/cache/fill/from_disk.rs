@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use wcdn_types::BlobId;
 
-use super::{Fills, Shared, assemble::Stop, metrics::FillResult, request::FillRequest, task::Task};
+use super::{Fills, Shared, body::Stop, metrics::FillResult, request::FillRequest, task::Task};
 use crate::{
     cache::disk::{DiskTier, InlineRead, Object},
     entry::{self, Entry, Key, Part, Record},

@@ -8,7 +8,7 @@ use std::{ops::Range, sync::Arc};
 use bytes::{Bytes, BytesMut};
 
 use super::{
-    assemble::{Assembly, Stop, Trouble},
+    body::{Assembly, Stop, Trouble},
     error::{FillError, Tried},
     failover::Failover,
     receive::PartialBody,

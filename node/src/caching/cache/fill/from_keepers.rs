@@ -10,7 +10,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::{assemble::Stop, slicing::Slicer, task::Task, upstream::Upstream};
+use super::{body::Stop, slicing::Slicer, task::Task, upstream::Upstream};
 use crate::{
     content::media_type,
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},

@@ -7,7 +7,7 @@ use wcdn_types::{ContentId, Position};
 
 use super::{
     Shared,
-    assemble::Stop,
+    body::Stop,
     error::FillError,
     failover::Failover,
     in_place::pin_in_place,

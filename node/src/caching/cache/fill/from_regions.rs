@@ -3,25 +3,19 @@
 //! The lookup starts when a fill is about to send its first aggregator request, and delays that request briefly. If a
 //! region responds later, it still replaces aggregators that have not sent any bytes.
 
-use std::{
-    pin::pin,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{pin::pin, sync::Arc, time::Duration};
 
-use parking_lot::Mutex;
 use tokio::time::sleep;
 use wcdn_types::{BlobId, Position};
 
 use super::{
-    Fills, Reader, Shared, assemble::Stop, task::Task, upstream::Download,
-    verification::LONG_PROOF_PATIENCE,
+    Fills, Reader, Shared, body::Stop, limits::LONG_PROOF_PATIENCE, task::Task, upstream::Download,
 };
 use crate::{
     content::{ServedFrom, Source},
     entry::{Entry, Key, Part, budget::Reservation},
     event_log::metrics::Tier,
-    fetch::{Latch, SetOnDrop},
+    fetch::SetOnDrop,
     peer::{
         cached::Cached,
         client,
@@ -30,21 +24,6 @@ use crate::{
     },
     verify::Verdict,
 };
-
-/// The state of one fill's lookup.
-#[derive(Default)]
-pub(super) struct RegionLookup {
-    /// Set when the sources in this region have missed.
-    pub(super) needed: Latch,
-    /// Set when aggregator requests may start.
-    pub(super) released: Latch,
-    /// The response that the fill reads next.
-    opened: Mutex<Option<Box<client::Download>>>,
-    /// Memory for the unread bytes of that response, until the fill reserves the whole body.
-    pub(super) window: Mutex<Option<Reservation>>,
-    /// The purge token of that response. It replaces the token of an earlier aggregator request.
-    pub(super) token: OnceLock<Position>,
-}
 
 /// The result of a successful lookup.
 pub(super) enum RegionCopy {

@@ -3,16 +3,14 @@
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::sleep;
-use wcdn_types::Position;
 
-use super::{Fills, hedge::PendingRequest, request::FillRequest, task::Task};
+use super::{
+    Fills,
+    origin_request::{Handover, PendingRequest},
+    request::FillRequest,
+    task::Task,
+};
 use crate::entry::{Key, Part};
-
-/// A request for the whole blob, and the log position that was known when it was sent.
-pub(super) struct Handover {
-    pub(super) request: PendingRequest,
-    pub(super) position: Position,
-}
 
 /// Time for the readers of the whole blob to join the fill of its first slice.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,16 +1,12 @@
 //! Hedged requests to aggregators: a second one is queried when the first takes longer than usual.
 
-use std::{
-    future::{pending, ready},
-    pin::Pin,
-    sync::Arc,
-    task::{Context, Poll},
-};
+use std::{future::pending, sync::Arc};
 
-use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::time::{Instant, sleep_until};
 
-use super::{failover::Failover, in_place::pin_in_place, task::Task};
+use super::{
+    failover::Failover, in_place::pin_in_place, origin_request::OriginRequest, task::Task,
+};
 use crate::{
     fetch::{
         Latch,
@@ -25,19 +21,6 @@ use crate::{
 /// A response, or the last origin that failed. The caller records that failure.
 pub(crate) type Answer<T> = Result<T, (Arc<Origin>, AttemptError)>;
 
-/// A request to an origin whose response has not arrived yet.
-pub(crate) struct OriginRequest<'a, T> {
-    pub(super) origin: Arc<Origin>,
-    pub(super) sent_at: Instant,
-    pub(super) response: BoxFuture<'a, Result<T, AttemptError>>,
-}
-
-/// A request for a blob that can move to another download.
-pub(super) struct PendingRequest {
-    pub(super) request: OriginRequest<'static, Download>,
-    pub(super) is_whole_blob: bool,
-}
-
 /// The rules for hedging one request.
 pub(crate) struct OriginRace<'r, F> {
     pool: &'r Pool,
@@ -50,34 +33,6 @@ pub(crate) struct OriginRace<'r, F> {
     /// When the origins count as silent, and another is queried regardless of the budget. They keep running, because
     /// they may be reading a large blob.
     failover_at: Instant,
-}
-
-impl<'a, T> OriginRequest<'a, T> {
-    /// Creates the request that `send` makes with this permit.
-    pub(crate) fn new(
-        permit: Permit,
-        send: impl FnOnce(Permit) -> BoxFuture<'a, Result<T, AttemptError>>,
-    ) -> Self {
-        let origin = Arc::clone(permit.origin());
-        Self { origin, sent_at: Instant::now(), response: send(permit) }
-    }
-}
-
-impl<T> Future for OriginRequest<'_, T> {
-    type Output = Result<T, AttemptError>;
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        self.response.poll_unpin(context)
-    }
-}
-
-impl PendingRequest {
-    /// Wraps a request whose head has arrived.
-    pub(super) fn opened(download: Download, sent_at: Instant, is_whole_blob: bool) -> Self {
-        let origin = Arc::clone(download.origin());
-        let request = OriginRequest { origin, sent_at, response: ready(Ok(download)).boxed() };
-        Self { request, is_whole_blob }
-    }
 }
 
 impl<'r, 'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> OriginRace<'r, F> {

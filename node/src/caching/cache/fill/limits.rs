@@ -8,6 +8,12 @@ use wcdn_walrus::Encoding;
 use super::request::FillRequest;
 use crate::config::{Config, Mode};
 
+/// Offset from which a read of a smaller blob is worth its own request.
+pub(super) const MIN_SEEK_BYTES: u64 = 1 << 20;
+
+/// How long a fill waits for the hashes of a blob that is served in slices.
+pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
+
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     /// Up to here nothing leaves before the check, or before the end where nothing is checked.

@@ -16,9 +16,10 @@ use tokio_stream::StreamMap;
 use wcdn_walrus::SliverHashes;
 
 use super::{
-    assemble::{Stop, Trouble},
+    body::{Stop, Trouble},
     error::FillError,
-    hedge::PendingRequest,
+    limits::MIN_SEEK_BYTES,
+    origin_request::PendingRequest,
     plan::{Failure, Layout, OriginStatus, Plan, Request, RunId},
     receive::PartialBody,
     recovery::RowRecovery,
@@ -54,9 +55,6 @@ struct ParallelDownload<'a> {
 
 /// Minimum size of a blob that is fetched in parallel. One connection transfers a smaller one within a second.
 const MIN_PARALLEL_BYTES: u64 = 4 << 20;
-
-/// Offset from which a read of a smaller blob is worth its own request.
-pub(super) const MIN_SEEK_BYTES: u64 = 1 << 20;
 
 /// Interval between checks for late runs and for origins with spare capacity.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

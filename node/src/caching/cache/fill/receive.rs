@@ -14,7 +14,7 @@ use wcdn_walrus::SliverHashes;
 
 use super::{
     MAX_SMALL_QUILT,
-    assemble::{Source, Stop, Trouble},
+    body::{Source, Stop, Trouble},
     error::FillError,
     row_proofs::RowVerifier,
     slicing::{self, Slicer},
@@ -298,6 +298,23 @@ impl Task {
             return cache.reserve(bytes);
         }
         cache.reserve_by_size(bytes)
+    }
+
+    /// Buffers `bytes`, verifies the complete blocks, and passes them to readers.
+    ///
+    /// # Errors
+    /// [`Trouble::Lied`] if a row is corrupt. Readers never receive that row.
+    pub(super) async fn verify_rows(
+        &self,
+        partial: &mut PartialBody,
+        mut bytes: Bytes,
+    ) -> Result<(), Trouble> {
+        while let Some(verifier) = partial.rows.as_mut().filter(|_| !bytes.is_empty()) {
+            if let Some(block) = verifier.push(self, &mut bytes).await? {
+                self.add(partial, block.pieces);
+            }
+        }
+        Ok(())
     }
 
     /// Adds bytes, and shows them to readers who may have them already.

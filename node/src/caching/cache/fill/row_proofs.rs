@@ -9,13 +9,12 @@ use bytes::Bytes;
 use wcdn_walrus::{BodyError, SliverHashes};
 
 use super::{
-    assemble::{Stop, Trouble},
+    body::{Stop, Trouble},
     error::FillError,
-    receive::PartialBody,
+    limits::LONG_PROOF_PATIENCE,
     slicing::Slicer,
     task::Task,
     upstream::Download,
-    verification::LONG_PROOF_PATIENCE,
 };
 use crate::{
     cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason,
@@ -82,7 +81,11 @@ impl RowVerifier {
     ///
     /// # Errors
     /// [`Trouble::Lied`] if a row is corrupt, or the source sends more than the body.
-    async fn push(&mut self, task: &Task, bytes: &mut Bytes) -> Result<Option<Block>, Trouble> {
+    pub(super) async fn push(
+        &mut self,
+        task: &Task,
+        bytes: &mut Bytes,
+    ) -> Result<Option<Block>, Trouble> {
         if self.unverified.remaining() == 0 {
             return Err(Trouble::Lied);
         }
@@ -176,22 +179,5 @@ impl Task {
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
             hashes => Ok(hashes),
         }
-    }
-
-    /// Buffers `bytes`, verifies the complete blocks, and passes them to readers.
-    ///
-    /// # Errors
-    /// [`Trouble::Lied`] if a row is corrupt. Readers never receive that row.
-    pub(super) async fn verify_rows(
-        &self,
-        partial: &mut PartialBody,
-        mut bytes: Bytes,
-    ) -> Result<(), Trouble> {
-        while let Some(verifier) = partial.rows.as_mut().filter(|_| !bytes.is_empty()) {
-            if let Some(block) = verifier.push(self, &mut bytes).await? {
-                self.add(partial, block.pieces);
-            }
-        }
-        Ok(())
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use super::{
-    assemble::Stop, error::FillError, from_peers::Route, from_redis::FromRedis,
+    body::Stop, error::FillError, from_peers::Route, from_redis::FromRedis,
     from_regions::RegionCopy, in_place::pin_in_place, request::FillSource, state::State,
     task::Task,
 };

@@ -15,20 +15,13 @@ use wcdn_types::{ContentId, Position};
 
 use super::{
     Fill, Shared,
-    assemble::{Source as From, Stop},
-    blame::acquit_or_accuse,
+    body::Stop,
     charge::FillCharge,
     error::FillError,
     failover::Failover,
-    from_peers::Route,
-    from_regions::RegionLookup,
-    handover::Handover,
-    hedge::PendingRequest,
-    in_place::pin_in_place,
+    origin_request::{Handover, PendingRequest},
     request::{FillRequest, FillSource},
     state::{Outcome, State},
-    upstream::Upstream,
-    verification::BodyVerdict,
 };
 use crate::{
     cache::{fill::metrics::FillResult, negative::Refusal},
@@ -37,7 +30,8 @@ use crate::{
         media_type::{self, MediaType, SNIFFED},
     },
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
-    fetch::trace::Trace,
+    fetch::{Latch, trace::Trace},
+    peer::client,
     storage_nodes::PendingHashes,
 };
 
@@ -69,6 +63,21 @@ pub(super) struct Task {
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
     pub(super) region_lookup: RegionLookup,
     pub(super) trace: Trace,
+}
+
+/// The state of one fill's lookup in other regions.
+#[derive(Default)]
+pub(super) struct RegionLookup {
+    /// Set when the sources in this region have missed.
+    pub(super) needed: Latch,
+    /// Set when aggregator requests may start.
+    pub(super) released: Latch,
+    /// The response that the fill reads next.
+    pub(super) opened: Mutex<Option<Box<client::Download>>>,
+    /// Memory for the unread bytes of that response, until the fill reserves the whole body.
+    pub(super) window: Mutex<Option<Reservation>>,
+    /// The purge token of that response. It replaces the token of an earlier aggregator request.
+    pub(super) token: OnceLock<Position>,
 }
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
@@ -249,52 +258,6 @@ impl Task {
         }
     }
 
-    /// Assembles and verifies the body from the peers of `route`, aggregators and storage nodes.
-    pub(super) async fn gather(&self, mut route: Route) -> Result<(Arc<Entry>, Source), Stop> {
-        let id = self.fill.key.id;
-        let pool = &self.shared.pool;
-        let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
-        if self.slice().is_some() {
-            failover = failover.preferring_byte_range();
-        }
-        let mut suspects = Vec::new();
-        loop {
-            let peer = route.first();
-            let seeks = async {
-                match peer {
-                    Some(peer) => Box::pin(self.serve_seeks_from(peer)).await,
-                    None => std::future::pending().await,
-                }
-            };
-            let assembly = tokio::select! {
-                biased;
-                assembly = pin_in_place(|| self.assemble(&mut route, &mut failover)) => assembly?,
-                never = seeks => match never {},
-            };
-            match self.verify_body(assembly, &mut failover).await? {
-                BodyVerdict::Accepted(entry, sources, finding) => {
-                    acquit_or_accuse(&id, &entry, suspects);
-                    // The others broke off, which is not forgiven because one went on.
-                    sources.last().into_iter().for_each(|part| part.upstream.served());
-                    self.trace.set_detail(&describe_servers(&failover, &sources));
-                    if entry.record().level.is_verified() {
-                        failover.is_served();
-                    }
-                    self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
-                    if let Some(finding) = finding {
-                        self.await_late_verification(finding, Arc::clone(&entry), sources.clone());
-                    }
-                    return Ok((entry, source_of(&sources)));
-                }
-                BodyVerdict::Corrupt(sources) => {
-                    route.clear();
-                    self.accuse(&id, &mut failover, &mut suspects, sources);
-                    self.restart(&failover)?;
-                }
-            }
-        }
-    }
-
     /// Forgets the bytes so far.
     ///
     /// # Errors
@@ -320,20 +283,3 @@ impl Drop for Task {
     }
 }
 
-/// Lists the servers that delayed a body, and the one that completed it.
-fn describe_servers(failover: &Failover, sources: &[From]) -> String {
-    let mut events = failover.setbacks();
-    events.extend(sources.last().map(|source| match &source.upstream {
-        Upstream::Origin(origin) => format!("read from {}", origin.name()),
-        Upstream::Peer(peer) => format!("read from edge {}", peer.node()),
-        Upstream::Ipfs => "read from IPFS gateways".to_owned(),
-        Upstream::Rows => "read in parallel ranges".to_owned(),
-    }));
-    events.join("; ")
-}
-
-/// Where a body came from: through the region, if all of it did.
-fn source_of(sources: &[From]) -> Source {
-    let is_peers = sources.iter().all(|source| matches!(source.upstream, Upstream::Peer(_)));
-    if is_peers { Source::Peer } else { Source::Walrus }
-}

@@ -1,18 +1,15 @@
 //! Verification of a received body, and creation of its cache entry.
 
-use std::{
-    sync::Arc,
-    time::{Duration, SystemTime},
-};
+use std::{sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
 use http::HeaderValue;
 
 use super::{
-    assemble::{Assembly, Source as From},
+    body::{Assembly, Source as From},
     error::FillError,
     failover::Failover,
-    ranges::MIN_SEEK_BYTES,
+    limits::{LONG_PROOF_PATIENCE, MIN_SEEK_BYTES},
     task::Task,
 };
 use crate::{
@@ -31,9 +28,6 @@ pub(super) enum BodyVerdict {
     /// The body does not match the blob ID.
     Corrupt(Vec<From>),
 }
-
-/// How long a fill waits for the hashes of a blob that is served in slices.
-pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
 
 impl Task {
     /// The hashes of the blob, asked for once.

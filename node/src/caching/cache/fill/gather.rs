@@ -1,0 +1,81 @@
+//! Reads a body from Walrus until one passes verification.
+
+use std::sync::Arc;
+
+use super::{
+    blame::acquit_or_accuse,
+    body::{Source as From, Stop},
+    failover::Failover,
+    from_peers::Route,
+    in_place::pin_in_place,
+    task::Task,
+    upstream::Upstream,
+    verification::BodyVerdict,
+};
+use crate::{content::Source, entry::Entry};
+
+impl Task {
+    /// Assembles and verifies the body from the peers of `route`, aggregators and storage nodes.
+    pub(super) async fn gather(&self, mut route: Route) -> Result<(Arc<Entry>, Source), Stop> {
+        let id = self.fill.key.id;
+        let pool = &self.shared.pool;
+        let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
+        if self.slice().is_some() {
+            failover = failover.preferring_byte_range();
+        }
+        let mut suspects = Vec::new();
+        loop {
+            let peer = route.first();
+            let seeks = async {
+                match peer {
+                    Some(peer) => Box::pin(self.serve_seeks_from(peer)).await,
+                    None => std::future::pending().await,
+                }
+            };
+            let assembly = tokio::select! {
+                biased;
+                assembly = pin_in_place(|| self.assemble(&mut route, &mut failover)) => assembly?,
+                never = seeks => match never {},
+            };
+            match self.verify_body(assembly, &mut failover).await? {
+                BodyVerdict::Accepted(entry, sources, finding) => {
+                    acquit_or_accuse(&id, &entry, suspects);
+                    // The others broke off, which is not forgiven because one went on.
+                    sources.last().into_iter().for_each(|part| part.upstream.served());
+                    self.trace.set_detail(&describe_servers(&failover, &sources));
+                    if entry.record().level.is_verified() {
+                        failover.is_served();
+                    }
+                    self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
+                    if let Some(finding) = finding {
+                        self.await_late_verification(finding, Arc::clone(&entry), sources.clone());
+                    }
+                    return Ok((entry, source_of(&sources)));
+                }
+                BodyVerdict::Corrupt(sources) => {
+                    route.clear();
+                    self.accuse(&id, &mut failover, &mut suspects, sources);
+                    self.restart(&failover)?;
+                }
+            }
+        }
+    }
+}
+
+/// Lists the servers that delayed a body, and the one that completed it.
+fn describe_servers(failover: &Failover, sources: &[From]) -> String {
+    let mut events = failover.setbacks();
+    events.extend(sources.last().map(|source| match &source.upstream {
+        Upstream::Origin(origin) => format!("read from {}", origin.name()),
+        Upstream::Peer(peer) => format!("read from edge {}", peer.node()),
+        Upstream::Ipfs => "read from IPFS gateways".to_owned(),
+        Upstream::Rows => "read in parallel ranges".to_owned(),
+    }));
+    events.join("; ")
+}
+
+/// Where a body came from: through the region, if all of it did.
+fn source_of(sources: &[From]) -> Source {
+    let is_peers = sources.iter().all(|source| matches!(source.upstream, Upstream::Peer(_)));
+    if is_peers { Source::Peer } else { Source::Walrus }
+}
