@@ -162,6 +162,8 @@ struct Fill {
     started_at: Instant,
     reads: Reads,
     demand: Demand,
+    /// Whether a Walrus blob is being read from its copy on IPFS.
+    is_copy: bool,
     /// Whether any request waits for the whole body, as one for a file in a quilt does.
     needs_whole_body: AtomicBool,
     /// Set when a peer requests this fill. The fill then queries no peers, because two edges that

@@ -47,8 +47,7 @@ pub(super) const KINDS: [Kind; 8] = [
 
 /// Cells that should work but do not. The test fails once one of them works.
 pub(super) const KNOWN_GAPS: &[(Source, Kind)] = &[
-    // While aggregators hang, the edge returns 504 and requests no copy from a gateway.
-    (IpfsGateway, SmallBlob),
+    // The parts of a split file have no CIDs, and the edge does not fall back to the CID of the whole file.
     (IpfsGateway, SplitFile),
 ];
 

@@ -21,7 +21,7 @@ use super::{
     in_place::pin_in_place,
     origin_request::Handover,
     reads::Reads,
-    request::{FillRequest, Want},
+    request::{FillRequest, FillSource, Want},
     state::State,
     task::Task,
 };
@@ -69,7 +69,9 @@ impl Fills {
     ) -> Result<Joined, FillError> {
         let key = request.key;
         let mut table = self.shared.table.lock();
-        if let Some(fill) = table.get(&key) {
+        // A copy is requested because Walrus timed out, so it replaces a fill that is still waiting for Walrus.
+        let is_copy = matches!(request.source, FillSource::Copy(_));
+        if let Some(fill) = table.get(&key).filter(|fill| fill.is_copy || !is_copy) {
             fill.needs_whole_body.fetch_or(request.want == Want::Whole, Relaxed);
             fill.record_request(request);
             let reader = Reader::new(Arc::clone(fill), request);
@@ -95,6 +97,7 @@ impl Fills {
             started_at: Instant::now(),
             reads: Reads::default(),
             demand: Demand::default(),
+            is_copy,
             needs_whole_body: AtomicBool::new(request.want == Want::Whole),
             by_itself: Latch::default(),
             viewer_joined: Latch::default(),
