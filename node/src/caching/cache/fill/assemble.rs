@@ -226,4 +226,3 @@ impl Task {
         Some(ByteRange { range: range.start..=range.end - 1, total })
     }
 }
-

@@ -62,4 +62,3 @@ impl PendingRequest {
         Self { request, is_whole_blob }
     }
 }
-

@@ -282,4 +282,3 @@ impl Drop for Task {
         self.shared.running.fetch_sub(1, Relaxed);
     }
 }
-
