@@ -47,7 +47,6 @@
 //! - [`storage_nodes`]: what blobs are proved by
 //! - [`verify`]: whether bytes are the blob they claim to be
 //! - [`origin`]: which aggregator to ask, and what its failures mean
-//! - `self_test`: probes of Walrus for `wcdn doctor`
 //! - `ipfs`: content of IPFS from gateways, proved block by block
 //! - [`peer`]: reading through the node of the region that owns a blob
 //!
@@ -72,6 +71,7 @@
 //!
 //! **runtime**: the process as a whole
 //!
+//! - `self_test`: probes of Walrus for `wcdn doctor`
 //! - [`control`]: the sessions with control planes
 //! - `bootstrap`: a new edge's state from its peers, and its readiness
 //! - [`metrics`]: every number, put together from those of the parts
@@ -146,8 +146,6 @@ mod ipfs;
 pub mod origin;
 #[path = "sources/peer/mod.rs"]
 pub mod peer;
-#[path = "sources/self_test/mod.rs"]
-mod self_test;
 #[path = "sources/storage_nodes/mod.rs"]
 pub mod storage_nodes;
 #[path = "sources/verify/mod.rs"]
@@ -188,6 +186,8 @@ pub mod control;
 pub mod metrics;
 #[path = "runtime/node/mod.rs"]
 mod node;
+#[path = "runtime/self_test/mod.rs"]
+mod self_test;
 
 #[doc(hidden)]
 pub use crate::listeners::Listeners as Doors;

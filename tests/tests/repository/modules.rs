@@ -66,7 +66,9 @@ fn imports(krate: &str) -> Imports {
                 continue;
             }
             let module = module(krate, path.strip_prefix(&source).unwrap());
-            let is_test = module.iter().any(|name| name.contains("test") || name == "fixtures");
+            let is_test = module
+                .iter()
+                .any(|name| (name.contains("test") && name != "self_test") || name == "fixtures");
             if is_test || ["lib", "main"].contains(&module[0].as_str()) {
                 continue;
             }
