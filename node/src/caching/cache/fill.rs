@@ -151,7 +151,16 @@ struct Shared {
     metrics: Arc<FillMetrics>,
 }
 
-type Table = HashMap<Key, Arc<Fill>, foldhash::fast::RandomState>;
+type Table = HashMap<(Key, Network), Arc<Fill>, foldhash::fast::RandomState>;
+
+/// The network that a fill reads. A blob's copy is requested when Walrus is slow, so both fills can run at once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Network {
+    /// The network that the content's ID belongs to.
+    Native,
+    /// IPFS, for the copy of a Walrus blob.
+    Copy,
+}
 
 /// One fill. Its task writes the state; readers wait on it.
 #[derive(Debug)]
@@ -162,8 +171,7 @@ struct Fill {
     started_at: Instant,
     reads: Reads,
     demand: Demand,
-    /// Whether a Walrus blob is being read from its copy on IPFS.
-    is_copy: bool,
+    network: Network,
     /// Whether any request waits for the whole body, as one for a file in a quilt does.
     needs_whole_body: AtomicBool,
     /// Set when a peer requests this fill. The fill then queries no peers, because two edges that

@@ -201,7 +201,7 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<File, QuiltServeError> {
-        let part = FilePart { id, started_at: Instant::now(), accepts_peer_ranges: false };
+        let part = FilePart { id, started_at: None, accepts_peer_ranges: false };
         match self.find(part, account, patience).await?.0 {
             FoundFile::Fetched(file) => Ok(file),
             FoundFile::OnPeer(_) => unreachable!("the read did not accept ranges from a peer"),
@@ -209,13 +209,13 @@ impl Quilts {
     }
 
     /// Like [`Self::patch`], but a large file may stay on a peer. Also returns the tier that supplied the file.
-    /// The hedge delay counts from `started_at`.
+    /// The hedge delay counts from `started_at`, or else from the first request to Walrus.
     pub(crate) async fn fetch_file(
         &self,
         id: QuiltPatchId,
         account: &Account,
         patience: Duration,
-        started_at: Instant,
+        started_at: Option<Instant>,
     ) -> Sourced<FoundFile> {
         self.find(FilePart { id, started_at, accepts_peer_ranges: true }, account, patience).await
     }

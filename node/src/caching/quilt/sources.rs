@@ -37,8 +37,8 @@ pub(super) struct PartRead<'a, P> {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FilePart {
     pub(super) id: QuiltPatchId,
-    /// The time from which the hedge delay counts.
-    pub(super) started_at: Instant,
+    /// The time from which the hedge delay counts. By default, that is the start of the network step.
+    pub(super) started_at: Option<Instant>,
     /// Whether the caller can use [`FoundFile::OnPeer`].
     pub(super) accepts_peer_ranges: bool,
 }
@@ -118,6 +118,7 @@ impl Content for PartRead<'_, FilePart> {
                 file.map(FoundFile::Fetched)
             })),
             Source::Network => Box::pin(self.read_network(async move {
+                let started_at = started_at.unwrap_or_else(Instant::now);
                 let read = quilts.file_by_strategy(id, account, patience, started_at);
                 let (file, source) = Box::pin(read).await?;
                 Ok((FoundFile::Fetched(file), source))

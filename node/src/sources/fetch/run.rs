@@ -65,7 +65,9 @@ pub(crate) async fn run<C: Content>(
 ) -> Result<Option<C::Output>, C::Error> {
     let mut progress =
         Progress { content, plan, trace, started: 0, latest_since: None, failure: None };
-    race(&mut progress, &mut Vec::new()).await
+    let result = race(&mut progress, &mut Vec::new()).await;
+    trace.end_plan();
+    result
 }
 
 struct Progress<'a, C: Content> {

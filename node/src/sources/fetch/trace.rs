@@ -106,6 +106,28 @@ impl Trace {
         self.events.lock().steps[index].end = Some((self.started_at.elapsed(), outcome));
     }
 
+    /// Records that the plan has ended, which cancels the steps that are still running.
+    pub(super) fn end_plan(&self) {
+        let now = self.started_at.elapsed();
+        for step in &mut self.events.lock().steps {
+            step.end.get_or_insert((now, FetchOutcome::Cancelled));
+        }
+    }
+
+    /// After the plan has ended, removes a step that only waited and sent no request.
+    pub(crate) fn omit(&self, source: Source) {
+        self.events.lock().steps.retain(|step| step.source != source);
+    }
+
+    /// After the plan has ended, extends a step until now, because its body was read afterwards.
+    pub(crate) fn extend(&self, source: Source) {
+        let mut events = self.events.lock();
+        let step = events.steps.iter_mut().find(|step| step.source == source);
+        if let Some((end, _)) = step.and_then(|step| step.end.as_mut()) {
+            *end = self.started_at.elapsed();
+        }
+    }
+
     /// Records which servers were slow, failed or supplied the bytes. Only operators see this text.
     pub(crate) fn set_detail(&self, detail: &str) {
         let end = detail.floor_char_boundary(MAX_DETAIL_BYTES);

@@ -69,7 +69,7 @@ fn describe_step(step: &FetchStep) -> String {
         FetchOutcome::Found => "found",
         FetchOutcome::Missing => "not found",
         FetchOutcome::Failed => "failed",
-        FetchOutcome::Cancelled | FetchOutcome::Unspecified => "still waiting",
+        FetchOutcome::Cancelled | FetchOutcome::Unspecified => "cancelled",
         FetchOutcome::Decided => "ended the fetch",
     };
     format!("{source}: {outcome} after {} ms.", step.duration_ms)

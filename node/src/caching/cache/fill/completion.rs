@@ -44,7 +44,8 @@ impl Shared {
 
 /// Removes `fill`, but not a newer fill for the same key.
 fn remove_fill_unless_replaced(table: &mut Table, fill: &Fill) {
-    if table.get(&fill.key).is_some_and(|current| std::ptr::eq(Arc::as_ptr(current), fill)) {
-        table.remove(&fill.key);
+    let key = (fill.key, fill.network);
+    if table.get(&key).is_some_and(|current| std::ptr::eq(Arc::as_ptr(current), fill)) {
+        table.remove(&key);
     }
 }

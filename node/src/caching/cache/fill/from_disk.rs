@@ -56,7 +56,7 @@ impl Task {
         if disk.inline_reads.has_timed_out(&key.id) {
             return Ok(None);
         }
-        let reserve = |bytes| self.make_room(bytes);
+        let reserve = |bytes| self.make_room(&self.share, bytes);
         let entry = match key.part {
             Part::Probe => self.load_length(disk).await,
             Part::Whole => {

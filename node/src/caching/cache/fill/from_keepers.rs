@@ -10,7 +10,12 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::{body::Stop, slicing::Slicer, task::Task, upstream::Upstream};
+use super::{
+    body::Stop,
+    slicing::Slicer,
+    task::{ArrivingShare, Task},
+    upstream::Upstream,
+};
 use crate::{
     content::media_type,
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
@@ -27,6 +32,9 @@ use crate::{
 /// Total wait for response headers after which no further peer is tried. It allows for two hung peers.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Maximum peers that are queried for a blob that is not known to be warm. Every slow fill sends these requests.
+const MAX_NEIGHBORS: usize = 3;
+
 impl Task {
     /// Copies the entry from the first peer that stores it.
     ///
@@ -37,8 +45,11 @@ impl Task {
         let key = self.fill.key;
         let mut waited = Duration::ZERO;
         let mut holders = peers.possible_keepers(&key.id);
-        // An ejected peer is worth a timeout only if it is expected to have a copy.
-        holders.retain(|peer| source == Source::Keepers || peer.is_well(Instant::now()));
+        if source == Source::Neighbors {
+            // An ejected peer is worth a timeout only if it is expected to have a copy.
+            holders.retain(|peer| peer.is_well(Instant::now()));
+            holders.truncate(MAX_NEIGHBORS);
+        }
         for peer in holders {
             if waited >= SEARCH_TIMEOUT {
                 break;
@@ -99,13 +110,11 @@ impl Task {
         }
         let range = key.part.range(total, self.shared.limits.slice_of(self.total));
         let length = range.end - range.start;
+        // The network may be receiving a body at the same time, with the fill's own share.
+        let share = ArrivingShare::default();
         // Any other source needs the same memory, so an aggregator request would be wasted.
-        let reservation = self.wait_for_room(entry::cost(length)).await?;
-        let entry = Box::pin(self.read_copy(key, download, length, reservation)).await;
-        if entry.is_none() {
-            *self.share.lock() = None;
-        }
-        Ok(entry)
+        let reservation = self.wait_for_room(&share, entry::cost(length)).await?;
+        Ok(Box::pin(self.read_copy(key, download, length, reservation)).await)
     }
 
     async fn read_copy(

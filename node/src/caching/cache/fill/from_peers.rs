@@ -97,7 +97,9 @@ impl Task {
         failover: &mut Failover,
         wanted: Wanted,
     ) -> Result<Opened, Stop> {
-        if self.fill.by_itself.is_set() || failover.is_alone() {
+        // A peer that is queried with no time left would be ejected as slow.
+        let is_out_of_time = self.patience(wanted.got).is_zero();
+        if self.fill.by_itself.is_set() || failover.is_alone() || is_out_of_time {
             route.clear();
         }
         let (Some(peers), Some(peer)) = (&self.shared.peers, route.waiting.pop_front()) else {

@@ -78,7 +78,9 @@ impl Task {
             return Ok(FromRedis::Nothing);
         }
         if cost > held.bytes() {
-            let Some(more) = self.make_room(cost) else { return Ok(FromRedis::Nothing) };
+            let Some(more) = self.make_room(&self.share, cost) else {
+                return Ok(FromRedis::Nothing);
+            };
             held = more;
         }
         let (mut rest, mut last) = (None, None);

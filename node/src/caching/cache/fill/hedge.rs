@@ -16,6 +16,7 @@ use crate::{
         Origin, Permit, Pool,
         attempt::{AttemptError, ByteRange, Download},
     },
+    storage_nodes::PendingHashes,
 };
 
 /// A response, or the last origin that failed. The caller records that failure.
@@ -26,14 +27,28 @@ pub(crate) struct OriginRace<'r, F> {
     pool: &'r Pool,
     failover: &'r mut Failover,
     send: F,
-    /// Set once a viewer waits. Without one, a usual delay is not worth a second request.
-    viewer_joined: Option<&'r Latch>,
-    /// When to hedge within the budget. This happens at most once.
-    hedge_at: Option<Instant>,
+    /// The rule for a hedge within the budget. It is used at most once.
+    hedge: Option<HedgeTimer<'r>>,
+    /// Maximum concurrent requests.
+    max_running: usize,
     /// When the origins count as silent, and another is queried regardless of the budget. They keep running, because
     /// they may be reading a large blob.
     failover_at: Instant,
 }
+
+/// Decides when a response is later than usual for its length.
+#[derive(Clone, Copy)]
+struct HedgeTimer<'r> {
+    started_at: Instant,
+    length: Option<u64>,
+    /// The blob's hashes, which provide the length if the request is for the whole blob.
+    hashes: Option<&'r PendingHashes>,
+    /// Set once a viewer waits. Without one, a usual delay is not worth a second request.
+    viewer_joined: Option<&'r Latch>,
+}
+
+/// Maximum concurrent requests for one blob. Each makes an aggregator reconstruct all of it.
+const MAX_BLOB_REQUESTS: usize = 2;
 
 impl<'r, 'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> OriginRace<'r, F> {
     /// Creates the rules for a response of `length` bytes, if that is known. `send` repeats the request at another origin.
@@ -44,9 +59,9 @@ impl<'r, 'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> OriginRace<'r, F> {
         send: F,
     ) -> Self {
         let now = Instant::now();
-        let hedge_at = pool.patience_for(length).map(|delay| now + delay);
+        let hedge = HedgeTimer { started_at: now, length, hashes: None, viewer_joined: None };
         let failover_at = now + pool.fetch().head_timeout.duration();
-        Self { pool, failover, send, viewer_joined: None, hedge_at, failover_at }
+        Self { pool, failover, send, hedge: Some(hedge), max_running: usize::MAX, failover_at }
     }
 
     /// Waits for the first response to the request in `running`, which afterwards holds the requests that it overtook.
@@ -76,17 +91,17 @@ impl<'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> Contest for OriginRace<'_,
     /// The answer, and when its request was sent.
     type Output = (Answer<T>, Instant);
 
-    async fn next_attempt(&mut self, _: usize) -> Result<Self::Attempt, Self::Output> {
-        while self.failover.may_hedge() {
+    async fn next_attempt(&mut self, running: usize) -> Result<Self::Attempt, Self::Output> {
+        while running < self.max_running && self.failover.may_hedge() {
             let is_allowed = tokio::select! {
                 biased;
                 () = sleep_until(self.failover_at) => {
                     self.failover_at = Instant::now() + self.pool.fetch().head_timeout.duration();
                     true
                 }
-                () = hedge_is_due(self.hedge_at, self.viewer_joined) => self.pool.may_hedge(),
+                () = hedge_is_due(self.hedge, self.pool) => self.pool.may_hedge(),
             };
-            self.hedge_at = None;
+            self.hedge = None;
             if is_allowed && let Some(permit) = self.failover.spare() {
                 return Ok((self.send)(permit));
             }
@@ -119,10 +134,15 @@ impl<'a, T, F: FnMut(Permit) -> OriginRequest<'a, T>> Contest for OriginRace<'_,
     }
 }
 
-async fn hedge_is_due(at: Option<Instant>, viewer_joined: Option<&Latch>) {
-    let Some(at) = at else { return pending().await };
-    sleep_until(at).await;
-    if let Some(viewer_joined) = viewer_joined {
+async fn hedge_is_due(timer: Option<HedgeTimer<'_>>, pool: &Pool) {
+    let Some(timer) = timer else { return pending().await };
+    // The length may become known during the first wait, and large responses take longer.
+    for _ in 0..2 {
+        let length = timer.length.or_else(|| Some(timer.hashes?.now()?.length()));
+        let Some(delay) = pool.patience_for(length) else { return pending().await };
+        sleep_until(timer.started_at + delay).await;
+    }
+    if let Some(viewer_joined) = timer.viewer_joined {
         viewer_joined.wait().await;
     }
 }
@@ -170,7 +190,12 @@ impl Task {
         let length = wanted.as_ref().map(|it| it.range.end() - it.range.start() + 1);
         let send = |permit: Permit| self.send(permit, wanted.clone());
         let mut race = OriginRace::new(&self.shared.pool, failover, length, send);
-        race.viewer_joined = Some(&self.fill.viewer_joined);
+        race.max_running = MAX_BLOB_REQUESTS;
+        race.hedge = race.hedge.map(|timer| HedgeTimer {
+            hashes: self.proof.get().and_then(Option::as_ref),
+            viewer_joined: Some(&self.fill.viewer_joined),
+            ..timer
+        });
         let answer = race.run(running).await;
         running.drain(..).for_each(|overtaken| self.see_out(overtaken));
         answer

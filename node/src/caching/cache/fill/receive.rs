@@ -19,7 +19,7 @@ use super::{
     row_proofs::RowVerifier,
     slicing::{self, Slicer},
     state::Head,
-    task::Task,
+    task::{ArrivingShare, Task},
     upstream::{Download, Upstream},
 };
 use crate::{
@@ -238,7 +238,7 @@ impl Task {
                 None => Trouble::Large { total },
             });
         }
-        let held = self.wait_for_room(entry::cost(length)).await?;
+        let held = self.wait_for_room(&self.share, entry::cost(length)).await?;
         self.has_length(length);
         Ok(PartialBody {
             base,
@@ -263,10 +263,14 @@ impl Task {
 
     /// Like [`Self::make_room`], but a viewer's fill waits briefly, because other fills and responses release memory all
     /// the time.
-    pub(super) async fn wait_for_room(&self, bytes: u64) -> Result<Reservation, FillError> {
+    pub(super) async fn wait_for_room(
+        &self,
+        share: &ArrivingShare,
+        bytes: u64,
+    ) -> Result<Reservation, FillError> {
         let mut retries = 0;
         loop {
-            if let Some(reservation) = self.make_room(bytes) {
+            if let Some(reservation) = self.make_room(share, bytes) {
                 return Ok(reservation);
             }
             if retries == ROOM_RETRIES || !self.fill.viewer_joined.is_set() {
@@ -281,10 +285,10 @@ impl Task {
     ///
     /// Blobs that arrive share a part of the memory: whoever asks for many large ones and leaves would else have evicted
     /// everything. Slices of larger ones have no part in it, since the responses that they are for have begun.
-    pub(super) fn make_room(&self, bytes: u64) -> Option<Reservation> {
+    pub(super) fn make_room(&self, share: &ArrivingShare, bytes: u64) -> Option<Reservation> {
         *self.region_lookup.window.lock() = None;
         if self.fill.key.part == Part::Whole {
-            let mut share = self.share.lock();
+            let mut share = share.lock();
             // That of a body that was begun before, and dropped.
             *share = None;
             *share = Some(self.shared.arriving.reserve_fairly(bytes)?);

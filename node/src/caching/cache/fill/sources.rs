@@ -38,12 +38,18 @@ impl Task {
         if !plan.iter().any(|step| step.source == Source::Regions) {
             self.region_lookup.released.set();
         }
-        match fetch::run(self, &plan, &self.trace).await?.ok_or(FillError::Abandoned)? {
+        let fetched = fetch::run(self, &plan, &self.trace).await;
+        if !self.region_lookup.needed.is_set() {
+            self.trace.omit(Source::Regions);
+        }
+        match fetched?.ok_or(FillError::Abandoned)? {
             Fetched::Entry(entry, source) => Ok((entry, source)),
             Fetched::Offer(copy) => {
                 self.start_from_region(copy)?;
                 // If the region's response breaks off, aggregators continue it.
-                Box::pin(self.fetch_from_network(Route::default())).await
+                let fetched = Box::pin(self.fetch_from_network(Route::default())).await;
+                self.trace.extend(Source::Regions);
+                fetched
             }
         }
     }
@@ -85,13 +91,19 @@ impl Task {
         }
     }
 
-    /// Runs beside the network, which keeps the fill as soon as readers may have seen any of its bytes.
+    /// Runs beside the network, which keeps the fill as soon as readers may have seen any of its bytes. A background fill
+    /// can wait for the network.
     async fn read_neighbors(&self) -> FillRead {
-        if self.streams() {
+        if !self.fill.viewer_joined.is_set() {
             return Read::Missing;
         }
-        match self.load_from_peers(Source::Neighbors).await {
-            _ if self.streams() => Read::Missing,
+        let mut state = self.fill.state.subscribe();
+        let loaded = tokio::select! {
+            biased;
+            _ = state.wait_for(|state| state.head.is_some()) => return Read::Missing,
+            loaded = self.load_from_peers(Source::Neighbors) => loaded,
+        };
+        match loaded {
             Ok(Some(entry)) => {
                 self.fill.state.send_modify(State::restart);
                 Read::Found(Fetched::Entry(entry, content::Source::Peer))

@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use futures_util::{StreamExt as _, stream};
 
-use super::{Fills, error::FillError};
+use super::{Fills, Network, error::FillError};
 use crate::{
     cache::{
         Lookup,
@@ -39,7 +39,7 @@ impl Fills {
             return Cached::Missing;
         }
         // This comes first, so that a fill that ends during the lookup is seen in one of the two places.
-        let is_filling = self.shared.table.lock().contains_key(&ask.key);
+        let is_filling = self.shared.table.lock().contains_key(&(ask.key, Network::Native));
         let is_intended = self.regions().is_some_and(|it| it.intends_to_fetch(&ask.key));
         if let Some(copy) = self.find_in_memory(ask, max_body) {
             return copy;

@@ -14,7 +14,7 @@ use tracing::Instrument as _;
 use wcdn_types::{BlobId, CertifiedBlob, Position};
 
 use super::{
-    Fill, Fills, Joined, Reader,
+    Fill, Fills, Joined, Network, Reader,
     charge::FillCharge,
     demand::Demand,
     error::FillError,
@@ -69,9 +69,11 @@ impl Fills {
     ) -> Result<Joined, FillError> {
         let key = request.key;
         let mut table = self.shared.table.lock();
-        // A copy is requested because Walrus timed out, so it replaces a fill that is still waiting for Walrus.
-        let is_copy = matches!(request.source, FillSource::Copy(_));
-        if let Some(fill) = table.get(&key).filter(|fill| fill.is_copy || !is_copy) {
+        let network = match request.source {
+            FillSource::Walrus | FillSource::Ipfs(_) => Network::Native,
+            FillSource::Copy(_) => Network::Copy,
+        };
+        if let Some(fill) = table.get(&(key, network)) {
             fill.needs_whole_body.fetch_or(request.want == Want::Whole, Relaxed);
             fill.record_request(request);
             let reader = Reader::new(Arc::clone(fill), request);
@@ -97,14 +99,14 @@ impl Fills {
             started_at: Instant::now(),
             reads: Reads::default(),
             demand: Demand::default(),
-            is_copy,
+            network,
             needs_whole_body: AtomicBool::new(request.want == Want::Whole),
             by_itself: Latch::default(),
             viewer_joined: Latch::default(),
         });
         fill.record_request(request);
         let reader = Reader::new(Arc::clone(&fill), request);
-        table.insert(key, Arc::clone(&fill));
+        table.insert((key, network), Arc::clone(&fill));
         let task = Task::new(Arc::clone(&self.shared), fill, request, charge, handover);
         let span = tracing::info_span!("fill", blob = %key.id);
         // A future of this size is moved several times on its way into a task.
@@ -132,7 +134,7 @@ impl Fills {
     fn forget_if(&self, is_removed: impl Fn(&Key) -> bool) -> u64 {
         let mut table = self.shared.table.lock();
         let before = table.len();
-        table.retain(|key, _| !is_removed(key));
+        table.retain(|(key, _), _| !is_removed(key));
         (before - table.len()) as u64
     }
 
@@ -144,10 +146,14 @@ impl Fills {
 
     /// Whether a blob is being fetched.
     pub fn is_filling(&self, id: &BlobId) -> bool {
-        self.shared.table.lock().contains_key(&Key { id: *id, part: Part::Whole })
+        self.whole_fill(id).is_some()
     }
 
     pub(super) fn whole_fill(&self, id: &BlobId) -> Option<Arc<Fill>> {
-        self.shared.table.lock().get(&Key { id: *id, part: Part::Whole }).cloned()
+        self.shared
+            .table
+            .lock()
+            .get(&(Key { id: *id, part: Part::Whole }, Network::Native))
+            .cloned()
     }
 }

@@ -58,12 +58,15 @@ pub(super) struct Task {
     /// How often a body stood still.
     pub(super) stalls: AtomicU32,
     /// Its part of what blobs that arrive may take together, until it ends.
-    pub(super) share: Mutex<Option<Reservation>>,
+    pub(super) share: ArrivingShare,
     /// A request that the fill of the whole blob sent before it knew that the blob is too large.
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
     pub(super) region_lookup: RegionLookup,
     pub(super) trace: Trace,
 }
+
+/// One body's part of the memory that all arriving blobs may use.
+pub(super) type ArrivingShare = Mutex<Option<Reservation>>;
 
 /// The state of one fill's lookup in other regions.
 #[derive(Default)]

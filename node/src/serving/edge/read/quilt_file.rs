@@ -7,7 +7,6 @@ use std::{
 };
 
 use futures_util::stream;
-use tokio::time::Instant;
 use wcdn_types::{ContentId, QuiltPatchId};
 
 use super::{
@@ -41,7 +40,7 @@ pub(super) async fn open(
         return Ok(content);
     }
     let index_read = read.index_read.and_then(OnceLock::get);
-    let started_at = index_read.map_or_else(Instant::now, |index| index.started_at);
+    let started_at = index_read.map(|index| index.started_at);
     let (file, mut source) =
         edge.quilts.fetch_file(patch, account, edge.patience, started_at).await?;
     if source == ServedFrom::Memory {
