@@ -130,8 +130,8 @@ impl Trace {
 
     /// Records which servers were slow, failed or supplied the bytes. Only operators see this text.
     pub(crate) fn set_detail(&self, detail: &str) {
-        let end = detail.floor_char_boundary(MAX_DETAIL_BYTES);
-        detail[..end].clone_into(&mut self.events.lock().detail);
+        let (kept, _) = detail.split_at(detail.floor_char_boundary(MAX_DETAIL_BYTES));
+        kept.clone_into(&mut self.events.lock().detail);
     }
 }
 
