@@ -1,5 +1,7 @@
 //! HTTP/1.1, HTTP/2 and TLS: the same answers by every way.
 
+use std::cell::Cell;
+
 use bytes::Bytes;
 use futures_util::future::join_all;
 use http::{HeaderMap, Method, StatusCode, Version};
@@ -171,25 +173,24 @@ async fn a_certificate_is_exchanged_under_load_and_nothing_is_dropped() {
     let url = fleet.tls(&format!("/cdn/{id}"));
     let client = |protocol, issued: &Issued| Client::over_tls(protocol, &issued.der, &[&TLS13]);
     let old = [client(Protocol::Http1, &first), client(Protocol::Http2, &first)];
-    // Both must be connected before the swap, but one alone can generate the load that the swap waits for.
-    for client in &old {
-        assert_eq!(client.get(&url).await.body, body);
-    }
+    let counts = [Cell::new(0), Cell::new(0)];
     let (stop, stopped) = tokio::sync::watch::channel(false);
-    let load = join_all(old.iter().map(|client| async {
-        let mut count = 0;
+    let load = join_all(old.iter().zip(&counts).map(|(client, count)| async {
         while !*stopped.borrow() {
             let reply = client.get(&url).await;
             assert!(reply.complete && reply.body == body);
-            count += 1;
+            count.set(count.get() + 1);
         }
-        count
     }));
+    // A total would not do, because one client alone can generate it.
+    let each_client_sends_more = async || {
+        for count in &counts {
+            let before = count.get();
+            eventually("the client sends requests", || async { count.get() > before + 10 }).await;
+        }
+    };
     let swap = async {
-        eventually("the load runs", || async {
-            fleet.metric("wcdn_requests_total", "source=\"memory\"").await > 20.0
-        })
-        .await;
+        each_client_sends_more().await;
         deployed.write(&second);
         let node = fleet.cluster.edges()[0].node();
         assert_eq!(node.reload(node.config()).unwrap().needs_restart, Vec::<String>::new());
@@ -198,15 +199,10 @@ async fn a_certificate_is_exchanged_under_load_and_nothing_is_dropped() {
             let refused = client(protocol, &first);
             assert!(refused.request(Method::GET, &url).open().await.is_err());
         }
-        let before = fleet.metric("wcdn_requests_total", "source=\"memory\"").await;
-        eventually("the load runs on", || async {
-            fleet.metric("wcdn_requests_total", "source=\"memory\"").await > before + 20.0
-        })
-        .await;
+        each_client_sends_more().await;
         stop.send(true).unwrap();
     };
-    let (counts, ()) = tokio::join!(load, swap);
-    assert!(counts.iter().all(|count| *count > 1), "{counts:?}");
+    tokio::join!(load, swap);
 }
 
 #[tokio::test]
