@@ -323,8 +323,8 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
                 let status = miss(fleet, edge, rand::random()).await;
                 assert_eq!(status, StatusCode::OK, "a fetch failed");
                 served.fetch_add(1, SeqCst);
-                // Only the lie needs many fetches to be found.
-                sleep(Duration::from_millis(if is_lying.load(SeqCst) { 5 } else { 300 })).await;
+                // Only the lie needs many fetches to be found. A client may start at most 50 per second.
+                sleep(Duration::from_millis(if is_lying.load(SeqCst) { 20 } else { 300 })).await;
             }
         }
     }));
