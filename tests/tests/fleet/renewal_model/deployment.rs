@@ -300,6 +300,18 @@ impl Deployment {
         alerts.iter().any(|alert| rules.iter().any(|rule| alert["rule"] == *rule))
     }
 
+    /// Waits for an evaluation of the alert rules. A step can be so short that it has none, and then no alert resolves.
+    pub(super) async fn evaluate_alerts(&mut self) {
+        let time = self.now() + 60;
+        self.set_clock(time);
+        let since = (self.origin + time) as f64;
+        eventually("the alert rules have been evaluated", async || {
+            let name = "wcdn_control_job_last_success_timestamp_seconds";
+            self.servers.seat.metric(name, "evaluate-alerts").await >= since - 1.0
+        })
+        .await;
+    }
+
     pub(super) async fn wait_for_alert(&self, rules: &[&str]) {
         let condition = format!("one of these alerts fires: {}", rules.join(", "));
         eventually(&condition, async || self.is_firing(rules).await).await;

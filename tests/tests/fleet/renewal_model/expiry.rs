@@ -65,7 +65,7 @@ impl Expiry {
 
     pub(super) async fn check_alerts(
         &mut self,
-        deployment: &Deployment,
+        deployment: &mut Deployment,
         scenario: &Scenario,
         files: &[File],
         time: u64,
@@ -84,6 +84,7 @@ impl Expiry {
             deployment.wait_for_alert(&rules).await;
         }
         if !self.was_quiet && time > scenario.quiet_after {
+            deployment.evaluate_alerts().await;
             self.was_quiet = !deployment.is_firing(&WARNINGS).await;
         }
     }

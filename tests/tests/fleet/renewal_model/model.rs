@@ -133,7 +133,7 @@ impl Model {
         let Player { users, files, .. } = &mut self.player;
         harm::check_uploads(&users.deployment, &mut users.expected, files).await;
         self.expiry.check_files(&users.deployment, &self.scenario, files);
-        self.expiry.check_alerts(&users.deployment, &self.scenario, files, self.time).await;
+        self.expiry.check_alerts(&mut users.deployment, &self.scenario, files, self.time).await;
         if self.scenario.is_mixed {
             Box::pin(self.check_access()).await;
         }
