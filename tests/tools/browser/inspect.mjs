@@ -21,6 +21,11 @@ export async function screenshot(page, name) {
   await page.screenshot({ path: join(folder, `${file}.png`), fullPage: true });
 }
 
+/** Waits for the frame in which the sidebar and the charts follow a new size or theme. */
+async function waitForRedraw(page) {
+  await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+}
+
 export class Inspector {
   #axe;
   #savedPages = 0;
@@ -47,6 +52,7 @@ export class Inspector {
       await page.emulateMedia({ colorScheme: "light" });
     }
     await page.setViewportSize(PHONE);
+    await waitForRedraw(page);
     faults.push(...(await page.evaluate(wide)));
     if (views.includes("phone")) faults.push(...(await this.#violations(page, "on a phone", rule("target-size"))));
     if (process.env.WCDN_SCREENSHOTS) await this.#saveScreenshots(page);
@@ -62,8 +68,7 @@ export class Inspector {
       await page.setViewportSize(size);
       for (const colorScheme of ["dark", "light"]) {
         await page.emulateMedia({ colorScheme });
-        // The sidebar and the charts are redrawn in the next frame.
-        await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+        await waitForRedraw(page);
         await screenshot(page, `${name}-${width}-${colorScheme}`);
       }
     }
