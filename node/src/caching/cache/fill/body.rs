@@ -17,35 +17,35 @@ use crate::{
 
 /// A complete body, whose slices are in the fill's state.
 pub(super) struct Assembly {
-    /// Who gave which part.
+    /// The upstream of each part.
     pub(super) sources: Vec<Source>,
     pub(super) digest: blake3::Hash,
     pub(super) held: Reservation,
     /// Bytes of the whole blob.
     pub(super) total: u64,
-    /// What a peer vouches for that gave the end of it.
+    /// The attestation of the peer that sent the end of the body.
     pub(super) attested: Option<Attestation>,
-    /// Whether it was proved as it came.
+    /// Whether the body was verified while it arrived.
     pub(super) is_proved: bool,
 }
 
-/// The part of a body that one gave.
+/// The part of a body that one upstream sent.
 #[derive(Clone)]
 pub(super) struct Source {
     pub(super) upstream: Upstream,
-    /// Where the part lies in the body.
+    /// Position of the part in the body.
     pub(super) range: Range<u64>,
-    /// Of the part; known once that has ended.
+    /// Digest of the part, once the part is complete.
     pub(super) digest: Option<blake3::Hash>,
 }
 
-/// Why there is no body.
+/// The reason that a fill has no body.
 pub(super) enum Stop {
-    /// It is too large to hold.
+    /// The blob is too large for one cache entry.
     Large { total: u64 },
-    /// It is faster to fetch with parallel range requests. Holds the request that is already in flight, if any.
+    /// The blob is faster to fetch with parallel range requests. Holds the request that is already in flight, if any.
     Ranges(Arc<SliverHashes>, Option<PendingRequest>),
-    /// It cannot be had.
+    /// The fetch failed.
     Failed(FillError),
 }
 
@@ -55,26 +55,26 @@ impl From<FillError> for Stop {
     }
 }
 
-/// What ends the reading from one upstream.
+/// The reason that reading from one upstream stopped.
 pub(super) enum Trouble {
-    /// It gave nothing: another may.
+    /// The upstream failed, and another can be tried.
     Passed(UpstreamError),
-    /// A peer is at its end; another, or an origin, may go on.
+    /// A peer failed. Another peer or an origin can continue the body.
     Broke(PeerError),
-    /// This node is asked for the blob, so that origins go on.
+    /// A peer has requested the blob from this edge, so only origins may continue the body.
     Alone,
-    /// It says that the blob is too large to hold.
+    /// The upstream reports that the blob is too large for one cache entry.
     Large { total: u64 },
-    /// A peer says so by the word of one origin alone.
+    /// A peer reports that the blob is too large, but only one origin has confirmed it.
     Hearsay,
-    /// Its bytes, or the length it tells, are not those of the blob.
+    /// The upstream's bytes or length do not match the blob.
     Lied,
-    /// The fill is at its end.
+    /// The whole fill ends.
     Stop(Stop),
 }
 
 impl Trouble {
-    /// The same, where it is the upstream of `download` that says a length.
+    /// Converts an error about a length to its peer form, if `download` comes from a peer.
     pub(super) fn of(self, download: &Download) -> Self {
         let Download::Peer(peer) = download else { return self };
         match self {
