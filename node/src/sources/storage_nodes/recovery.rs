@@ -171,8 +171,8 @@ impl StorageNodes {
         while let Some(min_symbols) = found.values().map(BTreeMap::len).min()
             && min_symbols < needed
         {
-            // Request extra symbols, because some of these nodes are down too.
-            while min_symbols + pending_symbols < needed + needed / 16
+            // Request extra symbols, so that a few silent nodes among these cause no second round.
+            while min_symbols + pending_symbols < needed + needed / 8
                 && in_flight.len() < MAX_CONCURRENT_REQUESTS
                 && let Some((node, columns)) = batches.next()
             {

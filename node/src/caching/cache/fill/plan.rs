@@ -54,6 +54,8 @@ pub(super) struct Request<P> {
     pub(super) permit: P,
     /// Byte range in the body.
     pub(super) range: Range<u64>,
+    /// Whether the run is the first block of a seek, and storage nodes can supply that block before the origin responds.
+    pub(super) is_slow_seek: bool,
 }
 
 /// The reason that a run failed.
@@ -157,7 +159,11 @@ impl Plan {
         self.trial.record_request(end - start);
         self.origins[origin].status.load += 1;
         self.priority_runs_left -= u32::from(has_priority);
-        Some(Request { id, permit, range: self.offset(start)..self.offset(end) })
+        let is_slow_seek = self.is_slow_seek(needed, origin);
+        if is_slow_seek {
+            self.schedule_hedge(id);
+        }
+        Some(Request { id, permit, range: self.offset(start)..self.offset(end), is_slow_seek })
     }
 
     /// Marks the runs that have missed their deadline, and returns the origin of each and the time waited.

@@ -234,7 +234,7 @@ impl<'a> ParallelDownload<'a> {
             self.demote_if_late(origin);
         }
         self.recovery.start_batches(&mut self.plan, reads);
-        while let Some(Request { id: run, permit, range }) =
+        while let Some(Request { id: run, permit, range, is_slow_seek }) =
             self.plan.next_request(reads, now, |n, priority| acquire(&self.origins[n], priority))
         {
             let permit = permit.bypassing_cached_404(task.shared.cache.is_recently_certified(&id));
@@ -247,6 +247,9 @@ impl<'a> ParallelDownload<'a> {
                     .any(|row| nodes.is_row_owner_silent(&id, row))
             {
                 self.plan.schedule_hedge(run);
+            }
+            if is_slow_seek {
+                self.recovery.start_seek(range.start);
             }
             let response = async move {
                 Download::open_byte_range(permit, &id, bytes, total, task.shared.pool.fetch()).await
@@ -290,6 +293,7 @@ impl<'a> ParallelDownload<'a> {
     }
 
     fn add_block(&mut self, run: Option<RunId>, block: Block) {
+        self.recovery.cancel_seek(block.start);
         if self.plan.record_block(run, block.start, Instant::now()) {
             self.task.fill.state.send_modify(|state| state.insert_ahead(block.start, block.pieces));
         }

@@ -50,6 +50,30 @@ impl Plan {
         }
     }
 
+    /// Returns whether a read starts in this block, and the origin is slower than storage nodes. The blob's first block
+    /// is excluded, because the request for the whole blob delivers it.
+    pub(super) fn is_slow_seek(&self, needed: Needed, origin: usize) -> bool {
+        let starts_read = needed.is_awaited && needed.distance == Some(0);
+        let starts_blob = self.layout.starts_blob && needed.block == 0;
+        let is_slow = self.origins[origin].status.speed.latency > MIN_HEDGE_DELAY;
+        self.can_recover && starts_read && !starts_blob && is_slow
+    }
+
+    /// Takes the block of a seek for storage nodes, once an origin has accepted the blob or had the time to reject it.
+    pub(in crate::cache::fill) fn take_seek_for_recovery(&mut self, offset: u64) -> bool {
+        let is_accepted = self.origins.iter().any(|origin| origin.responses > 0);
+        let block = self.block_index(offset);
+        let is_taken = match self.blocks[block] {
+            BlockState::Missing => is_accepted,
+            BlockState::Overdue => true,
+            BlockState::Recovering | BlockState::Done => false,
+        };
+        if is_taken {
+            self.blocks[block] = BlockState::Recovering;
+        }
+        is_taken
+    }
+
     /// Takes up to `count` blocks to read from storage nodes, and returns their offsets. Once all origins are late,
     /// that includes blocks that were never requested.
     pub(in crate::cache::fill) fn take_for_recovery(

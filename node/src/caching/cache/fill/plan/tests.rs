@@ -35,6 +35,8 @@ struct Simulation {
     /// Blocks with a row on a silent storage node. A range request for one gets no response.
     silent_blocks: Vec<usize>,
     knows_silent_nodes: bool,
+    /// The block of a seek that storage nodes have supplied, until the plan takes it.
+    held_seek: Option<u64>,
     ranges: Vec<Range<u64>>,
 }
 
@@ -60,6 +62,7 @@ impl Simulation {
             recovered: 0,
             silent_blocks: Vec::new(),
             knows_silent_nodes: false,
+            held_seek: None,
             ranges: Vec::new(),
         }
     }
@@ -70,12 +73,16 @@ impl Simulation {
             origin.status.load = self.transfers.iter().filter(|it| it.origin == n).count();
         }
         self.plan.mark_late_runs(now);
-        for offset in self.plan.take_for_recovery(&self.reads, 1) {
+        let seek = self.held_seek.take_if(|offset| self.plan.take_seek_for_recovery(*offset));
+        for offset in seek.into_iter().chain(self.plan.take_for_recovery(&self.reads, 1)) {
             self.recovered += u64::from(self.plan.record_block(None, offset, now));
         }
-        while let Some(Request { id, permit: origin, range }) =
+        while let Some(Request { id, permit: origin, range, is_slow_seek }) =
             self.plan.next_request(&self.reads, now, |origin, _| Some(origin))
         {
+            if is_slow_seek {
+                self.held_seek = Some(range.start);
+            }
             let mut next_at = now + self.origins[origin].latency;
             if self.silent_blocks.iter().any(|block| range.contains(&self.plan.offset(*block))) {
                 next_at += Duration::from_secs(900);
@@ -290,12 +297,38 @@ fn with_silent_nodes_the_first_request_delivers_the_blob_even_if_some_ranges_suc
 }
 
 #[test]
-fn a_seek_to_a_known_silent_node_is_hedged_after_one_round_trip() {
-    let seek = 50 * MIB..50 * MIB + 1;
-    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], seek.clone());
-    download.silent_blocks = vec![download.plan.block_index(seek.start)];
+fn storage_nodes_supply_a_seek_once_an_origin_has_accepted_the_blob_or_is_overdue() {
+    for (whole_blob_delay, expected) in [(0, 2.3..2.4), (900, 2.8..3.0)] {
+        let seek = 50 * MIB..50 * MIB + 1;
+        let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], seek.clone());
+        download.transfers[0].next_at += Duration::from_secs(whole_blob_delay);
+        download.silent_blocks = vec![0, download.plan.block_index(seek.start)];
+        let seconds = download.seconds_until(seek);
+        assert!(expected.contains(&seconds), "{seconds}");
+        assert_eq!(download.recovered, 1);
+        assert!(download.plan.origins.iter().all(|origin| origin.late_runs == 0));
+    }
+}
+
+#[test]
+fn storage_nodes_do_not_supply_a_seek_in_a_blob_that_the_origins_reject() {
+    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], 50 * MIB..50 * MIB + 1);
+    for _ in 0..1_000 {
+        download.step();
+        for rejected in download.transfers.extract_if(.., |it| it.next_at <= download.now) {
+            download.plan.record_failure(rejected.id, Failure::Permanent);
+        }
+    }
+    assert!(download.held_seek.is_some() && !download.plan.has_usable_origin());
+    assert_eq!(download.recovered, 0);
+}
+
+#[test]
+fn a_run_that_needs_a_known_silent_node_is_hedged_after_one_round_trip() {
+    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], 50 * MIB..60 * MIB);
+    download.silent_blocks = vec![download.plan.block_index(51 * MIB)];
     download.knows_silent_nodes = true;
-    let seconds = download.seconds_until(seek);
+    let seconds = download.seconds_until(51 * MIB..51 * MIB + 1);
     assert!((2.6..3.0).contains(&seconds), "{seconds}");
     assert!(download.plan.origins.iter().all(|origin| origin.late_runs == 0));
 }
