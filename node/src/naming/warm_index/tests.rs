@@ -1,3 +1,5 @@
+mod formats;
+
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use tempfile::tempdir;

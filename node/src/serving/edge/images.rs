@@ -1,5 +1,7 @@
 //! The state of image resizing: cached variants, queues and worker processes. `read::image` runs the jobs.
 
+#[cfg(test)]
+mod formats;
 pub(super) mod jobs;
 pub(super) mod source_memory;
 pub(super) mod store;
