@@ -17,8 +17,6 @@ mod model;
 mod network;
 #[path = "cluster_model/state.rs"]
 mod state;
-#[path = "cluster_model/volume.rs"]
-mod volume;
 
 use std::ops::Range;
 
@@ -27,8 +25,8 @@ use rand::seq::SliceRandom as _;
 use self::{
     faults::{FAULTS, Fault},
     model::Model,
-    volume::{Failure, enter_mount_namespace},
 };
+use crate::support::volume::{Failure, enter_mount_namespace};
 
 const EXTENDED_SEEDS: Range<u64> = 2..5;
 

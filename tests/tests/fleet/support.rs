@@ -10,6 +10,8 @@ pub(crate) mod network;
 pub(crate) mod presigner;
 #[path = "support/scanner.rs"]
 pub(crate) mod scanner;
+#[path = "support/volume.rs"]
+pub(crate) mod volume;
 #[path = "support/walrus_contents.rs"]
 pub(crate) mod walrus_contents;
 

@@ -10,6 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use wcdn_gossip::ranges::{Ranges, SeqRange};
 use wcdn_types::Position;
 
 /// Places in the log, and how long ago it was made sure that there is none beyond.
@@ -19,8 +20,7 @@ pub struct Positions {
     known: Mutex<Position>,
     /// The highest place up to which everything is true here.
     applied: watch::Sender<Position>,
-    /// Every event up to here is in force in memory, even if the journal lacks it.
-    enforced: Mutex<Position>,
+    enforced: Mutex<EnforcedEvents>,
     /// Where the log ended when it was first asked, if it was.
     first_head: Mutex<Option<Position>>,
     has_caught_up: AtomicBool,
@@ -31,13 +31,20 @@ pub struct Positions {
     confirmed: AtomicU64,
 }
 
+/// The events of one log epoch that this process has put in force in memory, even if the journal lacks them.
+#[derive(Debug, Default)]
+struct EnforcedEvents {
+    epoch: u64,
+    seqs: Ranges,
+}
+
 impl Positions {
     /// Begins at what is true already. Without a log to follow there is nothing to catch up with.
     pub fn new(applied: Position, follows: bool) -> Self {
         Self {
             known: Mutex::new(applied),
             applied: watch::Sender::new(applied),
-            enforced: Mutex::new(applied),
+            enforced: Mutex::default(),
             first_head: Mutex::default(),
             has_caught_up: AtomicBool::new(!follows),
             is_resumed: AtomicBool::new(false),
@@ -115,20 +122,22 @@ impl Positions {
         self.has_caught_up.load(Acquire)
     }
 
-    /// Records that the events from `first` to `last` are in force in memory. Events after a gap are ignored.
+    /// Records that the events from `first` to `last` are in force in memory. Each event arrives once, in any order.
     pub(crate) fn enforce(&self, first: Position, last: Position) {
-        let applied = self.applied();
         let mut enforced = self.enforced.lock();
-        let reached = applied.max(*enforced);
-        if first.epoch == reached.epoch && first.seq <= reached.seq.saturating_add(1) {
-            *enforced = reached.max(last);
+        if enforced.epoch != first.epoch {
+            *enforced = EnforcedEvents { epoch: first.epoch, seqs: Ranges::default() };
         }
+        enforced.seqs.insert(SeqRange { first: first.seq, last: last.seq });
     }
 
     /// Returns whether the edge will have caught up once the events in memory are journaled.
     pub(crate) fn has_enforced_head(&self) -> bool {
-        let head = *self.first_head.lock();
-        head.is_some_and(|head| *self.enforced.lock() >= head)
+        let Some(head) = *self.first_head.lock() else { return false };
+        let applied = self.applied();
+        let missed = SeqRange { first: applied.seq.saturating_add(1), last: head.seq };
+        let enforced = self.enforced.lock();
+        applied.epoch == head.epoch && enforced.epoch == head.epoch && enforced.seqs.covers(missed)
     }
 
     /// Lets a restarted edge continue from its saved position without catching up, as a disconnected edge does.
@@ -167,20 +176,29 @@ pub fn since_boot() -> Duration {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_head_is_enforced_only_without_a_gap() {
-        let at = |seq| Position { epoch: 1, seq };
-        let positions = Positions::new(at(3), true);
-        positions.head(at(6));
-        positions.enforce(at(5), at(6));
-        assert!(!positions.has_enforced_head());
-        positions.enforce(at(4), at(4));
-        positions.enforce(at(5), at(6));
-        assert!(positions.has_enforced_head() && !positions.has_caught_up());
-    }
-
     fn at(epoch: u64, seq: u64) -> Position {
         Position { epoch, seq }
+    }
+
+    #[test]
+    fn the_head_is_enforced_once_every_missed_event_has_arrived_in_any_order() {
+        for order in [[4, 5, 6], [6, 5, 4], [4, 6, 5]] {
+            let positions = Positions::new(at(1, 3), true);
+            positions.head(at(1, 6));
+            for seq in order {
+                assert!(!positions.has_enforced_head(), "{order:?}");
+                positions.enforce(at(1, seq), at(1, seq));
+            }
+            assert!(positions.has_enforced_head() && !positions.has_caught_up(), "{order:?}");
+        }
+    }
+
+    #[test]
+    fn events_do_not_replace_the_snapshot_of_a_new_epoch() {
+        let positions = Positions::new(at(1, 3), true);
+        positions.head(at(2, 6));
+        positions.enforce(at(2, 1), at(2, 6));
+        assert!(!positions.has_enforced_head());
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use rand::{RngExt as _, seq::IteratorRandom as _};
+use wcdn_proto::BlobId;
 use wcdn_tests::uploader::Uploader;
 
 use super::{
@@ -9,8 +10,8 @@ use super::{
     model::Model,
     network::{Condition, Edge, FAR_EDGES, HOME_EDGES},
     state::{Outcome, Target},
-    volume::Failure,
 };
+use crate::support::volume::Failure;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Fault {
@@ -137,7 +138,9 @@ impl Model {
             self.network.edges[edge].kill();
         }
         self.network.edges[edge].state_volume.fail(failure);
+        let confirmed = self.confirmed[edge];
         if failure == Failure::Full {
+            self.overflow_journal().await;
             self.network.edges[edge].condition = Condition::CannotSave;
             self.make_changes().await;
             self.check_unsaved_changes_are_enforced().await;
@@ -146,9 +149,16 @@ impl Model {
         self.network.edges[edge].condition = Condition::CannotSave;
         self.make_changes().await;
         self.check_unsaved_changes_are_enforced().await;
+        assert_eq!(self.confirmed[edge], confirmed, "the edge confirmed an unsaved change");
         self.lose_control_plane(edge).await;
         // The edge must catch up without another restart.
         self.network.edges[edge].state_volume.repair(failure);
+    }
+
+    /// Blocks unused IDs. On a full volume, the model's small events would still fit in the journal's last page.
+    async fn overflow_journal(&mut self) {
+        let ids: Vec<_> = (0..1_000).map(|_| BlobId::from_bytes(self.random.random())).collect();
+        self.network.fleet.operator().begin_block(&ids).await;
     }
 
     async fn fail_cache_volume(&mut self, edge: usize, failure: Failure) {

@@ -18,8 +18,7 @@ use wcdn_tests::{
     uploader::{self, Uploader},
 };
 
-use super::volume::Volume;
-use crate::keep_warm::support::enable_disk;
+use crate::{keep_warm::support::enable_disk, support::volume::Volume};
 
 /// The region with Redis and the warm library.
 pub(super) const HOME: &str = "home";

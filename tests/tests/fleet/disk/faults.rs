@@ -1,28 +1,13 @@
 //! Hung, slow, failing and full disks.
 
-use std::{env, path::Path, process::Command, time::Duration};
+use std::{process::Command, time::Duration};
 
 use wcdn_dev::faulty_disk::{Fault, FaultyDisk};
 use wcdn_proto::{ByteSize, Span, pb::admin::v1::PinState};
 use wcdn_tests::{deploy::told, eventually};
 
 use super::process::{Blob, DiskProcess};
-
-/// Returns true inside a private mount namespace. Outside, it runs the test `disk::TEST` again in one, and returns false once
-/// that has passed. Mounts then need no root, and disappear with the test.
-pub(super) fn enter_mount_namespace(test: &str) -> bool {
-    const INSIDE: &str = "TEST_MOUNT_NAMESPACE";
-    if env::var_os(INSIDE).is_some() {
-        return true;
-    }
-    let mut command = Command::new("unshare");
-    command.args(["--map-root-user", "--mount"]).arg(env::current_exe().unwrap()).env(INSIDE, "1");
-    command.args(["--ignored", "--exact", &format!("disk::{test}")]);
-    let output = command.output().unwrap();
-    let passed = String::from_utf8_lossy(&output.stdout).contains(" 1 passed;");
-    assert!(passed, "{}", told(output));
-    false
-}
+use crate::support::volume::{enter_mount_namespace, mount_tmpfs};
 
 /// Checks that the edge reports a failing disk, stays ready, and serves a blob from its origin and then from memory.
 async fn assert_degraded(node: &DiskProcess, blob: &Blob) {
@@ -36,7 +21,9 @@ async fn assert_degraded(node: &DiskProcess, blob: &Blob) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers() {
-    if !enter_mount_namespace("faults::a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers") {
+    if !enter_mount_namespace(
+        "disk::faults::a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers",
+    ) {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -74,16 +61,10 @@ async fn a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers() {
     }
 }
 
-pub(super) fn mount_tmpfs(directory: &Path, options: &str) {
-    let mut mount = Command::new("mount");
-    mount.args(["--types", "tmpfs", "--options", options, "tmpfs"]).arg(directory);
-    assert_eq!(told(mount.output().unwrap()), "");
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_full_disk_is_bypassed_until_it_has_space() {
-    if !enter_mount_namespace("faults::a_full_disk_is_bypassed_until_it_has_space") {
+    if !enter_mount_namespace("disk::faults::a_full_disk_is_bypassed_until_it_has_space") {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -108,8 +89,9 @@ async fn a_full_disk_is_bypassed_until_it_has_space() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk() {
-    if !enter_mount_namespace("faults::a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk")
-    {
+    if !enter_mount_namespace(
+        "disk::faults::a_stored_pin_keeps_its_space_after_a_restart_on_a_slow_disk",
+    ) {
         return;
     }
     let directory = tempfile::tempdir().unwrap();

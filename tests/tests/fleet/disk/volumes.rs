@@ -1,88 +1,39 @@
 //! Edges whose state volume or cache volume is full or read-only.
 
-use std::{
-    fs::{self, File},
-    io,
-    path::Path,
-    process::Command,
-};
-
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use wcdn_proto::{BlobId, Span, pb::admin::v1::NodeState};
 use wcdn_tests::{bytes, eventually, operator::line, uploader::Uploader};
 
-use super::{
-    faults::{enter_mount_namespace, mount_tmpfs},
-    process::DiskProcess,
+use super::process::DiskProcess;
+use crate::{
+    keep_warm::support::keep_warm_in,
+    names::changed,
+    support::volume::{Failure, Volume, enter_mount_namespace},
 };
-use crate::{keep_warm::support::keep_warm_in, names::changed};
 
-#[derive(Debug, Clone, Copy)]
-enum Fault {
-    Full,
-    ReadOnly,
-}
+const VOLUME_MIB: u64 = 48;
 
-/// A tmpfs. It must be created inside a mount namespace.
-struct Volume(TempDir);
-
-impl Volume {
-    fn mount() -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        mount_tmpfs(directory.path(), "size=48m");
-        Self(directory)
-    }
-
-    fn path(&self) -> &Path {
-        self.0.path()
-    }
-
-    /// Injects a fault. A volume becomes read-only only while no file on it is open for writing.
-    fn inject(&self, fault: Fault) {
-        match fault {
-            Fault::Full => {
-                let mut filler = File::create(self.path().join("filler")).unwrap();
-                io::copy(&mut io::repeat(0), &mut filler).unwrap_err();
-            }
-            Fault::ReadOnly => mount_tmpfs(self.path(), "remount,ro"),
-        }
-    }
-
-    fn repair(&self, fault: Fault) {
-        match fault {
-            Fault::Full => fs::remove_file(self.path().join("filler")).unwrap(),
-            Fault::ReadOnly => mount_tmpfs(self.path(), "remount,rw"),
-        }
-    }
-
-    /// Waits until the metric, the status and the doctor report the fault, with its path and cause.
-    async fn assert_reported(&self, node: &DiskProcess, fault: Fault, store: &str) {
-        let cause = match fault {
-            Fault::Full => "No space left on device",
-            Fault::ReadOnly => "Read-only file system",
-        };
-        let expected = [self.path().to_str().unwrap(), store, cause];
-        let is_named = |text: &str| expected.iter().all(|part| text.contains(part));
-        eventually(&format!("the status names {expected:?}"), async || {
-            let serving = node.fleet.operator().status().await.health.unwrap().serving.unwrap();
-            is_named(&serving.summary) || serving.details.iter().any(|it| is_named(it))
-        })
-        .await;
-        assert!(node.edge.metric("wcdn_storage_problems", "").await > 0.0);
-        let report = api(node, Method::POST, "/doctor").await;
-        let is_warning = |check: &Value| {
-            check["name"] == "edge-storage" && is_named(check["message"].as_str().unwrap())
-        };
-        assert!(report["checks"].as_array().unwrap().iter().any(is_warning), "{report}");
-    }
-}
-
-impl Drop for Volume {
-    fn drop(&mut self) {
-        drop(Command::new("umount").arg("--lazy").arg(self.path()).status());
-    }
+/// Waits until the metric, the status and the doctor report the failure, with its path and cause.
+async fn assert_reported(node: &DiskProcess, volume: &Volume, failure: Failure, store: &str) {
+    let cause = match failure {
+        Failure::Full => "No space left on device",
+        Failure::ReadOnly => "Read-only file system",
+    };
+    let directory = volume.directory();
+    let expected = [directory.to_str().unwrap(), store, cause];
+    let is_named = |text: &str| expected.iter().all(|part| text.contains(part));
+    eventually(&format!("the status names {expected:?}"), async || {
+        let serving = node.fleet.operator().status().await.health.unwrap().serving.unwrap();
+        is_named(&serving.summary) || serving.details.iter().any(|it| is_named(it))
+    })
+    .await;
+    assert!(node.edge.metric("wcdn_storage_problems", "").await > 0.0);
+    let report = api(node, Method::POST, "/doctor").await;
+    let is_warning = |check: &Value| {
+        check["name"] == "edge-storage" && is_named(check["message"].as_str().unwrap())
+    };
+    assert!(report["checks"].as_array().unwrap().iter().any(is_warning), "{report}");
 }
 
 async fn api(node: &DiskProcess, method: Method, path: &str) -> Value {
@@ -100,10 +51,11 @@ async fn wait_for_recovery(node: &DiskProcess) {
     .await;
 }
 
-async fn restart_on_failing_state_volume(fault: Fault) {
-    let state = Volume::mount();
+async fn restart_on_failing_state_volume(failure: Failure) {
+    let home = tempfile::tempdir().unwrap();
+    let state = Volume::mount(home.path().to_owned(), VOLUME_MIB);
     let cache = tempfile::tempdir().unwrap();
-    let state_dir = Some(state.path().to_owned());
+    let state_dir = Some(state.directory());
     let mut node = DiskProcess::start(cache.path(), |it| it.node.state_dir = state_dir).await;
     node.wait_for_state("ready").await;
     node.fleet.operator().sees(1).await;
@@ -119,7 +71,7 @@ async fn restart_on_failing_state_volume(fault: Fault) {
     node.fleet.operator().purge(&[purged.id]).await;
     node.fleet.operator().block(&[blocked.id]).await;
     node.edge.kill();
-    state.inject(fault);
+    state.fail(failure);
 
     // Without a control plane, only the saved state knows the confirmed changes.
     node.fleet.stop_control_plane().await;
@@ -138,7 +90,7 @@ async fn restart_on_failing_state_volume(fault: Fault) {
     node.fleet.fault_all(json!({"refuse": true})).await;
     node.fleet.fault_storage_nodes(json!({"refuse": true})).await;
     node.restart().await;
-    state.assert_reported(&node, fault, "event journal").await;
+    assert_reported(&node, &state, failure, "event journal").await;
     assert_eq!(status_of(&node, &blocked_later.id.to_string()).await, 451);
     eventually("the edge uses its disk cache", async || {
         status_of(&node, &cached.id.to_string()).await == 200
@@ -147,7 +99,7 @@ async fn restart_on_failing_state_volume(fault: Fault) {
     let receipt = node.fleet.operator().receipt(&block).await;
     assert_ne!(line(&receipt, "edge").unwrap().state(), NodeState::Applied);
 
-    state.repair(fault);
+    state.repair(failure);
     node.fleet.operator().applied_by("edge", &block).await;
     wait_for_recovery(&node).await;
     node.edge.kill();
@@ -160,33 +112,34 @@ async fn restart_on_failing_state_volume(fault: Fault) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn an_edge_restarts_on_a_full_state_volume() {
-    if enter_mount_namespace("volumes::an_edge_restarts_on_a_full_state_volume") {
-        Box::pin(restart_on_failing_state_volume(Fault::Full)).await;
+    if enter_mount_namespace("disk::volumes::an_edge_restarts_on_a_full_state_volume") {
+        Box::pin(restart_on_failing_state_volume(Failure::Full)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn an_edge_restarts_on_a_read_only_state_volume() {
-    if enter_mount_namespace("volumes::an_edge_restarts_on_a_read_only_state_volume") {
-        Box::pin(restart_on_failing_state_volume(Fault::ReadOnly)).await;
+    if enter_mount_namespace("disk::volumes::an_edge_restarts_on_a_read_only_state_volume") {
+        Box::pin(restart_on_failing_state_volume(Failure::ReadOnly)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
-    if !enter_mount_namespace("volumes::a_new_edge_that_can_save_nothing_enforces_blocks") {
+    if !enter_mount_namespace("disk::volumes::a_new_edge_that_can_save_nothing_enforces_blocks") {
         return;
     }
-    let volume = Volume::mount();
-    volume.inject(Fault::ReadOnly);
-    let node = DiskProcess::start(&volume.path().join("cache"), |config| {
-        config.node.state_dir = Some(volume.path().join("state"));
+    let home = tempfile::tempdir().unwrap();
+    let volume = Volume::mount(home.path().to_owned(), VOLUME_MIB);
+    volume.fail(Failure::ReadOnly);
+    let node = DiskProcess::start(&volume.directory().join("cache"), |config| {
+        config.node.state_dir = Some(volume.directory().join("state"));
         config.control.start_grace = Span::secs(1);
     })
     .await;
-    volume.assert_reported(&node, Fault::ReadOnly, "event journal").await;
+    assert_reported(&node, &volume, Failure::ReadOnly, "event journal").await;
     let blob = node.store(1, 9_000).await;
     node.assert_from_origin(&blob).await;
     let block = node.fleet.operator().begin_block(&[blob.id]).await;
@@ -195,7 +148,7 @@ async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
     })
     .await;
 
-    volume.repair(Fault::ReadOnly);
+    volume.repair(Failure::ReadOnly);
     node.fleet.operator().applied_by("edge", &block).await;
     wait_for_recovery(&node).await;
 }
@@ -203,14 +156,17 @@ async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Linux namespaces"]
 async fn a_full_cache_volume_is_the_reason_that_a_vault_is_cold() {
-    if !enter_mount_namespace("volumes::a_full_cache_volume_is_the_reason_that_a_vault_is_cold") {
+    if !enter_mount_namespace(
+        "disk::volumes::a_full_cache_volume_is_the_reason_that_a_vault_is_cold",
+    ) {
         return;
     }
-    let cache = Volume::mount();
-    let node = DiskProcess::start(cache.path(), |_| {}).await;
+    let home = tempfile::tempdir().unwrap();
+    let cache = Volume::mount(home.path().to_owned(), VOLUME_MIB);
+    let node = DiskProcess::start(&cache.directory(), |_| {}).await;
     node.wait_for_state("ready").await;
     node.fleet.operator().sees(1).await;
-    cache.inject(Fault::Full);
+    cache.fail(Failure::Full);
     let owner = Uploader::of(&node.fleet);
     owner.has_vault(json!({"name": "photos", "access": "public"})).await;
     let file = owner.upload("a.bin", &bytes(1, 9_000)).await;
@@ -219,13 +175,13 @@ async fn a_full_cache_volume_is_the_reason_that_a_vault_is_cold() {
     let enabled = owner.ask(Method::PUT, path, "application/json", r#"{"enabled": true}"#).await;
     assert_eq!(enabled.status, StatusCode::OK);
 
-    cache.assert_reported(&node, Fault::Full, "warm index").await;
+    assert_reported(&node, &cache, Failure::Full, "warm index").await;
     let progress = api(&node, Method::GET, path).await["progress"][0].take();
     let cold = progress["cold"].as_array().unwrap();
     let has_reason = |reason: &str| cold.iter().any(|it| it["reason"] == reason);
     assert!(has_reason("storage_failing") && !has_reason("fetching"), "{progress}");
 
-    cache.repair(Fault::Full);
+    cache.repair(Failure::Full);
     keep_warm_in(&owner, "photos", progress["region"].as_str().unwrap()).await;
     wait_for_recovery(&node).await;
 }

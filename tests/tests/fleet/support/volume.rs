@@ -11,19 +11,19 @@ use std::{
 use wcdn_tests::deploy::told;
 
 /// A mounted tmpfs. Dropping it unmounts it.
-pub(super) struct Volume {
+pub(crate) struct Volume {
     path: PathBuf,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Failure {
+pub(crate) enum Failure {
     Full,
     ReadOnly,
 }
 
 /// Returns true inside a private mount namespace. Outside, it runs the named test again in one, and returns false once
-/// that has passed.
-pub(super) fn enter_mount_namespace(test: &str) -> bool {
+/// that has passed. Mounts then need no root, and disappear with the test.
+pub(crate) fn enter_mount_namespace(test: &str) -> bool {
     const INSIDE: &str = "TEST_MOUNT_NAMESPACE";
     if env::var_os(INSIDE).is_some() {
         return true;
@@ -41,23 +41,23 @@ pub(super) fn enter_mount_namespace(test: &str) -> bool {
 }
 
 impl Volume {
-    pub(super) fn mount(path: PathBuf, mebibytes: u64) -> Self {
+    pub(crate) fn mount(path: PathBuf, mebibytes: u64) -> Self {
         fs::create_dir_all(&path).unwrap();
         mount_tmpfs(&path, &format!("size={mebibytes}m"));
         Self { path }
     }
 
     /// Returns the directory for an edge's files.
-    pub(super) fn directory(&self) -> PathBuf {
+    pub(crate) fn directory(&self) -> PathBuf {
         self.path.join("data")
     }
 
-    pub(super) fn erase(&self) {
+    pub(crate) fn erase(&self) {
         fs::remove_dir_all(self.directory()).unwrap();
     }
 
     /// Makes writes fail. For [`Failure::ReadOnly`], no file may be open for writing.
-    pub(super) fn fail(&self, failure: Failure) {
+    pub(crate) fn fail(&self, failure: Failure) {
         match failure {
             Failure::Full => {
                 let mut ballast =
@@ -69,7 +69,7 @@ impl Volume {
         }
     }
 
-    pub(super) fn repair(&self, failure: Failure) {
+    pub(crate) fn repair(&self, failure: Failure) {
         match failure {
             Failure::Full => fs::remove_file(self.ballast()).unwrap(),
             Failure::ReadOnly => mount_tmpfs(&self.path, "remount,rw"),
@@ -88,7 +88,7 @@ impl Drop for Volume {
     }
 }
 
-fn mount_tmpfs(path: &Path, options: &str) {
+pub(crate) fn mount_tmpfs(path: &Path, options: &str) {
     let mut mount = Command::new("mount");
     mount.args(["--types", "tmpfs", "--options", options, "tmpfs"]).arg(path);
     assert_eq!(told(mount.output().unwrap()), "");
