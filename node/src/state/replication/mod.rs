@@ -3,6 +3,9 @@
 //! To replicate a new kind of state, implement [`Replica`] and start it in `node::follow::replicas`. The replica knows its
 //! version, its messages and its storage. [`run`] decides when to pull, retries, and reports failures.
 //!
+//! The driver does not hand state to a new edge, because that copy must be one cut of all kinds under one signed log position. Add
+//! a field for the new kind to `EdgeState`, fill it in `peer_server::state`, and apply it in `bootstrap::import`.
+//!
 //! A replica never confirms an event. An event invalidates the affected entries and is journaled before it is confirmed, so a replica
 //! that lags or cannot be saved lacks entries, and never has revoked ones.
 
