@@ -86,9 +86,12 @@ impl ServedFrom {
     /// Returns the public form.
     pub(crate) const fn source(self) -> Source {
         match self {
-            Self::Disk => Source::Memory,
-            Self::ControlPlane | Self::Region => Source::Peer,
-            other => Source::ALL[other as usize],
+            Self::Memory | Self::Disk => Source::Memory,
+            Self::Redis => Source::Redis,
+            Self::Peer | Self::ControlPlane | Self::Region => Source::Peer,
+            Self::Walrus => Source::Walrus,
+            Self::Edge => Source::Edge,
+            Self::Ipfs => Source::Ipfs,
         }
     }
 
@@ -105,7 +108,14 @@ impl ServedFrom {
 
 impl From<Source> for ServedFrom {
     fn from(source: Source) -> Self {
-        Self::ALL[source as usize]
+        match source {
+            Source::Memory => Self::Memory,
+            Source::Redis => Self::Redis,
+            Source::Peer => Self::Peer,
+            Source::Walrus => Self::Walrus,
+            Source::Edge => Self::Edge,
+            Source::Ipfs => Self::Ipfs,
+        }
     }
 }
 

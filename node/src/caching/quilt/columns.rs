@@ -24,6 +24,7 @@ use crate::{
         self, Level, UNCHECKED_TTL,
         quilt_index::{CachedQuiltIndex, IndexWithoutReservation, QuiltLayout},
     },
+    fetch::trace::Trace,
     origin::{
         Origin,
         attempt::{AttemptError, Download, in_time},
@@ -91,6 +92,7 @@ impl Quilts {
         &self,
         layout: QuiltLayout,
         account: &Account,
+        trace: &Trace,
     ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
         let (cache, fills, id) = (&self.context.cache, &self.context.fills, layout.id);
         let charge = fills.charge(account)?;
@@ -100,7 +102,12 @@ impl Quilts {
         let held = self.kept(&id).filter(|held| held.is_verified() && layout.hashes.is_some());
         let (index, is_verified) = match held {
             Some(held) => (held.index.clone(), true),
-            None => self.fetch_index(&layout).await?,
+            None => {
+                let mut source = OriginFailover::new(fills.pool(), cache, &layout);
+                let fetched = self.fetch_index(&layout, &mut source).await;
+                trace.add_detail(&source.describe());
+                fetched?
+            }
         };
         if !is_verified && !fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length }.into());
@@ -120,9 +127,13 @@ impl Quilts {
     }
 
     /// Fetches an index, and returns whether it was verified.
-    async fn fetch_index(&self, layout: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
-        let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, layout.id);
-        let mut source = OriginFailover::new(pool, &self.context.cache, layout);
+    async fn fetch_index(
+        &self,
+        layout: &QuiltLayout,
+        source: &mut OriginFailover,
+    ) -> Result<(QuiltIndex, bool), FillError> {
+        let encoding = self.context.encoding;
+        let id = layout.id;
         let timeouts = &source.timeouts();
         let mut suspects: Option<(QuiltIndex, Arc<Origin>)> = None;
         let failure = loop {
@@ -179,10 +190,11 @@ impl Quilts {
         id: QuiltPatchId,
         account: &Account,
         timeout: Duration,
+        trace: &Trace,
     ) -> Sourced<File> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let find_patch = || async {
-            let Some(indexed) = self.index(layout, account, timeout).await? else {
+            let Some(indexed) = self.index(layout, account, timeout, trace).await? else {
                 return Ok(None);
             };
             let mut patches = indexed.index.patches().iter();
@@ -220,27 +232,29 @@ impl Quilts {
             drop((response, reservation, charge));
             return self.file_from_whole(id, account, timeout).await;
         };
-        let (patch, level) =
-            match self.verify_or_refetch(layout, &patch, max_bytes, source, response).await {
-                Ok(FetchedFile::File(patch, level)) => (patch, level),
-                Ok(FetchedFile::Mismatched(origin, digest)) => {
-                    drop((reservation, charge));
-                    let (file, source) = self.file_from_whole(id, account, timeout).await?;
-                    if let File::Entry(authoritative) = &file
-                        && authoritative.record().level.is_verified()
-                        && authoritative.record().digest != digest
-                    {
-                        origin.lied(&id.quilt());
-                    }
-                    return Ok((file, source));
+        let fetched =
+            self.verify_or_refetch(layout, &patch, max_bytes, &mut source, response).await;
+        trace.add_detail(&source.describe());
+        let (patch, level) = match fetched {
+            Ok(FetchedFile::File(patch, level)) => (patch, level),
+            Ok(FetchedFile::Mismatched(origin, digest)) => {
+                drop((reservation, charge));
+                let (file, source) = self.file_from_whole(id, account, timeout).await?;
+                if let File::Entry(authoritative) = &file
+                    && authoritative.record().level.is_verified()
+                    && authoritative.record().digest != digest
+                {
+                    origin.lied(&id.quilt());
                 }
-                // A peer or Redis may have the whole quilt.
-                Err(_) if fits => {
-                    drop((reservation, charge));
-                    return self.file_from_whole(id, account, timeout).await;
-                }
-                Err(error) => return Err(error.into()),
-            };
+                return Ok((file, source));
+            }
+            // A peer or Redis may have the whole quilt.
+            Err(_) if fits => {
+                drop((reservation, charge));
+                return self.file_from_whole(id, account, timeout).await;
+            }
+            Err(error) => return Err(error.into()),
+        };
         if !level.is_verified() && !fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length }.into());
         }
@@ -258,7 +272,7 @@ impl Quilts {
         layout: &QuiltLayout,
         patch: &QuiltPatch,
         max_bytes: u64,
-        mut source: OriginFailover,
+        source: &mut OriginFailover,
         mut response: Result<(Bytes, Arc<Origin>), FillError>,
     ) -> Result<FetchedFile, FillError> {
         let (context, quilt) = (&self.context, layout.id);
@@ -303,7 +317,7 @@ impl Quilts {
             }
             source.skip_origin(&origin, &AttemptError::Lied);
             suspects.push((origin, digest));
-            response = self.download_file(&mut source, &patch.id(quilt), max_bytes).await;
+            response = self.download_file(source, &patch.id(quilt), max_bytes).await;
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
         match context.file_from_storage_nodes(layout, columns).await {

@@ -18,7 +18,6 @@ use crate::{
     entry::{
         self, Entry, Key, Level, Record, SLICE, budget::Reservation, quilt_index::QuiltLayout,
     },
-    event_log::metrics::Tier,
     peer::{
         client::Peer,
         quilt_parts::{LOOKUP_TIMEOUT, MAX_RANGE_BYTES, PartRequest, PartResponse},
@@ -200,13 +199,8 @@ impl Quilts {
 
     /// Decodes the metadata of a response, unless its bytes were purged.
     fn accept(&self, quilt: BlobId, response: &PartResponse) -> Option<Stored> {
-        let log = self.cache().log();
-        let known = log.positions.known();
-        // A token from the future would survive later purges, and a higher epoch may lack earlier ones.
-        let token = known.min(Position { epoch: response.token_epoch, seq: response.token_seq });
-        if response.token_epoch > known.epoch || !log.admits(&quilt, token, Tier::Peer) {
-            return None;
-        }
+        let token = Position { epoch: response.token_epoch, seq: response.token_seq };
+        let token = self.fills().accept_token(&quilt, token)?;
         let chunk = Chunk { bytes: Bytes::new(), metadata: response.metadata.clone(), token };
         let mut stored = Stored::decode(&chunk)?;
         stored.record.level = Level::Attested;

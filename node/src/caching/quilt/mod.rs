@@ -18,7 +18,7 @@ mod whole_quilt;
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use wcdn_types::{BlobId, ContentId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::QuiltError;
 
@@ -30,8 +30,8 @@ pub(crate) use self::from_disk::StoredFile;
 use self::from_peers::PeerFile;
 pub(crate) use self::large_file::SharedLargeFile;
 use self::part_source::timeout_error;
-pub(crate) use self::sources::FoundFile;
 use self::sources::{FilePart, IndexPart, PartRead};
+pub(crate) use self::sources::{FoundFile, IndexRead};
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
 pub use crate::entry::quilt_index::CachedQuiltIndex;
 #[allow(deprecated)]
@@ -45,6 +45,7 @@ use crate::{
     content::ServedFrom,
     entry::{Entry, Key, Part, quilt_index::QuiltLayout},
     event_log::metrics::Tier,
+    fetch::trace::Trace,
     single_flight::SingleFlight,
 };
 
@@ -201,7 +202,7 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<File, QuiltServeError> {
-        let part = FilePart { id, started_at: None, accepts_peer_ranges: false };
+        let part = FilePart { id, index_read: None, accepts_peer_ranges: false };
         match self.find(part, account, patience).await?.0 {
             FoundFile::Fetched(file) => Ok(file),
             FoundFile::OnPeer(_) => unreachable!("the read did not accept ranges from a peer"),
@@ -209,15 +210,14 @@ impl Quilts {
     }
 
     /// Like [`Self::patch`], but a large file may stay on a peer. Also returns the tier that supplied the file.
-    /// The hedge delay counts from `started_at`, or else from the first request to Walrus.
     pub(crate) async fn fetch_file(
         &self,
         id: QuiltPatchId,
         account: &Account,
         patience: Duration,
-        started_at: Option<Instant>,
+        index_read: Option<IndexRead>,
     ) -> Sourced<FoundFile> {
-        self.find(FilePart { id, started_at, accepts_peer_ranges: true }, account, patience).await
+        self.find(FilePart { id, index_read, accepts_peer_ranges: true }, account, patience).await
     }
 
     async fn find(
@@ -227,8 +227,8 @@ impl Quilts {
         patience: Duration,
     ) -> Sourced<FoundFile> {
         for _ in 0..MAX_OVERTAKEN {
-            let read = PartRead::new(self, account, patience, part);
-            let finding = timeout(patience, read.run(ContentId::Patch(part.id)));
+            let read = PartRead::new(self, account, patience, part, ContentId::Patch(part.id));
+            let finding = timeout(patience, read.run(part.index_read));
             let (file, source) = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
                 FoundFile::Fetched(File::Entry(entry)) => entry.record().token,
@@ -253,6 +253,7 @@ impl Quilts {
         layout: &QuiltLayout,
         account: &Account,
         patience: Duration,
+        trace: &Trace,
     ) -> Result<Option<Arc<CachedQuiltIndex>>, QuiltServeError> {
         let kept = || self.kept(&layout.id).filter(|indexed| indexed.layout.is_some());
         if let Some(indexed) = kept() {
@@ -263,7 +264,7 @@ impl Quilts {
         if let Some(indexed) = kept() {
             return Ok(Some(indexed));
         }
-        match self.load_index(layout.clone(), account).await {
+        match self.load_index(layout.clone(), account, trace).await {
             // The whole tells it better, or somebody else has it.
             Err(_) if layout.length <= self.fills().whole() => Ok(None),
             result => result.map(Some),
@@ -296,7 +297,7 @@ impl Quilts {
         if let Some(indexed) = self.kept(&id) {
             return Ok((indexed, ServedFrom::Memory));
         }
-        PartRead::new(self, account, patience, IndexPart(id)).run(ContentId::Blob(id)).await
+        PartRead::new(self, account, patience, IndexPart(id), ContentId::Blob(id)).run(None).await
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
-use wcdn_types::Span;
+use wcdn_types::{OriginName, Span};
 
 use crate::{
     cache::{
@@ -31,13 +31,21 @@ pub(super) struct OriginFailover {
     quilt_length: u64,
     /// Digests of unverifiable responses, and the origins that returned each.
     unverified: Vec<(blake3::Hash, Quorum)>,
+    /// The origin whose response was accepted.
+    served_by: Option<OriginName>,
 }
 
 impl OriginFailover {
     /// Starts failover for a part of a quilt.
     pub(super) fn new(pool: &Pool, cache: &Cache, layout: &QuiltLayout) -> Self {
         let origins = Failover::for_blob(pool, cache, &layout.id, None);
-        Self { pool: pool.clone(), origins, quilt_length: layout.length, unverified: Vec::new() }
+        Self {
+            pool: pool.clone(),
+            origins,
+            quilt_length: layout.length,
+            unverified: Vec::new(),
+            served_by: None,
+        }
     }
 
     /// Returns the timeouts for one request.
@@ -94,6 +102,15 @@ impl OriginFailover {
     pub(super) fn record_success(&mut self, origin: &Origin) {
         origin.served();
         self.origins.is_served();
+        self.served_by = Some(origin.name().clone());
+    }
+
+    /// Lists the origins that failed or were too slow, and the one that sent the part.
+    pub(super) fn describe(&self) -> String {
+        let tried = self.origins.tried();
+        self.served_by
+            .as_ref()
+            .map_or_else(|| tried.to_string(), |origin| tried.then_read_from(origin))
     }
 
     /// Records an unverifiable response, and returns whether a quorum of independent origins agrees on it.

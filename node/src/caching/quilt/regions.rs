@@ -241,12 +241,7 @@ impl Search<'_> {
         let memory = self.quilts.cache().reserve_by_size(offer.total())?;
         let mut download = offer.open(&ask).await?;
         let found = *download.found();
-        // A token from the future would survive later purges, and a higher epoch may lack earlier ones.
-        let known = fills.log().positions.known();
-        let token = found.token.min(known);
-        if found.token.epoch > known.epoch || !self.quilts.admits(&self.key.id, token) {
-            return None;
-        }
+        let token = fills.accept_token(&self.key.id, found.token)?;
         let hashes = self.hashes.wait_until_overdue(HASH_WAIT).await?;
         let sender = Arc::clone(download.peer());
         let mut bytes = BytesMut::with_capacity(usize::try_from(found.total).ok()?);

@@ -14,6 +14,7 @@ use crate::{
     fetch::{
         self, Content, Latch, Read, SetOnDrop,
         plan::{Kind, Request, Source, plan},
+        trace::Trace,
     },
 };
 
@@ -24,6 +25,13 @@ pub(crate) enum FoundFile {
     OnPeer(Box<StoredFile>),
 }
 
+/// The read of a quilt's index that resolved a file's name.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct IndexRead {
+    pub(crate) started_at: Instant,
+    pub(crate) source: ServedFrom,
+}
+
 /// One read of a file or an index.
 pub(super) struct PartRead<'a, P> {
     quilts: &'a Quilts,
@@ -32,13 +40,14 @@ pub(super) struct PartRead<'a, P> {
     part: P,
     /// Set when the head start of other regions is over.
     released: Latch,
+    trace: Trace,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FilePart {
     pub(super) id: QuiltPatchId,
-    /// The time from which the hedge delay counts. By default, that is the start of the network step.
-    pub(super) started_at: Option<Instant>,
+    /// Set if the request has waited for the index. The hedge delay then includes that wait.
+    pub(super) index_read: Option<IndexRead>,
     /// Whether the caller can use [`FoundFile::OnPeer`].
     pub(super) accepts_peer_ranges: bool,
 }
@@ -49,23 +58,28 @@ pub(super) struct IndexPart(pub(super) BlobId);
 type PartResult<T> = Read<(T, ServedFrom), QuiltServeError>;
 
 impl<'a, P> PartRead<'a, P> {
+    /// Creates a read that is traced as a fetch of `content`.
     pub(super) fn new(
         quilts: &'a Quilts,
         account: &'a Account,
         patience: Duration,
         part: P,
+        content: ContentId,
     ) -> Self {
-        Self { quilts, account, patience, part, released: Latch::default() }
+        let trace = quilts.fills().traces().start(content);
+        Self { quilts, account, patience, part, released: Latch::default(), trace }
     }
 
-    /// Returns the part from the first source that has it, and traces the fetch as one of `content`.
-    pub(super) async fn run<T>(self, content: ContentId) -> Sourced<T>
+    /// Returns the part from the first source that has it.
+    pub(super) async fn run<T>(self, index_read: Option<IndexRead>) -> Sourced<T>
     where
         Self: Content<Output = (T, ServedFrom), Error = QuiltServeError>,
     {
         let fills = self.quilts.fills();
+        let has_missed_index = index_read
+            .is_some_and(|index| matches!(index.source, ServedFrom::Walrus | ServedFrom::Region));
         let plan = plan(&Request {
-            kind: Kind::QuiltPart,
+            kind: Kind::QuiltPart { has_missed_index },
             has_disk: self.quilts.cache().disk().is_some(),
             has_redis: fills.redis().is_some(),
             has_peers: fills.trusted_peers().is_some(),
@@ -75,8 +89,7 @@ impl<'a, P> PartRead<'a, P> {
         if !plan.iter().any(|step| step.source == Source::Regions) {
             self.released.set();
         }
-        let trace = fills.traces().start(content);
-        fetch::run(&self, &plan, &trace).await?.ok_or_else(|| FillError::Abandoned.into())
+        fetch::run(&self, &plan, &self.trace).await?.ok_or_else(|| FillError::Abandoned.into())
     }
 
     async fn read_regions<T>(&self, read: impl Future<Output = Option<T>>) -> PartResult<T> {
@@ -86,8 +99,12 @@ impl<'a, P> PartRead<'a, P> {
 
     async fn read_network<T>(&self, read: impl Future<Output = Sourced<T>>) -> PartResult<T> {
         self.released.wait().await;
+        let result = read.await;
+        if !matches!(result, Ok((_, ServedFrom::Memory | ServedFrom::Disk | ServedFrom::Redis))) {
+            self.trace.add_detail_of_blob();
+        }
         // In an outage, aggregators can fail sooner than a distant region responds.
-        read.await.map_or_else(Read::Failed, Read::Found)
+        result.map_or_else(Read::Failed, Read::Found)
     }
 }
 
@@ -97,7 +114,7 @@ impl Content for PartRead<'_, FilePart> {
 
     fn read(&self, source: Source) -> BoxFuture<'_, PartResult<FoundFile>> {
         let Self { quilts, account, patience, .. } = *self;
-        let FilePart { id, started_at, accepts_peer_ranges } = self.part;
+        let FilePart { id, index_read, accepts_peer_ranges } = self.part;
         match source {
             Source::Disk => Box::pin(async move {
                 let entry = quilts.load_stored(id, patience).await;
@@ -118,8 +135,8 @@ impl Content for PartRead<'_, FilePart> {
                 file.map(FoundFile::Fetched)
             })),
             Source::Network => Box::pin(self.read_network(async move {
-                let started_at = started_at.unwrap_or_else(Instant::now);
-                let read = quilts.file_by_strategy(id, account, patience, started_at);
+                let started_at = index_read.map_or_else(Instant::now, |index| index.started_at);
+                let read = quilts.file_by_strategy(id, account, patience, started_at, &self.trace);
                 let (file, source) = Box::pin(read).await?;
                 Ok((FoundFile::Fetched(file), source))
             })),
@@ -149,7 +166,7 @@ impl Content for PartRead<'_, IndexPart> {
                 Box::pin(self.read_regions(read))
             }
             Source::Network => {
-                let read = Box::pin(quilts.index_by_strategy(id, account, patience));
+                let read = Box::pin(quilts.index_by_strategy(id, account, patience, &self.trace));
                 Box::pin(self.read_network(read))
             }
             // These hold whole quilts, which the network step reads through a cache fill.

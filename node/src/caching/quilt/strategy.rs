@@ -16,6 +16,7 @@ use crate::{
     clients::Account,
     content::ServedFrom,
     entry::quilt_index::QuiltLayout,
+    fetch::trace::Trace,
 };
 
 /// The way to read a quilt's files.
@@ -33,6 +34,7 @@ impl Quilts {
         account: &Account,
         patience: Duration,
         started_at: Instant,
+        trace: &Trace,
     ) -> Sourced<File> {
         let requested_at = SystemTime::now();
         let from_whole = Box::pin(self.file_from_whole(id, account, patience));
@@ -53,7 +55,7 @@ impl Quilts {
                     return Ok((File::Entry(entry), source));
                 }
                 let by_columns =
-                    Box::pin(self.fetch_file_by_columns(&layout, id, account, patience));
+                    Box::pin(self.fetch_file_by_columns(&layout, id, account, patience, trace));
                 hedged(by_columns, from_whole, self.hedge_time(&layout, started_at)).await
             }
         }
@@ -102,6 +104,7 @@ impl Quilts {
         id: BlobId,
         account: &Account,
         patience: Duration,
+        trace: &Trace,
     ) -> Sourced<Arc<CachedQuiltIndex>> {
         let started_at = Instant::now();
         let from_whole = || Box::pin(self.index_from_whole(id, account, patience));
@@ -112,7 +115,7 @@ impl Quilts {
             return Ok(read);
         }
         let by_columns = Box::pin(async {
-            match self.index(&layout, account, patience).await? {
+            match self.index(&layout, account, patience, trace).await? {
                 Some(indexed) => Ok((indexed, ServedFrom::Walrus)),
                 None => from_whole().await,
             }

@@ -23,10 +23,8 @@ use super::{
     request_id::RequestId,
 };
 use crate::{
-    access_log::Pending,
-    clients::Account,
-    content::{ServedFrom, coding::AcceptedCodings},
-    hosting::SiteHost,
+    access_log::Pending, clients::Account, content::coding::AcceptedCodings, hosting::SiteHost,
+    quilt::IndexRead,
 };
 
 /// Headers that make a request conditional or partial.
@@ -65,13 +63,6 @@ pub(super) struct Request {
     pub(super) log: Option<Box<Pending>>,
     /// Set if the request waited for a quilt's index.
     pub(super) index_read: OnceLock<IndexRead>,
-}
-
-/// The read of a quilt's index that resolved a file's name.
-#[derive(Debug)]
-pub(super) struct IndexRead {
-    pub(super) started_at: tokio::time::Instant,
-    pub(super) source: ServedFrom,
 }
 
 impl Request {

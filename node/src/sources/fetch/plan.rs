@@ -55,7 +55,10 @@ pub(crate) enum Kind {
     /// A Walrus blob, or one slice of it. The parts of a split file are blobs too.
     Blob { is_warm: bool },
     /// One file of a quilt, or its index. The network source may fetch the whole quilt as a blob.
-    QuiltPart,
+    QuiltPart {
+        /// Whether no neighbor had the quilt's index when the same request searched for it.
+        has_missed_index: bool,
+    },
     /// IPFS content, which edges do not request from each other.
     Ipfs,
 }
@@ -78,22 +81,24 @@ const NEIGHBOR_HEDGE_DELAY: Duration = Duration::from_secs(1);
 pub(crate) fn plan(request: &Request) -> Vec<Step> {
     let Request { kind, has_disk, trusts_caches, .. } = *request;
     let uses_peers = request.has_peers && trusts_caches && kind != Kind::Ipfs;
-    let uses_redis = request.has_redis && trusts_caches && kind != Kind::QuiltPart;
+    let uses_redis = request.has_redis && trusts_caches && !matches!(kind, Kind::QuiltPart { .. });
     let uses_regions = request.has_regions && trusts_caches && kind != Kind::Ipfs;
+    let is_unlikely_in_region =
+        matches!(kind, Kind::Blob { is_warm: false } | Kind::QuiltPart { has_missed_index: true });
     let steps = [
         (has_disk, Source::Disk, None),
         (uses_peers && kind == Kind::Blob { is_warm: true }, Source::Keepers, None),
         (uses_redis, Source::Redis, None),
         // Any edge may have a single file, because no edge owns it.
-        (uses_peers && kind == Kind::QuiltPart, Source::Neighbors, None),
+        (
+            uses_peers && kind == Kind::QuiltPart { has_missed_index: false },
+            Source::Neighbors,
+            None,
+        ),
         (uses_regions, Source::Regions, None),
         // The regions hold back only the aggregator requests of this step, for as long as their head start lasts.
         (true, Source::Network, uses_regions.then_some(Duration::ZERO)),
-        (
-            uses_peers && kind == Kind::Blob { is_warm: false },
-            Source::Neighbors,
-            Some(NEIGHBOR_HEDGE_DELAY),
-        ),
+        (uses_peers && is_unlikely_in_region, Source::Neighbors, Some(NEIGHBOR_HEDGE_DELAY)),
     ];
     let used = steps.into_iter().filter(|(is_used, ..)| *is_used);
     used.map(|(_, source, hedge_after)| Step { source, hedge_after }).collect()
@@ -109,10 +114,11 @@ mod tests {
 
     #[test]
     fn each_kind_uses_every_source_that_can_have_it_unless_purges_may_be_missing() {
-        let cases: [(Kind, &[Source]); 4] = [
+        let cases: [(Kind, &[Source]); 5] = [
             (Kind::Blob { is_warm: true }, &[Disk, Keepers, Redis, Regions, Network]),
             (Kind::Blob { is_warm: false }, &[Disk, Redis, Regions, Network, Neighbors]),
-            (Kind::QuiltPart, &[Disk, Neighbors, Regions, Network]),
+            (Kind::QuiltPart { has_missed_index: false }, &[Disk, Neighbors, Regions, Network]),
+            (Kind::QuiltPart { has_missed_index: true }, &[Disk, Regions, Network, Neighbors]),
             (Kind::Ipfs, &[Disk, Redis, Network]),
         ];
         for (kind, expected) in cases {

@@ -129,9 +129,24 @@ impl Trace {
     }
 
     /// Records which servers were slow, failed or supplied the bytes. Only operators see this text.
-    pub(crate) fn set_detail(&self, detail: &str) {
-        let (kept, _) = detail.split_at(detail.floor_char_boundary(MAX_DETAIL_BYTES));
-        kept.clone_into(&mut self.events.lock().detail);
+    pub(crate) fn add_detail(&self, detail: &str) {
+        let all = &mut self.events.lock().detail;
+        let separator = if all.is_empty() || detail.is_empty() { "" } else { "; " };
+        let joined = format!("{all}{separator}{detail}");
+        let (kept, _) = joined.split_at(joined.floor_char_boundary(MAX_DETAIL_BYTES));
+        kept.clone_into(all);
+    }
+
+    /// Adds the detail of a fetch of the whole blob that has ended during this fetch. A part of a quilt waits for such
+    /// a fetch, and is reported in its place.
+    pub(crate) fn add_detail_of_blob(&self) {
+        let blob = ContentId::Blob(self.content.blob());
+        if let Some(finished) = &*self.traces.slot(blob).lock()
+            && finished.content == blob
+            && finished.started_at + finished.duration >= self.started_at
+        {
+            self.add_detail(&finished.events.detail);
+        }
     }
 }
 
@@ -190,7 +205,7 @@ mod tests {
         let fetch = async |seconds| {
             let trace = traces.start(content);
             trace.start_step(Source::Network);
-            trace.set_detail(&"€".repeat(MAX_DETAIL_BYTES));
+            trace.add_detail(&"€".repeat(MAX_DETAIL_BYTES));
             advance(Duration::from_secs(seconds)).await;
         };
         for (seconds, expected_ms) in [(2, 2_000), (5, 5_000), (1, 5_000)] {
@@ -205,5 +220,40 @@ mod tests {
         assert_eq!(traces.slowest(&[content]), None);
         fetch(1).await;
         assert_eq!(traces.slowest(&[content]).unwrap().duration_ms, 1_000);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_step_ends_with_its_plan_unless_it_is_omitted_or_extended() {
+        let traces = Arc::new(Traces::default());
+        let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
+        let trace = traces.start(content);
+        for source in [Source::Regions, Source::Network, Source::Neighbors] {
+            trace.start_step(source);
+        }
+        advance(Duration::from_secs(1)).await;
+        trace.end_plan();
+        advance(Duration::from_secs(2)).await;
+        trace.extend(Source::Regions);
+        trace.omit(Source::Neighbors);
+        drop(trace);
+        let steps = traces.slowest(&[content]).unwrap().steps;
+        let durations: Vec<_> =
+            steps.iter().map(|it| (it.source.as_str(), it.duration_ms)).collect();
+        assert_eq!(durations, [("regions", 3_000), ("network", 1_000)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_fetch_gets_the_detail_of_a_blob_only_if_it_waited_for_that_blob() {
+        let traces = Arc::new(Traces::default());
+        let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
+        let waiting = traces.start(content);
+        waiting.add_detail("a: too slow");
+        traces.start(content).add_detail("read from b");
+        advance(Duration::from_secs(1)).await;
+        let later = traces.start(content);
+        for (trace, expected) in [(&waiting, "a: too slow; read from b"), (&later, "")] {
+            trace.add_detail_of_blob();
+            assert_eq!(trace.events.lock().detail, expected);
+        }
     }
 }

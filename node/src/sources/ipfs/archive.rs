@@ -13,6 +13,7 @@ use wcdn_walrus::{AggregatorError, InvalidAnswer};
 
 use super::{
     IpfsClient, IpfsClientInner,
+    failover::GatewayLog,
     gateway::{CAR_MEDIA_TYPE, GatewayResponse, record_failure},
     id,
 };
@@ -123,7 +124,8 @@ impl CarStream {
     }
 
     /// Records that the gateway delivered every wanted block.
-    pub(super) fn record_success(self) {
+    pub(super) fn record_success(self, log: &GatewayLog) {
+        log.add(format!("read from {}", self.response.origin().name()));
         self.response.origin().served();
     }
 }

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
 use wcdn_types::BlobId;
 
-use super::{IpfsClient, block_id, error::IpfsError, file_reader::FileReader, id};
+use super::{
+    IpfsClient, block_id, error::IpfsError, failover::GatewayLog, file_reader::FileReader, id,
+};
 
 /// A handle to an IPFS file or raw block.
 #[derive(Debug, Clone)]
@@ -22,6 +24,7 @@ pub(crate) struct OpenedBody {
     ipfs: IpfsClient,
     cid: Cid,
     first: FirstBlock,
+    log: GatewayLog,
 }
 
 /// The first block of a body.
@@ -58,8 +61,9 @@ impl IpfsBody {
     /// [`IpfsError`]; `Unreadable` for a folder.
     pub(crate) async fn open(&self) -> Result<OpenedBody, IpfsError> {
         let Self { ipfs, cid, .. } = self;
+        let log = GatewayLog::default();
         let first = match self.may_span_blocks() {
-            false => FirstBlock::Whole(ipfs.fetch_block(cid, MAX_BLOCK).await?),
+            false => FirstBlock::Whole(ipfs.fetch_block(cid, MAX_BLOCK, &log).await?),
             true => FirstBlock::File(ipfs.load_node(cid).await?),
         };
         if let FirstBlock::File(node) = &first
@@ -67,7 +71,7 @@ impl IpfsBody {
         {
             return Err(IpfsError::unreadable(cid, "it is not a file"));
         }
-        Ok(OpenedBody { ipfs: ipfs.clone(), cid: cid.clone(), first })
+        Ok(OpenedBody { ipfs: ipfs.clone(), cid: cid.clone(), first, log })
     }
 }
 
@@ -99,6 +103,6 @@ impl OpenedBody {
                 _ => Vec::new(),
             },
         };
-        FileReader::new(self.ipfs, self.cid, range, pieces)
+        FileReader::new(self.ipfs, self.cid, range, pieces, self.log)
     }
 }

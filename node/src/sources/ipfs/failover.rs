@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_types::BlobId;
 
@@ -15,6 +16,27 @@ use crate::origin::{
     outlier_detection::Verdict,
     quorum::{self, Quorum},
 };
+
+/// The gateways that failed, were too slow or sent the blocks of one body, for its trace. Clones share the log.
+#[derive(Debug, Clone, Default)]
+pub(super) struct GatewayLog(Arc<Mutex<Vec<String>>>);
+
+/// Maximum entries of a [`GatewayLog`].
+const MAX_LOG_ENTRIES: usize = 8;
+
+impl GatewayLog {
+    /// Adds an entry, unless an earlier block had the same one.
+    pub(super) fn add(&self, entry: String) {
+        let mut entries = self.0.lock();
+        if entries.len() < MAX_LOG_ENTRIES && !entries.contains(&entry) {
+            entries.push(entry);
+        }
+    }
+
+    pub(super) fn describe(&self) -> String {
+        self.0.lock().join("; ")
+    }
+}
 
 /// Failover state for one block: the gateways from best to worst, and their responses.
 ///
@@ -74,7 +96,16 @@ impl GatewayFailover {
 
     /// Records the gateway that served the block. Gateways still in flight count as slow, and earlier failures now
     /// count as faults.
-    pub(super) fn record_success(&mut self, winner: &Arc<Origin>) {
+    pub(super) fn record_success(&mut self, winner: &Arc<Origin>, log: &GatewayLog) {
+        for (gateway, error) in &self.failures.tried {
+            log.add(format!("{gateway}: {error}"));
+        }
+        for (earlier, _) in
+            self.in_flight.iter().take_while(|(other, _)| !Arc::ptr_eq(other, winner))
+        {
+            log.add(format!("{}: too slow", earlier.name()));
+        }
+        log.add(format!("read from {}", winner.name()));
         winner.served();
         for (other, started_at) in
             self.in_flight.drain(..).filter(|(other, _)| !Arc::ptr_eq(other, winner))
@@ -179,7 +210,21 @@ mod tests {
         let late = AttemptError::Silent(Duration::from_secs(1));
         assert!(course.record_failure(&origins[0], &late).is_ok());
         assert!(is_passing(&origins[0]));
-        course.record_success(&origins[1]);
+        course.record_success(&origins[1], &GatewayLog::default());
         assert!(!is_passing(&origins[0]));
+    }
+
+    #[tokio::test]
+    async fn the_log_names_each_slow_or_failed_gateway_once() {
+        let log = GatewayLog::default();
+        let error = AttemptError::Silent(Duration::from_secs(1));
+        for _ in 0..2 {
+            let (mut course, origins) =
+                course(&["http://a.test", "http://b.test", "http://c.test", "http://d.test"]);
+            let _permits: Vec<_> = origins.iter().map(|_| course.next_gateway().unwrap()).collect();
+            course.record_failure(&origins[0], &error).unwrap();
+            course.record_success(&origins[2], &log);
+        }
+        assert_eq!(log.describe(), format!("o-0: {error}; o-1: too slow; read from o-2"));
     }
 }

@@ -18,7 +18,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
 use wcdn_types::OriginName;
 
-use super::{IpfsClient, archive::CarStream, bytes_to_kib, error::IpfsError};
+use super::{IpfsClient, archive::CarStream, bytes_to_kib, error::IpfsError, failover::GatewayLog};
 
 /// A reader for a byte range of a file.
 pub(crate) struct FileReader {
@@ -35,6 +35,7 @@ pub(crate) struct FileReader {
     tried_gateways: Vec<OriginName>,
     /// Remaining budget of blocks.
     block_budget: usize,
+    log: GatewayLog,
 }
 
 /// A range of the file that is stored in one block or its descendants.
@@ -79,6 +80,7 @@ impl FileReader {
         file: Cid,
         range: Range<u64>,
         pieces: Vec<Piece>,
+        log: GatewayLog,
     ) -> Result<Self, IpfsError> {
         let blocks_for_size =
             usize::try_from((range.end - range.start) / MIN_BYTES_PER_BLOCK).unwrap_or(usize::MAX);
@@ -91,9 +93,15 @@ impl FileReader {
             archive: None,
             tried_gateways: Vec::new(),
             block_budget: blocks_for_size.saturating_add(BASE_BLOCK_BUDGET),
+            log,
         };
         reader.prepend_parts(pieces, 0)?;
         Ok(reader)
+    }
+
+    /// Lists the gateways that failed, were too slow or sent blocks so far.
+    pub(crate) fn describe_gateways(&self) -> String {
+        self.log.describe()
     }
 
     /// Returns the next bytes, or `None` at the end.
@@ -107,7 +115,9 @@ impl FileReader {
                 return Ok(Some(bytes));
             }
             let Some(cid) = self.parts.front().map(|part| part.cid.clone()) else {
-                self.archive.take().into_iter().for_each(CarStream::record_success);
+                if let Some(archive) = self.archive.take() {
+                    archive.record_success(&self.log);
+                }
                 return Ok(None);
             };
             let block = match self.block_from_car_stream(&cid).await {
@@ -150,10 +160,10 @@ impl FileReader {
 
     /// Fetches the first part's block individually, while prefetching the following ones.
     async fn fetch_single_block(&mut self) -> Result<Bytes, IpfsError> {
-        let Self { ipfs, parts, .. } = self;
+        let Self { ipfs, parts, log, .. } = self;
         poll_fn(|cx| {
             for (n, part) in parts.iter_mut().take(PREFETCH_BLOCKS).enumerate() {
-                part.poll_fetch(ipfs, n == 0, cx);
+                part.poll_fetch(ipfs, log, n == 0, cx);
             }
             match parts.front() {
                 Some(PendingRange { block: BlockFetchState::InFlight(_), .. }) => Poll::Pending,
@@ -215,7 +225,13 @@ impl FileReader {
 impl PendingRange {
     /// Starts or polls the block's request. A prefetch starts only if memory is available. It never waits for memory,
     /// because the holders may be waiting too.
-    fn poll_fetch(&mut self, ipfs: &IpfsClient, is_first: bool, cx: &mut Context<'_>) {
+    fn poll_fetch(
+        &mut self,
+        ipfs: &IpfsClient,
+        log: &GatewayLog,
+        is_first: bool,
+        cx: &mut Context<'_>,
+    ) {
         if let BlockFetchState::Idle = self.block {
             let max_bytes = self.max_block_len();
             let reservation = Arc::clone(&ipfs.shared.prefetch_budget)
@@ -225,9 +241,10 @@ impl PendingRange {
                 return;
             }
             let (ipfs, cid) = (ipfs.clone(), self.cid.clone());
+            let log = log.clone();
             self.reservation = reservation;
             self.block = BlockFetchState::InFlight(Box::pin(async move {
-                ipfs.fetch_file_block(&cid, max_bytes).await
+                ipfs.fetch_file_block(&cid, max_bytes, &log).await
             }));
         }
         if let BlockFetchState::InFlight(request) = &mut self.block
@@ -290,7 +307,7 @@ mod tests {
             Log::none(),
             &Arc::default(),
         );
-        FileReader::new(ipfs, raw(b""), 0..length, pieces)
+        FileReader::new(ipfs, raw(b""), 0..length, pieces, GatewayLog::default())
     }
 
     #[tokio::test]

@@ -40,8 +40,11 @@ use wcdn_walrus::HttpClient;
 
 pub(crate) use self::body::IpfsBody;
 use self::{
-    copies::WalrusIpfsCopyResolver, error::IpfsError, failover::GatewayFailover,
-    gateway::GatewayResponse, metrics::IpfsMetrics,
+    copies::WalrusIpfsCopyResolver,
+    error::IpfsError,
+    failover::{GatewayFailover, GatewayLog},
+    gateway::GatewayResponse,
+    metrics::IpfsMetrics,
 };
 use crate::{
     config::Config,
@@ -216,7 +219,7 @@ impl IpfsClient {
 
     async fn fetch_node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
         let token = self.shared.log.positions.known();
-        let block = self.fetch_block(cid, MAX_BLOCK).await?;
+        let block = self.fetch_block(cid, MAX_BLOCK, &GatewayLog::default()).await?;
         let bytes = block.len();
         let node = Node::read(cid, block).map_err(|error| IpfsError::unreadable(cid, error))?;
         let weight =
@@ -233,13 +236,18 @@ impl IpfsClient {
 
     /// Fetches a later block of a file. Retries while gateways are busy, because failing would abort a response in
     /// progress.
-    async fn fetch_file_block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
+    async fn fetch_file_block(
+        &self,
+        cid: &Cid,
+        max_bytes: usize,
+        log: &GatewayLog,
+    ) -> Result<Bytes, IpfsError> {
         while cid.inline().is_none() && !self.shared.block_rate_limit.lock().take(Instant::now()) {
             sleep(GATEWAY_BUSY_RETRY_INTERVAL).await;
         }
         let deadline = Instant::now() + GATEWAY_BUSY_TIMEOUT;
         loop {
-            match self.fetch_block(cid, max_bytes).await {
+            match self.fetch_block(cid, max_bytes, log).await {
                 Err(IpfsError::Exhausted(failures))
                     if failures.is_busy && Instant::now() < deadline =>
                 {
@@ -252,7 +260,12 @@ impl IpfsClient {
 
     /// Fetches a block of at most `max_bytes` bytes from the first gateway that returns it. A slow request stays open while
     /// the next gateway is tried.
-    async fn fetch_block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
+    async fn fetch_block(
+        &self,
+        cid: &Cid,
+        max_bytes: usize,
+        log: &GatewayLog,
+    ) -> Result<Bytes, IpfsError> {
         if let Some(bytes) = cid.inline() {
             return Ok(bytes);
         }
@@ -265,6 +278,7 @@ impl IpfsClient {
             cid,
             max_bytes,
             failover: GatewayFailover::new(id, pool.ranked(&id, None)),
+            log,
             hedge_delay: pool.patience().unwrap_or(longest).clamp(shortest, longest),
             bytes_received: &AtomicUsize::new(0),
             has_failed: false,
@@ -309,6 +323,7 @@ struct BlockSearch<'a> {
     cid: &'a Cid,
     max_bytes: usize,
     failover: GatewayFailover,
+    log: &'a GatewayLog,
     hedge_delay: Duration,
     /// Bytes that all requests have received since the last check for progress.
     bytes_received: &'a AtomicUsize,
@@ -347,7 +362,7 @@ impl<'a> Contest for BlockSearch<'a> {
     ) -> Option<Self::Output> {
         match result {
             Ok(block) => {
-                self.failover.record_success(&origin);
+                self.failover.record_success(&origin, self.log);
                 self.client.shared.metrics.record_verified_block(block.len());
                 Some(Ok(block))
             }

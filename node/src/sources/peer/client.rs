@@ -262,20 +262,22 @@ impl Peer {
         Ok(Cached::Body(Box::new(Download { is_cached_only: true, ..download })))
     }
 
+    /// Sends a request, and waits for the response headers. `patience` includes the time to open the connection.
     async fn send(
         &self,
         connection: &Connection,
         request: http::Request<Empty<Bytes>>,
         patience: Duration,
     ) -> Result<http::Response<Incoming>, PeerError> {
-        let mut sender = connection.sender(&self.context.dialer).await?;
         let patience = patience.saturating_add(ON_THE_WAY);
-        let sending = sender.send_request(request);
-        let Ok(answered) = timeout(patience, sending).await else {
-            connection.forget();
-            return Err(PeerError::Silent(patience));
+        let exchange = async {
+            let mut sender = connection.sender(&self.context.dialer).await?;
+            sender.send_request(request).await.map_err(PeerError::Lost)
         };
-        answered.map_err(PeerError::Lost)
+        timeout(patience, exchange).await.unwrap_or_else(|_| {
+            connection.forget();
+            Err(PeerError::Silent(patience))
+        })
     }
 
     fn take(self: &Arc<Self>) -> Result<Request, PeerError> {

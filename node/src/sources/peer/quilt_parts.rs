@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     Peers,
     client::Peer,
+    error::PeerError,
     metadata::{QUILT_PART_PREFIX, RESPONSE_TIMEOUT, encode_path},
 };
 use crate::entry::budget::Reservation;
@@ -71,8 +72,12 @@ impl Peers {
         let max_wait = if request.length == 0 { LOOKUP_TIMEOUT } else { RESPONSE_TIMEOUT };
         let deadline = Instant::now() + max_wait;
         let path = encode_path(QUILT_PART_PREFIX, request);
-        let Ok(Some(response)) = timeout_at(deadline, peer.send_get(&path)).await else {
-            // Without an ejection, a dead peer would delay every cold file.
+        let Ok(response) = timeout_at(deadline, peer.send_get(&path)).await else {
+            // Without an immediate ejection, the read's next step would wait for this peer again.
+            peer.failed(&PeerError::Silent(max_wait));
+            return None;
+        };
+        let Some(response) = response else {
             peer.suspected();
             return None;
         };

@@ -4,6 +4,7 @@ mod answering;
 mod asking;
 mod keepers;
 mod lying;
+mod neighbors;
 mod origin;
 mod regions;
 mod scene;

@@ -220,6 +220,25 @@ async fn a_slow_fetch_is_explained_to_its_tenant_and_in_more_detail_to_the_opera
 }
 
 #[tokio::test]
+async fn fetches_of_quilt_files_and_ipfs_content_name_their_servers() {
+    let network = Network::start(Database::Sqlite, |topology| topology.ipfs = true).await;
+    let mut urls = vec![format!("{EDGE}/ipfs/{}", network.fleet.ipfs().add_file(&bytes(1, 700)))];
+    // The first quilt is fetched whole, and the second by its columns.
+    for filler in [700, 4_300_000] {
+        let files = [("a", bytes(1, 700), "image/png"), ("filler", bytes(2, filler), "image/png")];
+        let (quilt, _) = network.fleet.store_quilt(&files).await;
+        urls.push(format!("{EDGE}/cdn/{quilt}/a"));
+    }
+    for url in urls {
+        network.assert_status(&url, 200).await;
+        eventually(&format!("the trace of {url} names a server"), async || {
+            explain(&network.operator, &url).await["fetches"].to_string().contains("read from")
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
 async fn website_vault_urls_are_repaired() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;

@@ -99,9 +99,9 @@ impl Content {
     /// Sends the reading edge its first request, and returns a description of a wrong response.
     pub(super) async fn read_first(&self, network: &Network) -> Result<(), String> {
         let reply = self.request(network, READER).await;
-        // A listing has no `X-Source`, and slices from a peer can be labeled `walrus`.
-        let has_label = !is_listing(self.kind) && self.kind != Kind::SlicedRange;
-        let is_from_source = !has_label || reply.header("x-source") == network.source.header();
+        // A listing has no `X-Source`.
+        let is_from_source =
+            is_listing(self.kind) || reply.header("x-source") == network.source.header();
         match self.is_in(&reply) && is_from_source {
             true => Ok(()),
             false => Err(describe(&reply)),

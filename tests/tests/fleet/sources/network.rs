@@ -7,7 +7,7 @@ use http::Method;
 use serde_json::json;
 use tempfile::TempDir;
 use wcdn_node::Config;
-use wcdn_proto::{BlobId, ByteSize, Liveness, Span};
+use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{
     Fleet, eventually,
     redis::Redis,
@@ -97,11 +97,6 @@ impl Network {
         for edge in 0..NODES {
             let configure = |config: &mut Config| {
                 config.redis.urls = vec![redis_url.clone()];
-                if edge == READER && source == Source::Keeper {
-                    // With the relaxed timeouts, a handshake with the hanging owner outlasts the search for a keeper.
-                    config.liveness = Liveness::Production;
-                    config.peer.connect_timeout = Span::secs(2);
-                }
                 let regions = &mut config.region_fills.regions;
                 regions.insert(remote_region.clone(), vec![remote_address.clone()]);
             };
@@ -159,6 +154,10 @@ impl Network {
             self.redis.signal(Signal::Stop);
         }
         self.peer_relays[BYSTANDER].cut();
+        if source == Source::Keeper {
+            // The reader must open a new connection, so the owner hangs in the handshake.
+            self.peer_relays[BYSTANDER].sever();
+        }
         if source.header() != "peer" {
             self.peer_relays[HOLDER].cut();
         }

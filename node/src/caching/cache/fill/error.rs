@@ -109,6 +109,15 @@ impl Tried {
         self.0.push((origin, error.to_string()));
     }
 
+    /// Formats the failures and the server that then supplied the bytes, for a trace.
+    pub(crate) fn then_read_from(&self, server: impl fmt::Display) -> String {
+        if self.0.is_empty() {
+            format!("read from {server}")
+        } else {
+            format!("{self}; read from {server}")
+        }
+    }
+
     /// Formats the failures for the end of a message. A request that is still waiting is not among them.
     fn as_suffix(&self) -> String {
         if self.0.is_empty() { String::new() } else { format!(": {self}") }

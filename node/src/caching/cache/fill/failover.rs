@@ -52,8 +52,6 @@ pub(crate) struct Failover {
     busy: usize,
     retry_after: Option<Duration>,
     tried: Tried,
-    /// The origins whose response had not begun when that of a later request did.
-    overtaken: Vec<Arc<Origin>>,
 }
 
 /// How often origins that broke off may be asked again in one fill.
@@ -103,7 +101,6 @@ impl Failover {
             busy: 0,
             retry_after: None,
             tried: Tried::default(),
-            overtaken: Vec::new(),
         }
     }
 
@@ -149,15 +146,8 @@ impl Failover {
     }
 
     /// Records that a later request to another origin got its response first.
-    pub(super) fn record_overtaken(&mut self, origin: &Arc<Origin>) {
-        self.overtaken.push(Arc::clone(origin));
-    }
-
-    /// Describes the origins that failed or were overtaken.
-    pub(super) fn setbacks(&self) -> Vec<String> {
-        let failures = (self.failures > 0).then(|| self.tried.to_string());
-        let slow = self.overtaken.iter().map(|origin| format!("{} was too slow", origin.name()));
-        failures.into_iter().chain(slow).collect()
+    pub(super) fn record_overtaken(&mut self, origin: &Origin) {
+        self.tried.push(origin.name().clone(), &"too slow");
     }
 
     /// Notes that an origin answered.

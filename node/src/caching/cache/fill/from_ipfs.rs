@@ -67,6 +67,7 @@ impl Task {
                 None => self.append(&mut partial, &bytes),
             }
         }
+        self.trace.add_detail(&reader.describe_gateways());
         self.admit_ipfs_body(partial).await
     }
 

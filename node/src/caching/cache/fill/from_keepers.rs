@@ -4,7 +4,7 @@
 //! only bytes that it has verified, so no storage node is needed.
 
 use std::{
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
@@ -19,13 +19,11 @@ use super::{
 use crate::{
     content::media_type,
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
-    event_log::metrics::Tier,
     fetch::plan::Source,
     peer::{
         cached::Cached,
         client::{Download, Peer},
         keepers::KEEPER_TIMEOUT,
-        wire::Ask,
     },
 };
 
@@ -86,14 +84,8 @@ impl Task {
 
     async fn request_copy(&self, peer: &Arc<Peer>, key: Key, total: Option<u64>) -> Cached {
         let limits = &self.shared.limits;
-        let ask = Ask {
-            key,
-            total,
-            slice: limits.slice_of(total),
-            start: 0,
-            least: self.shared.cache.log().removed.least(&key.id).max(self.least),
-            patience: KEEPER_TIMEOUT,
-        };
+        let mut ask = self.shared.copy_request(key, total, KEEPER_TIMEOUT);
+        ask.least = ask.least.max(self.least);
         let max_body = if key.part == Part::Whole { limits.whole } else { u64::MAX };
         Arc::clone(peer).open_cached(&ask, max_body).await
     }
@@ -114,7 +106,10 @@ impl Task {
         let share = ArrivingShare::default();
         // Any other source needs the same memory, so an aggregator request would be wasted.
         let reservation = self.wait_for_room(&share, entry::cost(length)).await?;
-        Ok(Box::pin(self.read_copy(key, download, length, reservation)).await)
+        self.is_copying.store(true, Relaxed);
+        let entry = Box::pin(self.read_copy(key, download, length, reservation)).await;
+        self.is_copying.store(false, Relaxed);
+        Ok(entry)
     }
 
     async fn read_copy(
@@ -125,10 +120,7 @@ impl Task {
         reservation: Reservation,
     ) -> Option<Arc<Entry>> {
         let found = *download.found();
-        let token = self.local_token(found.token)?;
-        if !self.shared.cache.log().admits(&key.id, token, Tier::Peer) {
-            return None;
-        }
+        let token = self.shared.accept_token(&key.id, found.token)?;
         let peer = Arc::clone(download.peer());
         let mut slicer = Slicer::new(0..length);
         let mut hasher = blake3::Hasher::new();

@@ -3,10 +3,10 @@
 use std::{collections::VecDeque, future::pending, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
-use wcdn_types::{ContentId, Position};
+use wcdn_types::{BlobId, ContentId, Position};
 
 use super::{
-    Shared,
+    Fills, Shared,
     body::Stop,
     error::FillError,
     failover::Failover,
@@ -54,6 +54,10 @@ pub(super) struct Wanted {
 /// origin still can.
 const SHARE: u32 = 2;
 
+/// The divisor of the peers' total time that gives the shortest timeout of a request. A healthy peer could miss a
+/// shorter one, and would be ejected for it.
+const MIN_TIMEOUT_DIVISOR: u32 = 8;
+
 impl Route {
     /// Returns the peer that is asked first.
     pub(super) fn first(&self) -> Option<Arc<Peer>> {
@@ -76,6 +80,33 @@ impl Shared {
         let is_kept = is_pinned || self.cache.log().warm.contains(&key.id);
         peers.route(&if is_kept { Key { part: Part::Whole, ..key } } else { key })
     }
+
+    /// Returns a request to another edge that accepts only copies from after the last purge.
+    pub(super) fn copy_request(&self, key: Key, total: Option<u64>, patience: Duration) -> Ask {
+        let slice = self.limits.slice_of(total);
+        let least = self.cache.log().removed.least(&key.id);
+        Ask { key, total, slice, start: 0, least, patience }
+    }
+
+    /// Returns the local token for another edge's bytes, or `None` if they may have been purged.
+    pub(super) fn accept_token(&self, id: &BlobId, token: Position) -> Option<Position> {
+        self.local_token(token).filter(|token| self.cache.log().admits(id, *token, Tier::Peer))
+    }
+
+    /// Limits a peer's token to the known position, so that a stolen cluster key cannot create entries that no purge removes.
+    ///
+    /// Returns `None` for a higher epoch, whose log may lack purges that this edge has confirmed.
+    pub(super) fn local_token(&self, token: Position) -> Option<Position> {
+        let known = self.cache.log().positions.known();
+        (token.epoch <= known.epoch).then_some(token.min(known))
+    }
+}
+
+impl Fills {
+    /// Returns the local token for another edge's bytes, or `None` if they may have been purged.
+    pub(crate) fn accept_token(&self, id: &BlobId, token: Position) -> Option<Position> {
+        self.shared.accept_token(id, token)
+    }
 }
 
 impl Task {
@@ -97,12 +128,11 @@ impl Task {
         failover: &mut Failover,
         wanted: Wanted,
     ) -> Result<Opened, Stop> {
-        // A peer that is queried with no time left would be ejected as slow.
-        let is_out_of_time = self.patience(wanted.got).is_zero();
-        if self.fill.by_itself.is_set() || failover.is_alone() || is_out_of_time {
+        if self.fill.by_itself.is_set() || failover.is_alone() {
             route.clear();
         }
-        let (Some(peers), Some(peer)) = (&self.shared.peers, route.waiting.pop_front()) else {
+        let (Some(peers), Some(peer)) = (&self.shared.peers, self.next_peer(route, wanted.got))
+        else {
             return self.open_origin(failover, wanted).await;
         };
         let asking = Box::pin(self.open_peer(peers, peer, route, failover, &wanted));
@@ -130,7 +160,7 @@ impl Task {
             peers.may_hedge()
         });
         let second = pin_in_place(|| async {
-            match route.waiting.pop_front() {
+            match self.next_peer(route, wanted.got) {
                 Some(peer) => Ok(self.ask(peer, wanted.got).await),
                 None => self.open_origin(failover, wanted.clone()).await,
             }
@@ -216,10 +246,22 @@ impl Task {
         }
     }
 
+    /// Takes the next peer from `route`, unless too little time is left for it.
+    fn next_peer(&self, route: &mut Route, got: u64) -> Option<Arc<Peer>> {
+        if self.patience(got) < self.time_for_peers() / MIN_TIMEOUT_DIVISOR {
+            route.clear();
+        }
+        route.waiting.pop_front()
+    }
+
     /// How long a peer is waited for: all of them together, until a body is begun.
     fn patience(&self, got: u64) -> Duration {
-        let all = self.shared.pool.fetch().first_byte_timeout.duration() / SHARE;
+        let all = self.time_for_peers();
         if got > 0 { all } else { all.saturating_sub(self.began.elapsed()) }
+    }
+
+    fn time_for_peers(&self) -> Duration {
+        self.shared.pool.fetch().first_byte_timeout.duration() / SHARE
     }
 
     /// What a peer's answer means for the fill: some are the end of it.
@@ -239,7 +281,7 @@ impl Task {
         match refusal {
             _ if wanted.is_begun => Ok(opened),
             Refusal::Absent { absence, token, age } => {
-                let Some(token) = self.local_token(token) else { return Ok(opened) };
+                let Some(token) = self.shared.local_token(token) else { return Ok(opened) };
                 self.shared.cache.refuse(id, negative::Refusal::new(absence, token, age));
                 match absence {
                     UnavailableReason::NotFound => Err(FillError::NotFound.into()),
@@ -251,21 +293,11 @@ impl Task {
         }
     }
 
-    /// Limits a peer's token to the known position, so that a stolen cluster key cannot create entries that no purge removes.
-    ///
-    /// Returns `None` for a higher epoch, whose log may lack purges that this edge has confirmed.
-    pub(super) fn local_token(&self, token: Position) -> Option<Position> {
-        let known = self.shared.cache.log().positions.known();
-        (token.epoch <= known.epoch).then_some(token.min(known))
-    }
-
     /// Takes the token of bytes that a peer has; `false` if they are too old to be served, or older than
     /// those that are here.
     pub(super) fn adopt(&self, token: Position) -> bool {
-        let log = self.shared.cache.log();
-        let Some(token) = self.local_token(token) else { return false };
-        log.admits(&self.fill.key.id, token, Tier::Peer)
-            && token >= *self.adopted.get_or_init(|| token)
+        let token = self.shared.accept_token(&self.fill.key.id, token);
+        token.is_some_and(|token| token >= *self.adopted.get_or_init(|| token))
     }
 
     /// Whether somebody whose word counts has checked a body of this digest.

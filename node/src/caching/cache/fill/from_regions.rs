@@ -14,7 +14,6 @@ use super::{
 use crate::{
     content::{ServedFrom, Source},
     entry::{Entry, Key, Part, budget::Reservation},
-    event_log::metrics::Tier,
     fetch::SetOnDrop,
     peer::{
         cached::Cached,
@@ -64,14 +63,14 @@ impl Fills {
 
     /// Returns a request that accepts only copies from after the last purge.
     pub(crate) fn region_request(&self, regions: &Regions, key: Key, total: Option<u64>) -> Ask {
-        self.shared.region_request(regions, key, total)
+        self.shared.copy_request(key, total, regions.timeout)
     }
 
     /// Chooses the next step of a background fetch, and waits while another region fetches the same content. No fill
     /// exists during the wait, so viewers cannot join it.
     pub(super) async fn plan_prefetch(&self, key: Key, total: Option<u64>) -> PrefetchPlan {
         let Some(regions) = self.regions() else { return PrefetchPlan::Fill(None) };
-        let ask = self.shared.region_request(regions, key, total);
+        let ask = self.region_request(regions, key, total);
         let held_length = match self.find_in_region(&ask, 0).await {
             Cached::Body(body) => Some(body.found.total),
             Cached::Held { total } => Some(total),
@@ -114,19 +113,6 @@ impl Fills {
             sleep(TURN_LINGER).await;
             drop(turn);
         });
-    }
-}
-
-impl Shared {
-    fn region_request(&self, regions: &Regions, key: Key, total: Option<u64>) -> Ask {
-        Ask {
-            key,
-            total,
-            slice: self.limits.slice_of(total),
-            start: 0,
-            least: self.cache.log().removed.least(&key.id),
-            patience: regions.timeout,
-        }
     }
 }
 
@@ -207,7 +193,7 @@ impl Task {
             return None;
         }
         let key = self.fill.key;
-        let mut ask = self.shared.region_request(regions, key, self.total);
+        let mut ask = self.shared.copy_request(key, self.total, regions.timeout);
         ask.least = ask.least.max(self.least);
         self.charge.spend();
         // The hashes take about as long as the lookup, so both start now.
@@ -278,8 +264,7 @@ impl Task {
         let window =
             self.shared.cache.reserve_by_size(regions.window.min(part.end - part.start))?;
         let download = offer.open(ask).await?;
-        let token = self.local_token(download.found().token)?;
-        let is_current = token >= ask.least && log.admits(&ask.key.id, token, Tier::Peer);
-        is_current.then_some(RegionCopy::Body(download, token, window))
+        let token = self.shared.accept_token(&ask.key.id, download.found().token)?;
+        (token >= ask.least).then_some(RegionCopy::Body(download, token, window))
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{
     blame::acquit_or_accuse,
     body::{Source as From, Stop},
+    error::Tried,
     failover::Failover,
     from_peers::Route,
     in_place::pin_in_place,
@@ -41,8 +42,10 @@ impl Task {
                 BodyVerdict::Accepted(entry, sources, finding) => {
                     acquit_or_accuse(&id, &entry, suspects);
                     // The others broke off, which is not forgiven because one went on.
-                    sources.last().into_iter().for_each(|part| part.upstream.served());
-                    self.trace.set_detail(&describe_servers(&failover, &sources));
+                    if let Some(last) = sources.last() {
+                        last.upstream.served();
+                        self.trace.add_detail(&describe_servers(failover.tried(), &last.upstream));
+                    }
                     if entry.record().level.is_verified() {
                         failover.is_served();
                     }
@@ -63,15 +66,13 @@ impl Task {
 }
 
 /// Lists the servers that delayed a body, and the one that completed it.
-fn describe_servers(failover: &Failover, sources: &[From]) -> String {
-    let mut events = failover.setbacks();
-    events.extend(sources.last().map(|source| match &source.upstream {
-        Upstream::Origin(origin) => format!("read from {}", origin.name()),
-        Upstream::Peer(peer) => format!("read from edge {}", peer.node()),
-        Upstream::Ipfs => "read from IPFS gateways".to_owned(),
-        Upstream::Rows => "read in parallel ranges".to_owned(),
-    }));
-    events.join("; ")
+fn describe_servers(tried: &Tried, last: &Upstream) -> String {
+    match last {
+        Upstream::Origin(origin) => tried.then_read_from(origin.name()),
+        Upstream::Peer(peer) => tried.then_read_from(format_args!("edge {}", peer.node())),
+        Upstream::Ipfs => tried.then_read_from("IPFS gateways"),
+        Upstream::Rows => tried.then_read_from("several servers in parallel ranges"),
+    }
 }
 
 /// Where a body came from: through the region, if all of it did.

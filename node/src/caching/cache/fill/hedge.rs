@@ -212,3 +212,37 @@ impl Task {
         });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use futures_util::FutureExt as _;
+    use tokio::time::sleep;
+    use wcdn_types::BlobId;
+
+    use super::*;
+    use crate::origin::pool::tests::pool;
+
+    #[tokio::test(start_paused = true)]
+    async fn silent_origins_are_hedged_up_to_the_limit_and_reported_as_slow() {
+        for (max_running, expected_requests) in [(MAX_BLOB_REQUESTS, 2), (usize::MAX, 4)] {
+            let pool = pool(&["a", "b", "c", "d"]);
+            let ranked = pool.ranked(&BlobId::from_bytes([1; 32]), None);
+            let mut failover = Failover::new(pool.clone(), ranked.clone());
+            let mut requests = 0;
+            // Only the second request gets a response, long after every hedge was due.
+            let mut send = |permit| {
+                requests += 1;
+                let delay = Duration::from_secs(if requests == 2 { 600 } else { 3_600 });
+                OriginRequest::new(permit, |_| sleep(delay).map(Ok).boxed())
+            };
+            let mut running = vec![send(failover.next().unwrap())];
+            let mut race = OriginRace::new(&pool, &mut failover, None, send);
+            race.max_running = max_running;
+            assert!(race.run(&mut running).await.is_ok());
+            assert_eq!(requests, expected_requests);
+            assert_eq!(failover.tried().to_string(), format!("{}: too slow", ranked[0].name()));
+        }
+    }
+}

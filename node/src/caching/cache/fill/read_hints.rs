@@ -7,7 +7,7 @@ use wcdn_types::BlobId;
 use super::{Fills, error::FillError, request::FillSource};
 use crate::{
     clients::Account,
-    content::{ServedFrom, Source},
+    content::Source,
     entry::{Key, Level, Part},
     storage_nodes::{PendingHashes, StorageNodes},
 };
@@ -80,18 +80,6 @@ impl Fills {
         // Only a keeper attests a length.
         let is_from_keeper = level == Level::Attested && self.log().warm.contains(id);
         if is_from_keeper { Source::Peer } else { self.source() }
-    }
-
-    /// Predicts the source of a blob's slices from that of the `first`, because headers precede the other fills.
-    pub(crate) fn source_of_slices(&self, id: &BlobId, first: Option<ServedFrom>) -> ServedFrom {
-        match first {
-            Some(ServedFrom::Region) => ServedFrom::Region,
-            // Within a region, only keepers are expected to have every slice.
-            Some(ServedFrom::Memory | ServedFrom::Peer) if self.log().warm.contains(id) => {
-                ServedFrom::Peer
-            }
-            _ => self.source().into(),
-        }
     }
 
     /// Whether a slice of any blob can be had by itself, and proved.

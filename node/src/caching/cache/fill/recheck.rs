@@ -19,7 +19,7 @@ use crate::{
     cache::{Lookup, disk::Object},
     content::{etag, media_type},
     entry::{self, Entry, Key, Level, Part, Record},
-    peer::{cached::Cached, keepers::KEEPER_TIMEOUT, wire::Ask},
+    peer::{cached::Cached, keepers::KEEPER_TIMEOUT},
     verify::Verdict,
 };
 
@@ -80,20 +80,14 @@ impl Fills {
 
     /// Reads an unverified copy from a peer or Redis. A fill would serve it at once, and could continue at an origin.
     async fn copy_from_region(&self, key: Key) -> Option<Arc<Entry>> {
-        let least = self.log().removed.least(&key.id);
-        let slice = self.shared.limits.slice_of(None);
-        let ask = Ask { key, total: None, slice, start: 0, least, patience: KEEPER_TIMEOUT };
+        let ask = self.shared.copy_request(key, None, KEEPER_TIMEOUT);
         let max_bytes = MAX_COPIED_BYTES.min(self.whole());
         let Cached::Body(mut body) = Box::pin(self.find_in_region(&ask, max_bytes)).await else {
             return None;
         };
         let total = body.found.total;
-        let known = self.log().positions.known();
-        // The log of a higher epoch may lack purges that this edge has confirmed.
-        if body.found.token.epoch > known.epoch
-            || total > max_bytes
-            || !self.has_spare_memory(total)
-        {
+        let token = self.shared.local_token(body.found.token)?;
+        if total > max_bytes || !self.has_spare_memory(total) {
             return None;
         }
         let memory = self.shared.cache.reserve_by_size(entry::cost(total))?;
@@ -111,7 +105,7 @@ impl Fills {
             media: media_type::sniff(slices.first()?, None),
             level: Level::Origin,
             digest: hasher.finalize(),
-            token: body.found.token.min(known),
+            token,
             inserted: SystemTime::now(),
         };
         Some(Arc::new(Entry::new(record, etag::NONE, slices, memory).with_checked_charset()))

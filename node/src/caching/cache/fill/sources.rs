@@ -1,6 +1,6 @@
 //! The plan of a cache fill, and how a blob or a slice is read from each source.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use futures_util::future::BoxFuture;
 
@@ -16,6 +16,7 @@ use crate::{
         self, Content, Read,
         plan::{Kind, Request, Source, Step, plan},
     },
+    overload::ShedReason,
 };
 
 /// What a source provides for a fill.
@@ -116,12 +117,23 @@ impl Task {
     async fn read_network(&self) -> FillRead {
         match self.fetch_from_network(self.route()).await {
             Ok((entry, source)) => Read::Found(Fetched::Entry(entry, source)),
-            // In an outage, aggregators can fail sooner than another edge responds.
-            Err(stop @ Stop::Failed(FillError::Exhausted { .. })) if !self.streams() => {
+            Err(Stop::Failed(error)) if self.may_recover_from(&error) => {
                 self.region_lookup.needed.set();
-                Read::Failed(stop)
+                Read::Failed(error.into())
             }
             Err(stop) => Read::Final(stop),
+        }
+    }
+
+    /// Returns whether another edge may still supply the entry after the network has failed.
+    fn may_recover_from(&self, error: &FillError) -> bool {
+        match error {
+            _ if self.streams() => false,
+            // In an outage, aggregators can fail sooner than another edge responds.
+            FillError::Exhausted { .. } => true,
+            // A copy that is being received has its memory. A new search would only prolong the overload.
+            FillError::Shed(ShedReason::Memory) => self.is_copying.load(Relaxed),
+            _ => false,
         }
     }
 

@@ -3,7 +3,7 @@
 use std::{
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicU32, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU32, Ordering::Relaxed},
     },
     time::{Duration, SystemTime},
 };
@@ -61,6 +61,8 @@ pub(super) struct Task {
     pub(super) share: ArrivingShare,
     /// A request that the fill of the whole blob sent before it knew that the blob is too large.
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
+    /// Whether a copy from a keeper or neighbor has reserved memory, and is being received.
+    pub(super) is_copying: AtomicBool,
     pub(super) region_lookup: RegionLookup,
     pub(super) trace: Trace,
 }
@@ -113,6 +115,7 @@ impl Task {
             stalls: AtomicU32::new(0),
             share: Mutex::default(),
             handed_over: Mutex::new(handover.map(|it| it.request)),
+            is_copying: AtomicBool::new(false),
             region_lookup: RegionLookup::default(),
         }
     }
@@ -155,7 +158,7 @@ impl Task {
             }
             Err(Stop::Failed(error)) => {
                 let result = self.note(&error);
-                self.trace.set_detail(&error.to_string());
+                self.trace.add_detail(&error.to_string());
                 (Outcome::Failed(Arc::new(error)), result)
             }
         };

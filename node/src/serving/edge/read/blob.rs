@@ -26,7 +26,7 @@ use crate::{
         error::ServeError,
         response::{About, CacheResult, Facts},
     },
-    entry::{Key, Level, Part},
+    entry::{Entry, Key, Level, Part},
 };
 
 /// Offset from which a range is read in slices, instead of starting a fill of the whole blob.
@@ -262,7 +262,11 @@ impl BlobMiss<'_> {
             // Browsers would guess a missing type.
             media: Some(media.unwrap_or(MediaType::OCTET_STREAM)),
         };
-        let source = self.fills.source_of_slices(&self.id, first_source);
+        // The headers precede the fills of the other slices, so the first bytes predict their source.
+        let source = match first_source {
+            Some(source @ (ServedFrom::Peer | ServedFrom::Region)) => source,
+            _ => self.fills.source().into(),
+        };
         let mut facts = Facts::of_id(about, result, source);
         facts.name_is_immutable = is_final;
         let id = ContentId::Blob(self.id);
@@ -278,12 +282,12 @@ impl BlobMiss<'_> {
             if let Lookup::Hit(entry) = edge.cache.lookup(&Key { id, part })
                 && (!is_verified || entry.record().level.is_verified())
             {
-                return Some((entry.record().media.clone(), ServedFrom::Memory));
+                return Some(cached_media_type(&entry));
             }
         }
         let key = Key { id, part };
         match self.fills.obtain_range(key, Some(total), account, 0..1, edge.patience).await.ok()? {
-            Obtained::Hit(entry) => Some((entry.record().media.clone(), ServedFrom::Memory)),
+            Obtained::Hit(entry) => Some(cached_media_type(&entry)),
             Obtained::Filled { ready: Ready::Entry(entry, source), reader, .. } => {
                 Some((entry.record().media.clone(), reader.served_from(source)))
             }
@@ -302,6 +306,14 @@ impl BlobMiss<'_> {
         // Unverified slices are never verified later. A whole blob is, and gets its `ETag` then.
         if total > self.fills.whole() { etag::unchecked_etag(&self.id) } else { etag::NONE }
     }
+}
+
+/// Returns the type and the source of a sliced blob's first bytes that are in memory. Only peers attest a part of a blob.
+fn cached_media_type(entry: &Entry) -> (MediaType, ServedFrom) {
+    let record = entry.record();
+    let source =
+        if record.level == Level::Attested { ServedFrom::Peer } else { ServedFrom::Memory };
+    (record.media.clone(), source)
 }
 
 /// Returns whether a fill of the whole blob would fail like the probe.

@@ -39,10 +39,9 @@ pub(super) async fn open(
     {
         return Ok(content);
     }
-    let index_read = read.index_read.and_then(OnceLock::get);
-    let started_at = index_read.map(|index| index.started_at);
+    let index_read = read.index_read.and_then(OnceLock::get).copied();
     let (file, mut source) =
-        edge.quilts.fetch_file(patch, account, edge.patience, started_at).await?;
+        edge.quilts.fetch_file(patch, account, edge.patience, index_read).await?;
     if source == ServedFrom::Memory {
         // This request may have loaded the quilt to resolve the file's name.
         source = index_read.map_or(source, |index| index.source);

@@ -19,11 +19,12 @@ use crate::{
     content::ServedFrom,
     edge::{
         context::Edge,
-        request::{IndexRead, Request},
+        request::Request,
         response::{About, CacheResult, Facts},
         selection::ByteSelection,
     },
     entry::Entry,
+    quilt::IndexRead,
 };
 
 /// The parameters of a read.

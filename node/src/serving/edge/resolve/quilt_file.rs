@@ -15,11 +15,11 @@ use crate::{
         authorize::{self, Addressing, Identity},
         context::Edge,
         error::{Code, ServeError},
-        request::{IndexRead, Request},
+        request::Request,
         resource::{Resource, ResourceKind},
     },
     names::{FormerFile, NameResolution},
-    quilt::QuiltServeError,
+    quilt::{IndexRead, QuiltServeError},
 };
 
 /// A URL of a file in a quilt.

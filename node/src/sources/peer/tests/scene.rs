@@ -96,6 +96,8 @@ pub(super) enum Piece {
     Bytes(Bytes),
     /// The connection stands still.
     Stall,
+    /// The body pauses until the token is cancelled.
+    Pause(CancellationToken),
     /// The body breaks off.
     Break,
 }
@@ -114,6 +116,16 @@ impl FakePeer {
         tasks: &TaskTracker,
         answer: impl Fn(&Ask) -> Reply + Send + Sync + 'static,
     ) -> Self {
+        Self::with_cache(tasks, answer, |_| Reply::NotCached).await
+    }
+
+    /// Like [`Self::start`], and `lookup` responds to requests for cached content.
+    pub(super) async fn with_cache(
+        tasks: &TaskTracker,
+        answer: impl Fn(&Ask) -> Reply + Send + Sync + 'static,
+        lookup: impl Fn(&Ask) -> Reply + Send + Sync + 'static,
+    ) -> Self {
+        let lookup = Arc::new(lookup);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let (address, asked) = (listener.local_addr().unwrap(), Arc::<Mutex<Vec<Ask>>>::default());
         let acceptor = TlsAcceptor::from(tls::configs(&KEY, None).unwrap().1);
@@ -121,13 +133,14 @@ impl FakePeer {
         tasks.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let (acceptor, answer, asks) = (acceptor.clone(), answer.clone(), asks.clone());
+                let lookup = Arc::clone(&lookup);
                 let executor = crate::peer::executor::TrackedExecutor::new(&conversing);
                 conversing.spawn(async move {
                     let Ok(stream) = acceptor.accept(stream).await else { return };
                     let service = service_fn(move |request: Request<Incoming>| {
                         let head = request.into_parts().0;
-                        if cached::parse_request(&head).is_some() {
-                            return response(Reply::NotCached);
+                        if let Some((ask, ..)) = cached::parse_request(&head) {
+                            return response(lookup(&ask));
                         }
                         let (ask, _) = Ask::of_request(&head).unwrap();
                         let reply = answer(&ask);
@@ -171,6 +184,10 @@ async fn response(mut reply: Reply) -> Result<Response<Body>, Infallible> {
                 match piece {
                     Piece::Bytes(bytes) => Ok(Frame::data(bytes)),
                     Piece::Stall => std::future::pending().await,
+                    Piece::Pause(token) => {
+                        token.cancelled().await;
+                        Ok(Frame::data(Bytes::new()))
+                    }
                     Piece::Break => Err("broken off".to_owned()),
                 }
             });
