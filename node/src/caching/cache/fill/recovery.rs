@@ -43,6 +43,7 @@ pub(super) struct RowRecovery<'a> {
 struct SeekRead<'a> {
     offset: u64,
     batch: BoxFuture<'a, Batch>,
+    is_read: bool,
 }
 
 /// Time in which an origin that has cached the block of a seek sends it, so that no storage node is queried.
@@ -78,7 +79,9 @@ impl<'a> RowRecovery<'a> {
 
     /// Starts batches for the blocks that `plan` wants from storage nodes.
     pub(super) fn start_batches(&mut self, plan: &mut Plan, reads: &[Range<u64>]) {
-        if let Some(seek) = self.seek.take_if(|seek| plan.take_seek_for_recovery(seek.offset)) {
+        let is_taken =
+            |seek: &mut SeekRead<'_>| plan.take_seek_for_recovery(seek.offset, seek.is_read);
+        if let Some(seek) = self.seek.take_if(is_taken) {
             self.in_flight.push(seek.batch);
         }
         let shared = &self.task.shared;
@@ -118,7 +121,8 @@ impl<'a> RowRecovery<'a> {
             && let Some(memory) = shared.cache.reserve(bytes)
         {
             let read = self.read_blocks(nodes, vec![offset], memory);
-            self.seek = Some(SeekRead { offset, batch: sleep(SEEK_DELAY).then(|()| read).boxed() });
+            let batch = sleep(SEEK_DELAY).then(|()| read).boxed();
+            self.seek = Some(SeekRead { offset, batch, is_read: false });
         }
     }
 
@@ -133,9 +137,10 @@ impl<'a> RowRecovery<'a> {
     /// Cancel safe.
     pub(super) async fn next_batch(&mut self) -> Batch {
         let advance_seek = async {
-            if let Some(SeekRead { batch, .. }) = &mut self.seek {
+            if let Some(SeekRead { batch, is_read, .. }) = &mut self.seek {
                 // Keep the result until the plan takes the block.
                 *batch = ready(batch.as_mut().await).boxed();
+                *is_read = true;
             }
             pending().await
         };

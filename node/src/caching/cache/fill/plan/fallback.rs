@@ -60,11 +60,16 @@ impl Plan {
     }
 
     /// Takes the block of a seek for storage nodes, once an origin has accepted the blob or had the time to reject it.
-    pub(in crate::cache::fill) fn take_seek_for_recovery(&mut self, offset: u64) -> bool {
+    /// Until storage nodes have supplied the block or it is overdue, it stays with the origins, which may have it cached.
+    pub(in crate::cache::fill) fn take_seek_for_recovery(
+        &mut self,
+        offset: u64,
+        is_read: bool,
+    ) -> bool {
         let is_accepted = self.origins.iter().any(|origin| origin.responses > 0);
         let block = self.block_index(offset);
         let is_taken = match self.blocks[block] {
-            BlockState::Missing => is_accepted,
+            BlockState::Missing => is_accepted && is_read,
             BlockState::Overdue => true,
             BlockState::Recovering | BlockState::Done => false,
         };

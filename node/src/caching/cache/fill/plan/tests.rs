@@ -73,7 +73,7 @@ impl Simulation {
             origin.status.load = self.transfers.iter().filter(|it| it.origin == n).count();
         }
         self.plan.mark_late_runs(now);
-        let seek = self.held_seek.take_if(|offset| self.plan.take_seek_for_recovery(*offset));
+        let seek = self.held_seek.take_if(|offset| self.plan.take_seek_for_recovery(*offset, true));
         for offset in seek.into_iter().chain(self.plan.take_for_recovery(&self.reads, 1)) {
             self.recovered += u64::from(self.plan.record_block(None, offset, now));
         }
@@ -308,6 +308,14 @@ fn storage_nodes_supply_a_seek_once_an_origin_has_accepted_the_blob_or_is_overdu
         assert_eq!(download.recovered, 1);
         assert!(download.plan.origins.iter().all(|origin| origin.late_runs == 0));
     }
+}
+
+#[test]
+fn a_seek_stays_with_the_origins_until_storage_nodes_have_supplied_it() {
+    let mut download = Simulation::new(60 * MIB, &[MAINNET; 3], 0..1);
+    download.seconds_until(0..1);
+    assert!(!download.plan.take_seek_for_recovery(50 * MIB, false));
+    assert!(download.plan.take_seek_for_recovery(50 * MIB, true));
 }
 
 #[test]
