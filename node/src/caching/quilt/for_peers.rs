@@ -4,6 +4,7 @@ use std::{future::poll_fn, ops::Range, sync::Arc};
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use prost::Message as _;
+use tokio::time::timeout;
 use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
@@ -33,8 +34,12 @@ impl AsRef<[u8]> for ReservedResponse {
 }
 
 impl Quilts {
-    /// Returns an encoded [`PartResponse`], or `None` if this edge has no verified copy.
+    /// Returns an encoded [`PartResponse`], or `None` if this edge has no verified copy or cannot read it in time.
     pub(crate) async fn respond_to_peer(&self, request: &PartRequest) -> Option<Bytes> {
+        timeout(request.timeout(), self.read_for_peer(request)).await.ok()?
+    }
+
+    async fn read_for_peer(&self, request: &PartRequest) -> Option<Bytes> {
         let log = self.cache().log();
         let quilt = BlobId::try_from(&request.quilt[..]).ok()?;
         if request.length > MAX_RANGE_BYTES

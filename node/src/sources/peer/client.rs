@@ -85,7 +85,7 @@ pub struct Download {
 }
 
 /// What the head may take to come back beyond the time that the peer was given for it.
-const ON_THE_WAY: Duration = Duration::from_millis(250);
+pub(super) const ON_THE_WAY: Duration = Duration::from_millis(250);
 
 /// A peer looks for another origin when one has been silent for as long as `fetch.idle_timeout`; it is
 /// given time to find it.

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     Peers,
-    client::Peer,
+    client::{ON_THE_WAY, Peer},
     error::PeerError,
     metadata::{QUILT_PART_PREFIX, RESPONSE_TIMEOUT, encode_path},
 };
@@ -61,6 +61,13 @@ pub(crate) struct PartResponse {
     pub(crate) bytes: Bytes,
 }
 
+impl PartRequest {
+    /// Returns the time in which a peer must respond, if only with a 404. A later response gets the peer ejected.
+    pub(crate) fn timeout(&self) -> Duration {
+        if self.length == 0 { LOOKUP_TIMEOUT } else { RESPONSE_TIMEOUT }
+    }
+}
+
 impl Peers {
     /// Sends `request` to one peer. `reserve` provides the memory for the response, and can decline.
     pub(crate) async fn read_quilt_part(
@@ -69,7 +76,7 @@ impl Peers {
         request: &PartRequest,
         reserve: impl FnOnce(u64) -> Option<Reservation>,
     ) -> Option<(PartResponse, Reservation)> {
-        let max_wait = if request.length == 0 { LOOKUP_TIMEOUT } else { RESPONSE_TIMEOUT };
+        let max_wait = request.timeout() + ON_THE_WAY;
         let deadline = Instant::now() + max_wait;
         let path = encode_path(QUILT_PART_PREFIX, request);
         let Ok(response) = timeout_at(deadline, peer.send_get(&path)).await else {
