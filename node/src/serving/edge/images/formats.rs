@@ -95,7 +95,8 @@ async fn the_format_of_ad9f32b5_opens() {
         assert_eq!(entry.slices().concat(), body);
         assert_eq!(entry.record().media.as_str(), media_type);
         assert_eq!(entry.record().digest, blake3::hash(body));
-        assert_eq!(entry.record().token, Position { epoch: 1, seq: 4 });
+        // A read advances the stored token to the file's checkpoint.
+        assert_eq!(entry.record().token, Position { epoch: 1, seq: 5 });
     }
     cache.disk().unwrap().close().await;
 }

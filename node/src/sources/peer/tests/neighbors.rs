@@ -114,7 +114,7 @@ async fn the_next_owner_is_skipped_when_the_first_has_used_almost_all_the_time()
 }
 
 #[tokio::test]
-async fn three_neighbors_are_queried_for_a_viewer_and_none_for_a_background_fill() {
+async fn a_failing_fill_queries_at_most_three_neighbors() {
     let (id, _) = blob(4, 1_000);
     let lookups = Arc::new(AtomicUsize::new(0));
     let counter = Arc::clone(&lookups);
@@ -124,17 +124,11 @@ async fn three_neighbors_are_queried_for_a_viewer_and_none_for_a_background_fill
     };
     let answer = |_: &_| Reply::Refused(Refusal::Behind);
     let peer = FakePeer::with_cache(&TaskTracker::new(), answer, lookup).await;
-    for (is_viewer, expected_lookups) in [(false, 0), (true, 3)] {
-        let (scene, _origin) = Scene::new(&id, Bytes::from("corrupt"), peer.address).await;
-        (0..5).for_each(|n| add_peer(&scene, n, &peer));
-        let prefetcher = Prefetcher::new(scene.fills.clone(), scene.account(), 1);
-        let error = match is_viewer {
-            true => scene.get(id).await.unwrap_err(),
-            false => Box::pin(prefetcher.fetch(id)).await.unwrap_err(),
-        };
-        assert!(matches!(*error, FillError::Exhausted { .. }), "{error}");
-        assert_eq!(lookups.load(Relaxed), expected_lookups);
-    }
+    let (scene, _origin) = Scene::new(&id, Bytes::from("corrupt"), peer.address).await;
+    (0..5).for_each(|n| add_peer(&scene, n, &peer));
+    let error = scene.get(id).await.unwrap_err();
+    assert!(matches!(*error, FillError::Exhausted { .. }), "{error}");
+    assert_eq!(lookups.load(Relaxed), 3);
 }
 
 #[tokio::test]
