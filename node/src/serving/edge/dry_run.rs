@@ -61,7 +61,11 @@ async fn route(edge: &Edge, query: DryRunRequest) -> Result<DryRunResult, ServeE
             Ok(Some(result)) => return Ok(result),
             Ok(None) if is_named => resolver.load().await?,
             // Resolving other URLs would fetch content.
-            Ok(None) => return Ok(describe_unresolved(edge, url.target())),
+            Ok(None) => {
+                let mut result = describe_unresolved(edge, url.target());
+                result.contents.extend(resolver.named_content().map(|id| id.to_vec().into()));
+                return Ok(result);
+            }
             Err(error) => resolver.recover(error.into()).await?,
         }
     }

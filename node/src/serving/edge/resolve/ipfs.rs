@@ -96,6 +96,10 @@ impl Resolver for IpfsUrl<'_> {
         })
     }
 
+    fn named_content(&self) -> Option<ContentId> {
+        self.url.names.is_empty().then(|| ContentId::Blob(crate::ipfs::id(&self.url.root)))
+    }
+
     fn may_recover(&self, failure: &Failure) -> bool {
         failure.error.code() == Code::BlobNotFound
     }

@@ -7,6 +7,7 @@ use http::{
     HeaderValue, Response, StatusCode,
     header::{CACHE_CONTROL, LOCATION},
 };
+use wcdn_types::ContentId;
 
 use crate::{
     edge::{
@@ -29,6 +30,11 @@ pub(in crate::edge) trait Resolver: Send {
     /// Loads the data that was missing when [`Self::resolve`] returned [`Resolution::Incomplete`].
     fn load(&mut self) -> Loading<'_> {
         Box::pin(ready(Ok(())))
+    }
+
+    /// Returns the content that the URL itself names, for a dry run, which must not load anything to resolve it.
+    fn named_content(&self) -> Option<ContentId> {
+        None
     }
 
     /// Runs before content that is not in memory is read. Returns `Break` if the URL must be resolved again instead.
