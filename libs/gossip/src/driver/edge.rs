@@ -257,7 +257,7 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
                         Ok(Some(())) => self.take(Input::Kept).await,
                         Ok(None) => {}
                         Err(error) => {
-                            error!(%error, "cannot save events to disk");
+                            error!(%error, "cannot save events to disk; restart this process");
                             return;
                         }
                     }

@@ -64,7 +64,8 @@ impl Up {
 impl Drop for Up {
     fn drop(&mut self) {
         self.metrics.plane_up.set(0);
-        if !self.shutdown.is_cancelled() {
+        // Without a panic, the runtime is shutting down, or the driver has logged its own failure.
+        if std::thread::panicking() && !self.shutdown.is_cancelled() {
             error!("gossip event delivery stopped; restart this process");
         }
     }
@@ -135,4 +136,52 @@ pub(super) async fn until(deadline: Option<Time>) {
     const LONGEST: Duration = Duration::from_secs(1);
     let wait = deadline.map_or(LONGEST, |at| at.saturating_sub(clock::now()));
     sleep(wait.min(LONGEST)).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        panic::{AssertUnwindSafe, catch_unwind},
+        sync::atomic::{AtomicUsize, Ordering::Relaxed},
+    };
+
+    use prometheus_client::registry::Registry;
+    use tracing::{Event, Metadata, Subscriber, span};
+
+    use super::*;
+
+    /// Counts log lines.
+    struct Lines(Arc<AtomicUsize>);
+
+    impl Subscriber for Lines {
+        fn event(&self, _: &Event<'_>) {
+            self.0.fetch_add(1, Relaxed);
+        }
+        fn enabled(&self, _: &Metadata<'_>) -> bool {
+            true
+        }
+        fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
+            span::Id::from_u64(1)
+        }
+        fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
+        fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
+        fn enter(&self, _: &span::Id) {}
+        fn exit(&self, _: &span::Id) {}
+    }
+
+    #[test]
+    fn a_panic_of_the_driver_is_an_error_but_dropping_its_runtime_is_not() {
+        let lines = Arc::<AtomicUsize>::default();
+        let _guard = tracing::subscriber::set_default(Lines(lines.clone()));
+        let metrics = GossipMetrics::register(&mut Registry::default());
+        let start = || Up::new(metrics.clone(), CancellationToken::new());
+        drop(start());
+        assert_eq!(lines.load(Relaxed), 0);
+        let driver = AssertUnwindSafe(|| {
+            let _up = start();
+            panic!("the sink is broken");
+        });
+        assert!(catch_unwind(driver).is_err());
+        assert_eq!(lines.load(Relaxed), 1);
+    }
 }
