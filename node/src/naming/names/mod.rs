@@ -334,6 +334,9 @@ impl NameCache {
         self.replica.request_listing();
         self.lookups.mark_reachable();
         self.site_hosts_changed.notify_one();
+        if let Some(index) = &self.warm_index {
+            index.names_changed().notify_one();
+        }
     }
 
     /// Makes [`FileVersion::certified_as`] report a later certification. Call it before reading a pending version.

@@ -18,6 +18,7 @@ use crate::{
     entry::{Key, Part, Record, item::ItemKey},
     keep_warm::reports::WarmReports,
     quilt,
+    replication::PullFailures,
     self_test::SelfTest,
     storage_health::StorageHealth,
 };
@@ -41,6 +42,7 @@ pub struct Inspector {
     dry_runs: Arc<Semaphore>,
     warm: WarmReports,
     storage: StorageHealth,
+    pulls: PullFailures,
 }
 
 impl Inspector {
@@ -55,6 +57,7 @@ impl Inspector {
             dry_runs,
             warm: WarmReports::default(),
             storage: StorageHealth::default(),
+            pulls: PullFailures::default(),
         }
     }
 
@@ -73,9 +76,17 @@ impl Inspector {
         Self { warm, ..self }
     }
 
-    /// Sets the source of storage problems.
-    pub(crate) fn with_storage_health(self, storage: StorageHealth) -> Self {
-        Self { storage, ..self }
+    /// Sets the sources of failed writes and failed pulls.
+    pub(crate) fn with_failures(self, storage: StorageHealth, pulls: PullFailures) -> Self {
+        Self { storage, pulls, ..self }
+    }
+
+    /// Returns the reasons that the edge lacks state that it would need during an outage.
+    fn replication_problem(&self) -> String {
+        let sites = self.edge.as_ref().and_then(|edge| edge.hosting.readiness_problem(&edge.names));
+        let mut problems = Vec::from_iter(sites.map(str::to_owned));
+        problems.extend(self.pulls.problems());
+        problems.join("; ")
     }
 
     /// The answer to a question.
@@ -118,11 +129,8 @@ impl Inspector {
         }
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
             let result = Box::pin(runner.run(request)).await;
-            let sites =
-                self.edge.as_ref().and_then(|edge| edge.hosting.readiness_problem(&edge.names));
-            let sites_problem = sites.unwrap_or_default().to_owned();
             let result = SelfTestResult {
-                sites_problem,
+                sites_problem: self.replication_problem(),
                 storage_problems: self.storage.problems(),
                 disk_cache: disk_cache_status(&self.cache),
                 ..result

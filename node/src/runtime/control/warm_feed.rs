@@ -79,11 +79,7 @@ impl WarmFeed {
             return Ok(());
         }
         if self.sessions.is_empty() {
-            if let Some(peers) = self.peers.as_ref().filter(|_| !self.index.is_current()) {
-                let fetch = |after, at| Box::pin(peers.warm_index_page(after, at));
-                self.index.import(&mut self.writer, fetch).await?;
-            }
-            return Ok(());
+            return self.import_from_peers().await;
         }
         loop {
             let page = self.sessions.first_success(|transport| self.next_page(transport)).await?;
@@ -94,6 +90,16 @@ impl WarmFeed {
                 return Ok(());
             }
         }
+    }
+
+    /// Replaces an outdated index with that of peers. Succeeds only if it was written, because a success clears a storage problem.
+    async fn import_from_peers(&mut self) -> Result<(), FeedError> {
+        let Some(peers) = self.peers.as_ref().filter(|_| !self.index.is_current()) else {
+            return Err(SyncError::Unavailable.into());
+        };
+        let fetch = |after, at| Box::pin(peers.warm_index_page(after, at));
+        self.index.import(&mut self.writer, fetch).await?;
+        if self.index.is_current() { Ok(()) } else { Err(SyncError::Unavailable.into()) }
     }
 
     /// Waits until the log is applied up to `at`. Otherwise a file that was uploaded after its vault

@@ -156,7 +156,15 @@ pub(super) fn start(
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
     let warm_reports = keep_warm(edge, metrics, peers.clone(), tasks, shutdown);
-    replicas::start(config, edge, open_sessions.clone(), peers, &metrics.storage, tasks, shutdown);
+    let pull_failures = replicas::start(
+        config,
+        edge,
+        open_sessions.clone(),
+        peers,
+        &metrics.storage,
+        tasks,
+        shutdown,
+    );
     let sessions = open_sessions.clone();
     edge.pending
         .connect(Box::new(move |request| Box::pin(pending::read(sessions.clone(), request))));
@@ -207,7 +215,7 @@ pub(super) fn start(
         inspector: Inspector::new(cache, edge.fills.clone())
             .with_self_test(self_test)
             .with_warm_reports(warm_reports)
-            .with_storage_health(metrics.storage.clone())
+            .with_failures(metrics.storage.clone(), pull_failures)
             .with_edge(Arc::clone(shared)),
         origins,
         committees,

@@ -9,6 +9,7 @@
 //! A replica never confirms an event. An event invalidates the affected entries and is journaled before it is confirmed, so a replica
 //! that lags or cannot be saved lacks entries, and never has revoked ones.
 
+mod report;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,8 @@ use tokio::{
 };
 use wcdn_types::Backoff;
 
+pub(crate) use self::report::PullFailures;
+use self::report::Reporter;
 use crate::storage_health::{StorageHealth, WriteError};
 
 /// Minimum pause after a failure, even if changes keep arriving.
@@ -82,32 +85,18 @@ pub(crate) enum SyncError {
 }
 
 /// Keeps a replica up to date. Never returns.
-pub(crate) async fn run<R: Replica>(mut replica: R, health: StorageHealth) {
+pub(crate) async fn run<R: Replica>(mut replica: R, health: StorageHealth, failures: PullFailures) {
     let mut pacer = Pacer::new(R::SCHEDULE);
-    let mut previous = Ok(Progress::Current);
+    let mut reporter = Reporter::new(R::NAME, health, failures);
     loop {
         let pulled = Box::pin(replica.pull()).await;
         let saved = replica.save().await;
+        reporter.record(&pulled, &saved);
         let result = saved.map_err(SyncError::from).and(pulled);
-        if result != previous {
-            report(R::NAME, &result, &health);
-        }
         let pause = pacer.pause_after(&result);
-        previous = result;
         sleep(pause.fixed).await;
         let _has_changed = timeout(pause.until_change, replica.changed().notified()).await.is_ok();
     }
-}
-
-fn report(replica: &'static str, result: &Result<Progress, SyncError>, health: &StorageHealth) {
-    match result {
-        Err(SyncError::Storage(error)) => return health.set(replica, Some(error.clone())),
-        Err(SyncError::Failed(error)) => {
-            tracing::warn!(replica, %error, "cannot copy state from the control plane; retrying");
-        }
-        Ok(_) | Err(SyncError::Unavailable) => {}
-    }
-    health.set(replica, None);
 }
 
 /// The wait between two pulls.

@@ -16,6 +16,7 @@ struct Script {
 struct Fake<const PULL_NEEDS_DISK: bool> {
     script: Arc<Mutex<Script>>,
     changed: Arc<Notify>,
+    failures: PullFailures,
 }
 
 impl<const PULL_NEEDS_DISK: bool> Replica for Fake<PULL_NEEDS_DISK> {
@@ -45,13 +46,17 @@ impl<const PULL_NEEDS_DISK: bool> Replica for Fake<PULL_NEEDS_DISK> {
 impl<const PULL_NEEDS_DISK: bool> Fake<PULL_NEEDS_DISK> {
     fn new(pull: Result<Progress, SyncError>) -> Self {
         let script = Script { pull, save: Ok(()), pulls: Vec::new() };
-        Self { script: Arc::new(Mutex::new(script)), changed: Arc::default() }
+        Self {
+            script: Arc::new(Mutex::new(script)),
+            changed: Arc::default(),
+            failures: PullFailures::default(),
+        }
     }
 
     /// Runs the driver until `steps` has finished.
     async fn drive(&self, health: &StorageHealth, steps: impl Future<Output = ()>) {
         tokio::select! {
-            () = run(self.clone(), health.clone()) => unreachable!(),
+            () = run(self.clone(), health.clone(), self.failures.clone()) => unreachable!(),
             () = steps => {}
         }
     }
@@ -104,6 +109,29 @@ async fn a_failed_save_is_reported_and_retried_even_without_a_control_plane() {
         fake.script.lock().save = Ok(());
         sleep(Duration::from_secs(61)).await;
         assert_eq!(health.problems(), []);
+    };
+    fake.drive(&health, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_pull_is_reported_until_a_pull_succeeds() {
+    let fake = Fake::<true>::new(Err(full_disk().into()));
+    let health = StorageHealth::default();
+    let failed = Err(SyncError::Failed("denied".into()));
+    let steps = async {
+        sleep(Duration::from_millis(10)).await;
+        for (pull, seconds, expected) in [
+            (Err(SyncError::Unavailable), 100, (1, 0)),
+            (failed.clone(), 10, (1, 0)),
+            (failed, 30, (1, 1)),
+            (Err(SyncError::Unavailable), 100, (1, 1)),
+            (Ok(Progress::Current), 10, (0, 0)),
+        ] {
+            fake.script.lock().pull = pull.clone();
+            sleep(Duration::from_secs(seconds)).await;
+            let reported = (health.problems().len(), fake.failures.problems().len());
+            assert_eq!(reported, expected, "{pull:?}");
+        }
     };
     fake.drive(&health, steps).await;
 }

@@ -11,11 +11,12 @@ use crate::{
     edge::Edge,
     hosting::{HostReplica, SiteReplica},
     peer::Peers,
-    replication::run,
+    replication::{PullFailures, run},
     storage_health::StorageHealth,
     warm_index::IndexWriter,
 };
 
+/// Returns the list in which the replicas record failed pulls.
 pub(super) fn start(
     config: &Config,
     edge: &Edge,
@@ -24,7 +25,7 @@ pub(super) fn start(
     health: &StorageHealth,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
-) {
+) -> PullFailures {
     let Edge { hosting, names, .. } = edge;
     hosting.connect(SiteSources { sessions: sessions.clone(), peers: peers.clone() });
     let hosts = HostReplica::new(Arc::clone(hosting), Arc::clone(names));
@@ -38,13 +39,15 @@ pub(super) fn start(
         sessions,
         peers: peers.filter(|_| config.shares_state()),
     });
+    let failures = PullFailures::default();
     let replicas = [
-        Some(run(hosts, health.clone()).boxed()),
-        Some(run(sites, health.clone()).boxed()),
-        Some(run(vaults, health.clone()).boxed()),
-        warm_index.map(|feed| run(feed, health.clone()).boxed()),
+        Some(run(hosts, health.clone(), failures.clone()).boxed()),
+        Some(run(sites, health.clone(), failures.clone()).boxed()),
+        Some(run(vaults, health.clone(), failures.clone()).boxed()),
+        warm_index.map(|feed| run(feed, health.clone(), failures.clone()).boxed()),
     ];
     for replica in replicas.into_iter().flatten() {
         tasks.spawn(shutdown.clone().run_until_cancelled_owned(replica));
     }
+    failures
 }
