@@ -94,7 +94,7 @@ impl EdgeBrain {
         }
     }
 
-    /// Sets whether every event is confirmed only after [`Input::Kept`]. Blocks and unblocks always are.
+    /// Sets whether every event and snapshot is confirmed only after [`Input::Kept`]. Blocks and unblocks always are.
     #[must_use]
     pub fn keeping_every_event(self, keeps_every_event: bool) -> Self {
         Self { keeps_every_event, ..self }
@@ -346,6 +346,9 @@ impl EdgeBrain {
         let before = self.progress.reached();
         match result {
             None => return self.catching.failed(now, &mut self.rng),
+            Some(CaughtUp::Snapshot(position)) if self.keeps_every_event => {
+                self.progress.rebase_unsaved(position);
+            }
             Some(CaughtUp::Snapshot(position)) => self.progress.rebase(position),
             Some(CaughtUp::Frames(frames)) if frames.is_empty() => {
                 let proven = self.catching.ended(&mut self.progress, now, &mut self.rng);

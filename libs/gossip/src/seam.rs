@@ -19,7 +19,7 @@ pub trait Sink: Send + Sync + 'static {
     /// Receives each verified frame just before [`Self::apply`] receives its events.
     fn observe_frame(&self, _frame: &Frame) {}
 
-    /// Returns whether every event waits for [`Self::keep`]. Otherwise only blocks and unblocks do.
+    /// Returns whether every event and snapshot waits for [`Self::keep`]. Otherwise only blocks and unblocks do.
     fn keeps_every_event(&self) -> bool {
         false
     }
@@ -30,7 +30,7 @@ pub trait Sink: Send + Sync + 'static {
         false
     }
 
-    /// Returns once the events that were applied before this call would survive a crash. Until then,
+    /// Returns once the events and snapshots that were applied before this call would survive a crash. Until then,
     /// their positions are not confirmed, but later events are still applied.
     ///
     /// # Cancel safety
@@ -73,7 +73,7 @@ pub trait Head: Send + Sync + 'static {
 pub enum CaughtUp {
     /// Encoded frames, in order, the next one first; maybe not yet all of them.
     Frames(Vec<Bytes>),
-    /// Everything up to here is true in the sink by now.
+    /// Everything up to here is true in the sink by now. It must also be saved, unless [`Sink::keeps_every_event`].
     Snapshot(Position),
 }
 

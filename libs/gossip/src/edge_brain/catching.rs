@@ -89,7 +89,7 @@ impl Catching {
 
     /// Notes that the reading begins.
     pub(super) fn begin(&mut self, progress: &Progress, now: Time) {
-        let was_even = !progress.needs_base() && progress.known() <= progress.applied();
+        let was_even = !progress.needs_base() && progress.known() <= progress.reached();
         self.running = Some(Reading { began: now, hint: progress.hinted(), was_even });
     }
 

@@ -2,6 +2,8 @@
 
 use std::mem;
 
+use wcdn_types::Position;
+
 use crate::ranges::{Ranges, SeqRange};
 
 /// The most ranges that are told apart; of more, all between the lowest and the highest wait as one.
@@ -15,6 +17,10 @@ pub(super) struct Keeping {
     /// Of the writing that is under way.
     writing: Vec<SeqRange>,
     is_writing: bool,
+    /// The position that was confirmed before a snapshot that waits for the next write.
+    before_waiting_snapshot: Option<Position>,
+    /// The same for a snapshot that the current write saves.
+    before_writing_snapshot: Option<Position>,
 }
 
 impl Keeping {
@@ -29,12 +35,24 @@ impl Keeping {
         }
     }
 
+    /// Records a snapshot that is in force but not saved. Until it is, nothing after `confirmed` is reported.
+    pub(super) fn add_snapshot(&mut self, confirmed: Position) {
+        self.before_waiting_snapshot = Some(confirmed);
+    }
+
+    /// Returns the position to report while a snapshot is not saved.
+    pub(super) fn before_snapshot(&self) -> Option<Position> {
+        self.before_writing_snapshot.or(self.before_waiting_snapshot)
+    }
+
     /// Whether the disk is to be asked now: something waits, and it is not being asked.
     pub(super) fn begin(&mut self) -> bool {
-        let is_due = !self.is_writing && !self.waiting.is_empty();
+        let has_work = !self.waiting.is_empty() || self.before_waiting_snapshot.is_some();
+        let is_due = !self.is_writing && has_work;
         if is_due {
             self.is_writing = true;
             self.writing = mem::take(&mut self.waiting);
+            self.before_writing_snapshot = self.before_waiting_snapshot.take();
         }
         is_due
     }
@@ -42,6 +60,7 @@ impl Keeping {
     /// Notes that what it was asked for last is kept.
     pub(super) fn end(&mut self) {
         self.is_writing = false;
+        self.before_writing_snapshot = None;
         self.writing.clear();
     }
 

@@ -40,10 +40,15 @@ impl Progress {
     pub(super) fn applied(&self) -> Position {
         let kept = self.keeping.before().unwrap_or(u64::MAX);
         let reached = self.reached();
-        match self.without_base {
+        match self.before_saved_base() {
             Some(before) => before,
             None => Position { seq: reached.seq.min(kept), ..reached },
         }
+    }
+
+    /// Returns the position to report while the snapshot that events build on is missing or not saved.
+    fn before_saved_base(&self) -> Option<Position> {
+        self.without_base.or_else(|| self.keeping.before_snapshot())
     }
 
     /// Everything up to here is applied: what follows is read next.
@@ -66,7 +71,7 @@ impl Progress {
 
     /// What issuers may count on.
     pub(super) fn reported(&self) -> Applied {
-        match (self.without_base, self.keeping.told(&self.ranges)) {
+        match (self.before_saved_base(), self.keeping.told(&self.ranges)) {
             (Some(before), _) => Applied::upto(before),
             (None, Some(told)) => Applied::of(self.epoch, &told),
             (None, None) => self.held(),
@@ -133,6 +138,15 @@ impl Progress {
         self.ranges.raise(position.seq);
         self.keeping.raise(position.seq);
         self.without_base = None;
+    }
+
+    /// Like [`Self::rebase`], for a snapshot that is confirmed only after the next write. Later events apply meanwhile.
+    pub(super) fn rebase_unsaved(&mut self, position: Position) {
+        let confirmed = self.applied();
+        if position.epoch >= self.epoch && position > confirmed {
+            self.keeping.add_snapshot(confirmed);
+        }
+        self.rebase(position);
     }
 
     /// The last seq of the epoch in force that is thought to exist.

@@ -250,6 +250,26 @@ fn frames_and_leases_of_a_higher_epoch_can_be_limited_to_hints() {
 }
 
 #[test]
+fn events_after_an_unsaved_snapshot_are_applied_but_not_confirmed() {
+    for snapshot in [at(1, 20), at(2, 0), at(2, 20)] {
+        let brain = Edge::begun(at(1, 7)).0;
+        let mut edge = Edge(brain.keeping_every_event(true).changing_epoch_by_snapshot(true));
+        // This write began before the snapshot, and does not save it.
+        edge.push(&[frame(1, 8)], ms(10));
+        edge.0.handle(Input::CaughtUp(Some(CaughtUp::Snapshot(snapshot))), ms(20));
+        let next = Position { seq: snapshot.seq + 1, ..snapshot };
+        assert_eq!(applies(&edge.push(&[frame(next.epoch, next.seq)], ms(30))), 1);
+        let actions = edge.0.handle(Input::Kept, ms(40));
+        assert!(actions.iter().any(|action| matches!(action, Action::Keep)));
+        assert_eq!(edge.0.applied(), at(1, 7));
+        assert_eq!(edge.0.progress.reported(), Applied::upto(at(1, 7)));
+        assert_eq!(edge.0.progress.reached(), next, "no second snapshot is needed");
+        edge.0.handle(Input::Kept, ms(50));
+        assert_eq!(edge.0.applied(), next);
+    }
+}
+
+#[test]
 fn lease_starts_at_its_poll_time_once_its_head_is_applied() {
     let mut edge = Edge::begun(at(1, 0));
     let (nonce, sent) = edge.poll(ms(300));

@@ -139,7 +139,7 @@ impl ControlCatchup {
             self.applier.set_proof(proof);
         }
         let earlier_purges_end = head.earlier_purges_end.map(Position::from);
-        match self.applier.replace_keeping_disk(snapshot, earlier_purges_end).await {
+        match self.applier.enforce_snapshot(&snapshot, earlier_purges_end) {
             true => Ok(at),
             false => Err(Trouble::Old { epoch: at.epoch, seq: at.seq }),
         }

@@ -56,13 +56,14 @@ pub(super) async fn resume_in_outage(log: Arc<Log>, sessions: JoinStatus) {
 
 /// Releases the state directory's startup lock once the edge has caught up.
 ///
-/// An edge that cannot write its journal never catches up. It uses its caches once the events that it missed are in force
-/// in memory, like an edge whose volume failed after startup.
+/// An edge that cannot write its journal never catches up. It uses its caches once the snapshot or the events that it missed
+/// are in force in memory, like an edge whose volume failed after startup.
 pub(super) async fn finish_catch_up(log: Arc<Log>, disk: Arc<Disk>) {
     let is_current_in_memory = || disk.is_journal_failing() && log.positions.has_enforced_head();
     poll_until(|| log.positions.has_caught_up() || is_current_in_memory()).await;
     if !log.positions.has_caught_up() {
         log.positions.resume();
+        log.start_serving();
     }
     disk.finish_startup();
 }

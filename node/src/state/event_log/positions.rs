@@ -21,6 +21,8 @@ pub struct Positions {
     /// The highest place up to which everything is true here.
     applied: watch::Sender<Position>,
     enforced: Mutex<EnforcedEvents>,
+    /// The position of the latest snapshot that is in force in memory. It is unsaved while it is after `applied`.
+    snapshot: Mutex<Position>,
     /// Where the log ended when it was first asked, if it was.
     first_head: Mutex<Option<Position>>,
     has_caught_up: AtomicBool,
@@ -45,6 +47,7 @@ impl Positions {
             known: Mutex::new(applied),
             applied: watch::Sender::new(applied),
             enforced: Mutex::default(),
+            snapshot: Mutex::new(Position::ORIGIN),
             first_head: Mutex::default(),
             has_caught_up: AtomicBool::new(!follows),
             is_resumed: AtomicBool::new(false),
@@ -131,13 +134,28 @@ impl Positions {
         enforced.seqs.insert(SeqRange { first: first.seq, last: last.seq });
     }
 
-    /// Returns whether the edge will have caught up once the events in memory are journaled.
+    /// Records that a snapshot up to `at` is in force in memory.
+    pub(crate) fn enforce_snapshot(&self, at: Position) {
+        *self.snapshot.lock() = at;
+        self.head(at);
+    }
+
+    /// Returns [`Self::applied`], or the position of a later snapshot that is in force but not saved.
+    pub(crate) fn applied_or_snapshot(&self) -> Position {
+        let snapshot = *self.snapshot.lock();
+        self.applied().max(snapshot)
+    }
+
+    /// Returns whether the edge will have caught up once the snapshot and the events in memory are saved.
     pub(crate) fn has_enforced_head(&self) -> bool {
         let Some(head) = *self.first_head.lock() else { return false };
-        let applied = self.applied();
-        let missed = SeqRange { first: applied.seq.saturating_add(1), last: head.seq };
+        let base = self.applied_or_snapshot();
+        if base >= head {
+            return true;
+        }
+        let missed = SeqRange { first: base.seq.saturating_add(1), last: head.seq };
         let enforced = self.enforced.lock();
-        applied.epoch == head.epoch && enforced.epoch == head.epoch && enforced.seqs.covers(missed)
+        base.epoch == head.epoch && enforced.epoch == head.epoch && enforced.seqs.covers(missed)
     }
 
     /// Lets a restarted edge continue from its saved position without catching up, as a disconnected edge does.
@@ -199,6 +217,8 @@ mod tests {
         positions.head(at(2, 6));
         positions.enforce(at(2, 1), at(2, 6));
         assert!(!positions.has_enforced_head());
+        positions.enforce_snapshot(at(2, 4));
+        assert!(positions.has_enforced_head() && !positions.has_caught_up());
     }
 
     #[test]

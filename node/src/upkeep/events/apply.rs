@@ -4,7 +4,7 @@
 //! begins in between whose token would be too old; the fence stands before anything is dropped, so
 //! that whatever is kept meanwhile is kept in vain.
 //!
-//! Events are enforced at once, but confirmed only after [`Applier::keep`] has synced them to the journal.
+//! Events and snapshots are enforced at once, but confirmed only after [`Applier::keep`] has synced them to disk.
 //!
 //! Events and snapshots come from two sides, the plane and the reading of the log, and take turns: a
 //! snapshot must not undo what an event said that is being applied.
@@ -132,45 +132,57 @@ impl Applier {
     /// # Cancel safety
     /// What it blocks and removes is in force, and its position does not count.
     pub async fn replace(&self, snapshot: Snapshot) -> bool {
-        self.replace_keeping_disk(snapshot, None).await
-    }
-
-    /// Like [`Self::replace`], but keeps the disk cache in a new epoch if the edge has applied `earlier_purges_end`.
-    pub(crate) async fn replace_keeping_disk(
-        &self,
-        snapshot: Snapshot,
-        earlier_purges_end: Option<Position>,
-    ) -> bool {
-        let Some(at) = snapshot.position.filter(|at| at.epoch >= self.log.removed.epoch()) else {
+        if !self.enforce_snapshot(&snapshot, None) {
             return false;
-        };
-        let applied = self.log.positions.applied();
-        if at.epoch != applied.epoch || at > applied {
-            if !self.put_into_force(&snapshot, at, earlier_purges_end) {
-                return false;
-            }
-            if let Some(disk) = &self.disk {
-                disk.save_snapshot(&self.log, at).await;
-            }
-            self.log.positions.head(at);
         }
-        // First: whoever waits for the position then looks whether the node has begun.
-        self.log.start_serving();
-        self.log.positions.advance(at);
+        self.save_snapshot().await;
         true
     }
 
-    /// `false` if a newer epoch has come into force meanwhile.
+    /// Like [`Self::replace`], but leaves the write to [`Self::keep`], so that a failing disk delays no later event.
+    /// Keeps the disk cache in a new epoch if the edge has applied `earlier_purges_end`.
+    pub(crate) fn enforce_snapshot(
+        &self,
+        snapshot: &Snapshot,
+        earlier_purges_end: Option<Position>,
+    ) -> bool {
+        let _turn = self.turn.lock();
+        let Some(at) = snapshot.position.filter(|at| at.epoch >= self.log.removed.epoch()) else {
+            return false;
+        };
+        if at > self.log.positions.applied_or_snapshot() {
+            self.put_into_force(snapshot, at, earlier_purges_end);
+            self.log.positions.enforce_snapshot(at);
+        }
+        if self.disk.is_none() {
+            self.confirm_snapshot(at);
+        }
+        true
+    }
+
+    /// Saves and confirms the snapshot that is in force, if it is unsaved.
+    async fn save_snapshot(&self) {
+        let Some(disk) = &self.disk else { return };
+        let at = self.log.positions.applied_or_snapshot();
+        if at > self.log.positions.applied() {
+            disk.save_snapshot(&self.log, at).await;
+            self.confirm_snapshot(at);
+        }
+    }
+
+    fn confirm_snapshot(&self, at: Position) {
+        // First: a task that waits for the position then checks whether the edge serves.
+        self.log.start_serving();
+        self.log.positions.advance(at);
+    }
+
+    /// The caller must hold `turn`.
     fn put_into_force(
         &self,
         snapshot: &Snapshot,
         at: Position,
         earlier_purges_end: Option<Position>,
-    ) -> bool {
-        let _turn = self.turn.lock();
-        if at.epoch < self.log.removed.epoch() {
-            return false;
-        }
+    ) {
         self.log.positions.hear(at);
         let applied = self.log.positions.applied();
         if let Some(disk) = self.cache.disk()
@@ -203,7 +215,6 @@ impl Applier {
         self.cache.clear();
         self.fills.forget_all();
         self.unprove_names(at);
-        true
     }
 
     /// The fence for all of it; nothing is dropped yet.
@@ -361,6 +372,7 @@ impl Sink for Applier {
 
     async fn keep(&self) {
         let Some(disk) = &self.disk else { return };
+        self.save_snapshot().await;
         let not_before = self.unkept.lock().not_before;
         if let Some(time) = not_before.filter(|time| *time > Instant::now()) {
             sleep_until(time).await;

@@ -16,7 +16,7 @@ pub(super) struct DiskProcess {
     pub(super) edge: EdgeProcess,
     pub(super) fleet: Fleet,
     pub(super) cache_file: PathBuf,
-    _data: TempDir,
+    pub(super) data: TempDir,
 }
 
 pub(super) struct Blob {
@@ -47,7 +47,7 @@ impl DiskProcess {
             change(config);
         })
         .await;
-        Self { edge, fleet, cache_file: directory.join("cache.bin"), _data: data }
+        Self { edge, fleet, cache_file: directory.join("cache.bin"), data }
     }
 
     /// Sends `SIGKILL` if the edge is running, starts it again, and waits until it uses its disk.

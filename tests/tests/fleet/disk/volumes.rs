@@ -2,6 +2,7 @@
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
+use wcdn_control_plane::{commands, config};
 use wcdn_proto::{BlobId, Span, pb::admin::v1::NodeState};
 use wcdn_tests::{bytes, eventually, operator::line, uploader::Uploader};
 
@@ -151,6 +152,59 @@ async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
     volume.repair(Failure::ReadOnly);
     node.fleet.operator().applied_by("edge", &block).await;
     wait_for_recovery(&node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn an_edge_follows_a_restore_that_it_cannot_save() {
+    if !enter_mount_namespace("disk::volumes::an_edge_follows_a_restore_that_it_cannot_save") {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let state = Volume::mount(home.path().to_owned(), VOLUME_MIB);
+    let cache = tempfile::tempdir().unwrap();
+    let state_dir = Some(state.directory());
+    let mut node = DiskProcess::start(cache.path(), |it| it.node.state_dir = state_dir).await;
+    node.wait_for_state("ready").await;
+    node.fleet.operator().sees(1).await;
+    let [cached, purged, blocked] = node.fill([9_000; 3]).await;
+    // Without the lineage in this file, the edge would discard its disk cache in a new epoch.
+    eventually("the names are saved", async || state.directory().join("names").exists()).await;
+    node.edge.kill();
+    state.fail(Failure::ReadOnly);
+
+    // The restore starts a log epoch, so the edge needs a snapshot. It contains the purge.
+    node.fleet.stop_control_plane().await;
+    let path = node.data.path().join("control-plane/control-plane.db");
+    let store = config::Store { path, ..config::Store::default() };
+    let backup = node.data.path().join("backup.db");
+    Box::pin(commands::backup(&store, &backup)).await.unwrap();
+    Box::pin(commands::restore(&backup, &store)).await.unwrap();
+    node.fleet.start_control_plane_unsettled().await;
+    let purge = node.fleet.operator().begin_purge(&[purged.id]).await;
+    node.restart().await;
+    assert_reported(&node, &state, Failure::ReadOnly, "event journal").await;
+    node.assert_on_disk(&cached).await;
+    node.assert_from_origin(&purged).await;
+
+    let block = node.fleet.operator().begin_block(&[blocked.id]).await;
+    eventually("the block is enforced", async || {
+        status_of(&node, &blocked.id.to_string()).await == 451
+    })
+    .await;
+    assert_eq!(node.edge.metric("wcdn_gossip_catch_ups_total", "snapshot").await, 1.0);
+    for change in [&purge, &block] {
+        let receipt = node.fleet.operator().receipt(change).await;
+        assert!(line(&receipt, "edge").is_none_or(|it| it.state() != NodeState::Applied));
+    }
+
+    state.repair(Failure::ReadOnly);
+    node.fleet.operator().applied_by("edge", &block).await;
+    wait_for_recovery(&node).await;
+    node.edge.kill();
+    node.fleet.stop_control_plane().await;
+    node.restart().await;
+    assert_eq!(status_of(&node, &blocked.id.to_string()).await, 451);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -215,3 +215,29 @@ async fn a_second_snapshot_of_the_same_place_costs_nothing_that_was_fetched_sinc
     assert!(scene.applier.replace(later).await);
     assert_eq!(scene.cache.memory().snapshot().count(), 0, "that one may remove anything");
 }
+
+#[tokio::test]
+async fn a_snapshot_is_enforced_once_and_confirmed_only_after_it_is_saved() {
+    let home = tempfile::tempdir().unwrap();
+    let scene = Scene::with_disk(home.path()).await;
+    let positions = &scene.log.positions;
+    let snapshot = Snapshot {
+        position: Some(at(2, 9)),
+        blocked: vec![ContentId::Blob(id(9))],
+        ..Snapshot::default()
+    };
+    assert!(scene.applier.enforce_snapshot(&snapshot, None));
+    assert!(positions.has_enforced_head() && scene.log.removed.covers(&id(1), at(2, 8)));
+    scene.admit(id(1), Part::Whole, at(2, 9));
+    assert!(scene.applier.enforce_snapshot(&snapshot, None));
+    assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Hit(_)));
+    scene.applier.apply(&events(at(2, 10), vec![Change::Block(vec![ContentId::Blob(id(10))])]));
+    assert_eq!(positions.applied(), Position::ORIGIN);
+
+    scene.applier.keep().await;
+    assert_eq!(positions.applied(), at(2, 9));
+    let (_, kept) = Disk::open(home.path(), &"edge-1".parse().unwrap(), Arc::default()).unwrap();
+    let after_a_crash = Log::new(LogFollowMode::Log(LEASE), Some(&kept), Arc::default());
+    assert_eq!(after_a_crash.positions.applied(), at(2, 10));
+    assert_eq!(after_a_crash.blocked.count(), 2);
+}
