@@ -82,7 +82,7 @@ fn check_pinned(log: &Log, blob: &BlobId) -> Result<(), ServeError> {
         return Ok(());
     }
     // The list is complete once the edge has applied its saved state or a snapshot.
-    if log.positions.applied() > Position::ORIGIN {
+    if log.positions.applied_or_snapshot() > Position::ORIGIN {
         log.metrics.not_ours.inc();
         return Err(ServeError::not_ours());
     }
@@ -202,5 +202,8 @@ mod tests {
         let restarted = log(Some(&kept));
         assert_eq!(pinned().check_by_id(&restarted, &id(1)), Ok(()));
         assert_eq!(status(&restarted, &Target::Blob(id(2))), Some(StatusCode::FORBIDDEN));
+        // A snapshot counts although a failing volume may never save it.
+        new.positions.enforce_snapshot(Position { epoch: 1, seq: 9 });
+        assert_eq!(status(&new, &Target::Blob(id(2))), Some(StatusCode::FORBIDDEN));
     }
 }
