@@ -9,6 +9,7 @@ import asyncio
 import os
 import random
 from dataclasses import dataclass
+from typing import Optional
 
 # Packets on their way at once; more are lost, as in a router.
 QUEUE = 20_000
@@ -20,11 +21,42 @@ MAX_PACKET = 65_535
 
 
 @dataclass
+class Direction:
+    """The state of one direction of a link."""
+
+    losses: Optional[random.Random] = None
+    idle_at: float = 0.0  # when the bottleneck has sent every queued packet
+
+
+@dataclass
 class Link:
     """What happens between two places, in either direction."""
 
     delay: float = 0.0  # seconds, one way
     loss: float = 0.0  # a share, 0 to 1
+    rate: float = 0.0  # bits per second; 0 is unlimited
+    queue: float = 0.1  # seconds that a packet may wait for the rate limit before it is dropped
+    seed: Optional[int] = None  # links with the same seed lose the same packets, counted by direction
+
+    def __post_init__(self):
+        self.directions = [Direction(), Direction()]
+        if self.seed is not None:
+            for index, direction in enumerate(self.directions):
+                direction.losses = random.Random(f"{self.seed}/{index}")
+
+    def enqueue(self, direction: Direction, size: int, now: float) -> Optional[float]:
+        """Returns when a packet of `size` bytes leaves the bottleneck, or None if the queue is full."""
+        if not self.rate:
+            return now
+        start = max(now, direction.idle_at)
+        if start - now > self.queue:
+            return None
+        direction.idle_at = start + size * 8 / self.rate
+        return direction.idle_at
+
+
+# The link between places that have no configured one.
+DIRECT = Link()
 
 
 @dataclass
@@ -97,13 +129,19 @@ class Wan:
         if target is None:
             return
         pair = frozenset((source.place, target.place))
-        link = self.links.get(pair) or Link()
-        if pair in self.cuts or self.flying >= QUEUE or self._random.random() < link.loss:
+        link = self.links.get(pair) or DIRECT
+        direction = link.directions[packet[12:16] < packet[16:20]]
+        losses = direction.losses or self._random
+        if pair in self.cuts or self.flying >= QUEUE or losses.random() < link.loss:
+            self.lost += 1
+            return
+        sent_at = link.enqueue(direction, len(packet), self._loop.time())
+        if sent_at is None:
             self.lost += 1
             return
         self.flying += 1
-        if link.delay:
-            self._loop.call_later(link.delay, self._deliver, target, packet)
+        if link.delay or link.rate:
+            self._loop.call_at(sent_at + link.delay, self._deliver, target, packet)
         else:
             self._deliver(target, packet)
 
