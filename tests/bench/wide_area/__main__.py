@@ -1,10 +1,7 @@
 """Benchmarks WCDN across regions, over the lab's packet-level links."""
 
 import argparse
-import json
-import os
 import sys
-from dataclasses import asdict
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -14,9 +11,9 @@ import site_cases
 import transfer_cases
 import warm_cases
 import warm_memory
-from deployment import Deployment
-from measurement import BenchError, Settings, Table
-from topology import Network
+from deployment import Deployment, is_debug_build
+from measurement import BenchError, Settings, Table, show
+from topology import Network, become_root
 
 CASES = {
     "pending": transfer_cases.pending,
@@ -30,14 +27,6 @@ CASES = {
 }
 
 PROGRAMS = ("wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev")
-
-# Panic messages that identify a debug build, as in src/release_build.rs.
-DEBUG_MESSAGES = (b"attempt to add with overflow", b"unsafe precondition(s) violated")
-
-
-def is_debug_build(binary: Path) -> bool:
-    content = binary.read_bytes()
-    return all(message in content for message in DEBUG_MESSAGES)
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -81,22 +70,19 @@ def run_case(case: str, arguments: argparse.Namespace) -> None:
     settings = Settings(arguments.rounds, arguments.quick, losses, arguments.disk_index_bytes)
     with (
         TemporaryDirectory(prefix="wcdn-wide-area-") as folder,
-        Network(arguments.congestion) as network,
+        Network() as network,
         Deployment(network, arguments.programs.resolve(), Path(folder)) as deployment,
     ):
+        # Hosts differ in their default algorithm, which determines the throughput under loss.
+        for place in network.hosts:
+            network.force_congestion(place, arguments.congestion)
         for table in CASES[case](deployment, settings):
             show(table, arguments.json)
 
 
-def show(table: Table, as_json: bool) -> None:
-    print(json.dumps(asdict(table), allow_nan=False) if as_json else table, flush=True)
-
-
 def main() -> int:
     arguments = parse_arguments()
-    if os.geteuid() != 0:
-        # `ip` keeps its capabilities in a user namespace only if it runs as root there.
-        os.execvp("unshare", ["unshare", "--map-root-user", sys.executable, *sys.orig_argv[1:]])
+    become_root()
     status = 0
     for case in arguments.cases or CASES:
         try:

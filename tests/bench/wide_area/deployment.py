@@ -27,6 +27,14 @@ STORAGE_NODE_PORTS = (4594, 4595, 4596)
 ORIGINS = ", ".join(f'{{name = "aggregator-{n}", url = "{WALRUS}:459{n}"}}' for n in (1, 2, 3))
 CONTROL_PLANE = "control-plane"
 
+# Panic messages that identify a debug build, as in src/release_build.rs.
+DEBUG_MESSAGES = (b"attempt to add with overflow", b"unsafe precondition(s) violated")
+
+
+def is_debug_build(binary: Path) -> bool:
+    content = binary.read_bytes()
+    return all(message in content for message in DEBUG_MESSAGES)
+
 
 @dataclass(frozen=True)
 class Edge:
@@ -73,16 +81,22 @@ class Deployment:
     def start(self, latency: str = "instant") -> None:
         """Starts the simulator with a latency profile, and the control plane."""
         command = ["wcdn-dev", "--latency", latency, "walrus", "--address", ADDRESSES["walrus"]]
-        self._spawn("walrus", "walrus", command)
-        self._wait_for("walrus", PUBLISHER_PORT, "/_stats")
+        self.spawn("walrus", "walrus", command)
+        self.wait_for("walrus", PUBLISHER_PORT, "/_stats")
         self.start_control_plane()
 
     def start_control_plane(self) -> None:
-        self._spawn(CONTROL_PLANE, "home", self.control_command)
-        self._wait_for(CONTROL_PLANE, 4600, "/readyz")
+        self.spawn(CONTROL_PLANE, "home", self.control_command)
+        self.wait_for(CONTROL_PLANE, 4600, "/readyz")
 
     def start_edge(
-        self, place: str, *, is_alone: bool = False, disk_mib: int = 0, config: Sequence[str] = ()
+        self,
+        place: str,
+        *,
+        is_alone: bool = False,
+        disk_mib: int = 0,
+        config: Sequence[str] = (),
+        program: str = "wcdn-node",
     ) -> Edge:
         """Starts an edge and waits until it has every site. A lone edge has its own region."""
         name = f"{place}-{len(self.edges)}"
@@ -91,9 +105,9 @@ class Deployment:
             disk = f'cache.disk = {{path = "{self.folder / name}-disk", size = "{disk_mib} MiB"}}'
             config = [*config, disk]
         file = self._write_edge_config(edge, "\n".join(config))
-        self._spawn(name, place, ["wcdn-node", "--config", file])
+        self.spawn(name, place, [program, "--config", file])
         self.edges.append(edge)
-        self._wait_for(name, edge.port + 1, "/readyz", b"ready")
+        self.wait_for(name, edge.port + 1, "/readyz", b"ready")
         return edge
 
     def restart_edges(self) -> None:
@@ -102,8 +116,8 @@ class Deployment:
             self.stop(edge.name)
         for edge in self.edges:
             file = self.folder / f"{edge.name}.toml"
-            self._spawn(edge.name, edge.place, ["wcdn-node", "--config", str(file)])
-            self._wait_for(edge.name, edge.port + 1, "/readyz", b"ready")
+            self.spawn(edge.name, edge.place, ["wcdn-node", "--config", str(file)])
+            self.wait_for(edge.name, edge.port + 1, "/readyz", b"ready")
 
     def stop(self, name: str, *, is_graceful: bool = False) -> None:
         process = self.running.pop(name).process
@@ -176,7 +190,8 @@ class Deployment:
             (root / name).write_bytes(content)
         return root
 
-    def _spawn(self, name: str, place: str, command: list[str]) -> None:
+    def spawn(self, name: str, place: str, command: list[str]) -> None:
+        """Starts a server. A relative program name refers to the folder of WCDN programs."""
         server = dataclasses.replace(
             self.network.hosts[place],
             command=[self.programs / command[0], *command[1:]],
@@ -185,7 +200,8 @@ class Deployment:
         server.start(self.folder / f"{name}.log")
         self.running[name] = server
 
-    def _wait_for(self, name: str, port: int, path: str, body: bytes | None = None) -> None:
+    def wait_for(self, name: str, port: int, path: str, body: bytes | None = None) -> None:
+        """Waits until a server returns 200 for a path. Fails with its log if it exits."""
         server = self.running[name]
 
         def is_ready() -> bool:

@@ -1,9 +1,10 @@
-"""Settings, timing and result tables. `src/claims/wide_area.rs` reads the tables as JSON."""
+"""Settings, timing and result tables. `src/claims/lab.rs` reads the tables as JSON."""
 
+import json
 import math
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Literal
 
 MIB = 1 << 20
@@ -87,6 +88,10 @@ class Table:
         if self.error is not None:
             return f"{self.title}: not measured: {self.error}"
         return "\n".join([self.title, *map(str, self.rows)])
+
+
+def show(table: Table, as_json: bool) -> None:
+    print(json.dumps(asdict(table), allow_nan=False) if as_json else table, flush=True)
 
 
 def quantile(values: list[float], share: float) -> float:

@@ -6,13 +6,15 @@ import os
 import signal
 import socket
 import subprocess
+import sys
+import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
-from typing import Self
+from typing import Any, Self
 
 import machine
 import plain_http
@@ -40,7 +42,7 @@ class Reply:
 
 @dataclass(frozen=True)
 class SetLink:
-    region: str
+    places: frozenset[str]
     link: wan.Link
 
 
@@ -78,8 +80,8 @@ class Router:
 
     def execute(self) -> None:
         match self.commands.recv():
-            case SetLink(region, link):
-                self.wan.links[frozenset(("home", region))] = link
+            case SetLink(places, link):
+                self.wan.links[places] = link
                 self.commands.send(None)
             case JoinDistantRegions():
                 self.wan.heal("far", "third")
@@ -92,11 +94,13 @@ class Router:
 class Network:
     """The regions, and a plain HTTP server in `home`. Links start without delay or loss."""
 
-    def __init__(self, congestion: str) -> None:
-        self.hosts = {place: boot(place, congestion) for place in ADDRESSES}
+    def __init__(self, addresses: dict[str, str] = ADDRESSES) -> None:
+        self.hosts = {place: boot(place, address) for place, address in addresses.items()}
         self.commands, remote = multiprocessing.Pipe()
+        self.commands_lock = threading.Lock()
         hosts = list(self.hosts.values())
-        self.children = [fork(lambda: Router(hosts, remote).loop.run_forever())]
+        self.router = fork(lambda: Router(hosts, remote).loop.run_forever())
+        self.children = [self.router]
         remote.close()
         self.enter("home")
         with plain_http.Server((ADDRESSES["home"], plain_http.PORT), plain_http.Handler) as server:
@@ -116,11 +120,24 @@ class Network:
         """Moves the calling thread, and the processes that it starts, to a place."""
         machine.enter(self.hosts[place].namespace)
 
+    def set_sysctl(self, place: str, name: str, value: str) -> None:
+        """Changes a setting below `net.ipv4`."""
+        self.enter(place)
+        write_sysctl(name, value)
+
+    def force_congestion(self, place: str, algorithm: str) -> None:
+        """Selects congestion control by route, which works even if the host restricts it."""
+        self.enter(place)
+        ip(f"route replace 10.77.0.0/16 dev wan congctl {algorithm}")
+
+    def connect(self, here: str, there: str, link: wan.Link) -> None:
+        """Replaces the link between two places. Any thread may call this."""
+        self._command(SetLink(frozenset((here, there)), link))
+
     def set_link(self, region: str, round_trip_ms: int, loss_percent: float) -> None:
         """Configures the link between `home` and a region."""
         link = wan.Link(delay=round_trip_ms / 2000, loss=loss_percent / 100)
-        self.commands.send(SetLink(region, link))
-        self.commands.recv()
+        self.connect("home", region, link)
 
     def use_standard_links(self, loss_percent: float) -> str:
         """Gives both links the round trip that the targets assume, and returns a description."""
@@ -131,8 +148,7 @@ class Network:
 
     def use_full_mesh(self) -> str:
         """Gives every pair of regions a lossless standard link, and returns a description."""
-        self.commands.send(JoinDistantRegions())
-        self.commands.recv()
+        self._command(JoinDistantRegions())
         return self.use_standard_links(0)
 
     def use_global_links(self) -> str:
@@ -142,8 +158,7 @@ class Network:
         return "140 and 240 ms round trips, no loss"
 
     def bytes_sent_far(self) -> int:
-        self.commands.send(CountBytes())
-        return int(self.commands.recv())
+        return int(self._command(CountBytes()))
 
     def request(
         self,
@@ -158,7 +173,7 @@ class Network:
     ) -> Reply:
         """Sends a request on a new connection, by default from the server's own place."""
         self.enter(client or place)
-        connection = HTTPConnection(ADDRESSES[place], port, timeout=TIMEOUT)
+        connection = HTTPConnection(self.hosts[place].address, port, timeout=TIMEOUT)
         try:
             connection.request(method, path, body, headers or {})
             response = connection.getresponse()
@@ -176,6 +191,11 @@ class Network:
         """Returns the seconds that `far` needs to upload to `home`."""
         return self._time_plain("PUT", "/0", body)
 
+    def _command(self, command: SetLink | JoinDistantRegions | CountBytes) -> Any:
+        with self.commands_lock:
+            self.commands.send(command)
+            return self.commands.recv()
+
     def _time_plain(self, method: str, path: str, body: bytes | None) -> float:
         started = time.monotonic()
         reply = self.request("home", plain_http.PORT, path, client="far", method=method, body=body)
@@ -184,16 +204,25 @@ class Network:
         return time.monotonic() - started
 
 
-def boot(place: str, congestion: str) -> machine.Machine:
-    host = machine.Machine(place, place, ADDRESSES[place], [])
+def become_root() -> None:
+    """Restarts this program in a user namespace, unless it already runs as root."""
+    if os.geteuid() != 0:
+        # `ip` keeps its capabilities in a user namespace only if it runs as root there.
+        os.execvp("unshare", ["unshare", "--map-root-user", sys.executable, *sys.orig_argv[1:]])
+
+
+def boot(place: str, address: str) -> machine.Machine:
+    host = machine.Machine(place, place, address, [])
     host.boot()
     ip(f"link set wan txqueuelen {DEVICE_QUEUE_PACKETS}")
-    # Hosts differ in their default algorithm, which determines the throughput under loss.
-    ip(f"route replace 10.77.0.0/16 dev wan congctl {congestion}")
     # Otherwise a connection would inherit estimates from the previous measurement.
-    with open("/proc/sys/net/ipv4/tcp_no_metrics_save", "w") as setting:
-        setting.write("1")
+    write_sysctl("tcp_no_metrics_save", "1")
     return host
+
+
+def write_sysctl(name: str, value: str) -> None:
+    with open(f"/proc/sys/net/ipv4/{name}", "w") as setting:
+        setting.write(value)
 
 
 def ip(command: str) -> None:
