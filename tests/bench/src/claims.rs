@@ -19,6 +19,7 @@ pub(crate) mod herd;
 pub(crate) mod huge;
 pub(crate) mod id;
 pub(crate) mod instructions;
+mod lab;
 pub(crate) mod large_files;
 pub(crate) mod large_fleet;
 pub(crate) mod live_uploads;
@@ -39,6 +40,7 @@ pub(crate) mod storm;
 pub(crate) mod traffic;
 pub(crate) mod uploads;
 pub(crate) mod variants;
+pub(crate) mod viewer;
 pub(crate) mod wide_area;
 pub(crate) mod zipf;
 

@@ -75,7 +75,7 @@ struct Args {
     /// The commit that `first-run` and `build` compare HEAD with.
     #[arg(long, value_name = "COMMIT", default_value = claims::first_run::BASELINE)]
     baseline: String,
-    /// An older `wcdn-node` for `proof` to compare the edge with, without the two builds of `build`.
+    /// An older `wcdn-node` for `viewer` and `proof` to compare the edge with, without the two builds of `build`.
     #[arg(long, value_name = "FILE")]
     baseline_edge: Option<PathBuf>,
     /// Run one short round of each scenario, as a smoke test.
@@ -103,6 +103,8 @@ struct Args {
 /// What can be measured, in the order of a full run: headline results first, and the slowest scenarios last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scenario {
+    /// Page loads in Chromium over mobile and broadband links, compared with nginx and Caddy.
+    Viewer,
     /// Browser traffic over TLS and HTTP/2 for 100,000 named objects, compared with nginx and Traffic Server.
     Browsers,
     /// CPU time per TLS handshake, full and resumed, compared with other caches.
@@ -213,6 +215,10 @@ impl Scenario {
         let files = args.files.unwrap_or(default_files);
         let measure: Claim = match self {
             // These have options of their own.
+            Self::Viewer => {
+                let baseline = args.baseline_edge.as_deref();
+                return claims::viewer::measure(baseline, args.write.as_deref(), args.quick);
+            }
             Self::Browsers => return claims::browsers::measure(&plan(args)?, args.quick),
             Self::Handshakes => return claims::handshakes::measure(&plan(args)?),
             Self::Hits => return hits(args),

@@ -6,7 +6,7 @@ use std::{path::Path, process::Command};
 
 use anyhow::{Context as _, bail, ensure};
 
-/// Panic messages of the checks that the compiler adds to a debug build. `wide_area/__main__.py` has the same list.
+/// Panic messages of the checks that the compiler adds to a debug build. `wide_area/deployment.py` has the same list.
 const DEBUG_MESSAGES: [&str; 2] =
     ["attempt to add with overflow", "unsafe precondition(s) violated"];
 

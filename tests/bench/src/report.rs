@@ -25,6 +25,9 @@ const METHOD: &str = include_str!("method.md");
 /// File name of the chart, next to the page.
 const CHART_FILE: &str = "benchmarks.svg";
 
+/// File name of the `viewer` scenario's filmstrip, next to the page.
+pub(crate) const FILMSTRIP_FILE: &str = "benchmarks-filmstrip.jpg";
+
 const TABLE_HEADER: &str = "| Measurement | Result | Target | Details |\n|---|--:|--:|---|\n";
 
 /// The results of one run.
@@ -139,7 +142,7 @@ impl Report {
         self.tables().find_map(|table| table.key_row(result))
     }
 
-    /// Returns the first screen of the page: the chart and the key results.
+    /// Returns the first screen of the page: the chart, the key results and the filmstrip.
     fn summary(&self) -> Result<String, fmt::Error> {
         let mut summary = format!(
             "A ratio is WCDN's result divided by a peer's in the same run. Details names the \
@@ -154,6 +157,9 @@ impl Report {
                 Some(row) => write_row(&mut summary, result.label(), row)?,
                 None => writeln!(summary, "| {} | not measured | | |", result.label())?,
             }
+        }
+        if self.is_measured("viewer") {
+            writeln!(summary, "\n![A mobile page load from each server]({FILMSTRIP_FILE})")?;
         }
         Ok(summary)
     }
@@ -255,6 +261,14 @@ mod tests {
         let svg = fs::read_to_string(folder.path().join(CHART_FILE)).unwrap();
         assert!(svg.contains(">1.37x<") && !svg.contains("Purge"), "{svg}");
         assert_eq!(svg.matches("not measured").count(), 10, "{svg}");
+    }
+
+    #[test]
+    fn the_page_shows_the_filmstrip_once_the_viewer_scenario_has_run() {
+        let mut report = Report::default();
+        assert!(!report.summary().unwrap().contains(FILMSTRIP_FILE));
+        report.add("viewer".into(), Duration::ZERO, Vec::new());
+        assert!(report.summary().unwrap().contains(FILMSTRIP_FILE));
     }
 
     #[test]
