@@ -11,6 +11,9 @@
 #
 # The "publisher" profile adds a Walrus publisher, and "scanner" adds a virus scanner. See docs/guides/uploads.md.
 #
+# Edges use BBR congestion control if the host allows it, which a container's sysctls cannot change. To allow it, enable
+# systemd/wcdn-bbr.service on the host. See docs/production/mainnet.md#enable-bbr.
+#
 # IP addresses are fixed because nodes advertise them to each other for UDP gossip. 10.77.0.0/24 connects all regions,
 # and each Redis is reachable only within its region. See docs/production/compose-systemd.md.
 name: wcdn

@@ -200,6 +200,7 @@ fn main() -> ExitCode {
         };
         configure_uploads(&mut topology, &args);
         topology.enable_walrus_sites();
+        topology.use_system_congestion_control();
         // A build on the same host would otherwise starve the image workers.
         topology.edge.images.low_priority = false;
         topology.edge.check()?;

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use wcdn_daemon::congestion::CongestionControl;
 use wcdn_node::config::OriginSpec;
 use wcdn_proto::{Liveness, Region, Span};
 use wcdn_walrus::{Encoding, Network};
@@ -221,6 +222,7 @@ impl Topology {
             // Otherwise every test of an outage would wait for its 503.
             topology.edge.control.restart_wait = Span::secs(0);
             topology.relax_timeouts();
+            topology.use_system_congestion_control();
         }
         topology
     }
@@ -229,6 +231,18 @@ impl Topology {
     /// this, because they start their systems with the helpers of tests.
     pub fn use_production_defaults() {
         IS_BENCHMARK.store(true, Relaxed);
+    }
+
+    /// Replaces BBR with the host's default algorithm. Loopback connections gain nothing from BBR, and a host without it
+    /// would cause warnings.
+    pub fn use_system_congestion_control(&mut self) {
+        let edge = &mut self.edge.listen.congestion_control;
+        let control = &mut self.control.listen.congestion_control;
+        for setting in [edge, control] {
+            if *setting == CongestionControl::default() {
+                *setting = CongestionControl::system();
+            }
+        }
     }
 
     /// Lengthens the timeouts that only detect a dead peer, so that a busy host does not trigger them. A test shortens the one

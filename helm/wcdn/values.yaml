@@ -104,7 +104,8 @@ edge:
   # -- Number of edges.
   replicas: 2
   # -- Configuration of the edges (`wcdn-node`), such as `{verify: {mode: strict}}`. You can omit listen addresses, TLS, Redis and
-  # keys, because the chart configures them.
+  # keys, because the chart configures them. Edges use BBR congestion control if their Kubernetes node allows it. To keep the
+  # node's default, set `{listen: {congestion_control: system}}`.
   config: {}
   # -- Public URL of this region, used in file URLs. Defaults to the first Ingress host or the first DNS name of the TLS
   # certificate. Without an Ingress host or a certificate name, file URLs use a pod's address.

@@ -3,7 +3,9 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
-use wcdn_daemon::{config::Problems, origins::Origins, proxy::Proxy};
+use wcdn_daemon::{
+    config::Problems, congestion::CongestionControl, origins::Origins, proxy::Proxy,
+};
 use wcdn_gossip::frame::IssuerKey;
 use wcdn_proto::{NodeId, Region, Span};
 
@@ -18,6 +20,8 @@ pub struct Listen {
     /// Whether connections to it from `proxy.trusted` begin with a PROXY header; then edges may not come from
     /// there directly.
     pub grpc_proxy_protocol: bool,
+    /// The TCP congestion control algorithm for gRPC connections, which carry pending files and manifests to edges.
+    pub congestion_control: CongestionControl,
     /// REST, and the pages that describe it.
     pub http: SocketAddr,
     /// The S3-compatible API. It is disabled unless this is set.
@@ -168,6 +172,7 @@ impl Default for Listen {
         Self {
             grpc: ([127, 0, 0, 1], 4501).into(),
             grpc_proxy_protocol: false,
+            congestion_control: CongestionControl::default(),
             http: ([127, 0, 0, 1], 4500).into(),
             s3: None,
             admin: ([127, 0, 0, 1], 4600).into(),

@@ -8,6 +8,7 @@ mod backups;
 mod blob_urls;
 mod certificates;
 mod check;
+mod congestion;
 mod drains;
 mod encryption;
 mod event_log;
@@ -161,6 +162,7 @@ impl Doctor {
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
         checks.extend(edges.tested.iter().flat_map(storage::check));
+        checks.extend(edges.tested.iter().filter_map(congestion::check));
         checks.extend(warm_vaults);
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(global_check);

@@ -130,6 +130,7 @@ async fn start_components(
 ) -> Result<ControlPlane, StartError> {
     config.check().map_err(StartError::Config)?;
     let secrets = Secrets::open(&config).map_err(StartError::Config)?;
+    config.listen.congestion_control.apply([&listeners.grpc]);
     let s3_listener = bind_s3(config.listen.s3).await?;
     let addresses = Addresses::from_listeners(&listeners, s3_listener.as_ref())?;
     let location = Location::of(&config.store)?;

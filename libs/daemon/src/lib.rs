@@ -8,6 +8,7 @@ pub mod admin;
 pub mod api_key;
 pub mod args;
 pub mod config;
+pub mod congestion;
 pub mod drain;
 mod failure;
 pub mod fair;

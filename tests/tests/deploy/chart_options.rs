@@ -73,6 +73,20 @@ fn the_disk_cache_fits_on_its_own_volume_in_every_workload() {
 }
 
 #[test]
+fn congestion_control_is_rendered_only_if_set_because_older_images_reject_it() {
+    let rendered = |values: &str| {
+        let programs = programs(&with(values));
+        let servers = ["wcdn-node", "wcdn-control-plane"];
+        servers.map(|image| {
+            let program = programs.iter().find(|it| it.image == image).unwrap();
+            program.config().contains("congestion_control")
+        })
+    };
+    assert_eq!(rendered("edge.config.listen.congestion_control=system"), [true, false]);
+    assert_eq!(rendered("controlPlane.config.listen.congestion_control=cubic"), [false, true]);
+}
+
+#[test]
 fn the_global_registry_applies_to_every_image_without_its_own() {
     let all = "global.imageRegistry=mirror.example,publisher.enabled=true,scanner.enabled=true";
     let manifests = json!(with(all).manifests()).to_string();

@@ -50,6 +50,26 @@ fn systemd_can_load_the_publisher_unit() {
 }
 
 #[test]
+fn the_bbr_unit_is_opt_in_and_keeps_the_other_allowed_algorithms() {
+    let path = file("systemd/wcdn-bbr.service");
+    assert_eq!(analyze(&["verify", "--man=no", path.to_str().unwrap()]), "");
+    for name in PROGRAMS {
+        let text = unit(name);
+        let mut directives = text.lines().filter(|line| !line.starts_with('#'));
+        assert!(!directives.any(|line| line.contains("wcdn-bbr")), "{name}");
+    }
+
+    let allowed = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&allowed, "reno cubic\n").unwrap();
+    let text = unit("wcdn-bbr");
+    let script = text.lines().find_map(|line| line.strip_prefix("ExecStart=/bin/sh -c "));
+    let script = script.unwrap().trim_matches('\'').replace("$$", "$");
+    let output = Command::new("sh").args(["-c", &script]).env("ALLOWED", allowed.path()).output();
+    assert_eq!(told(output.unwrap()), "");
+    assert_eq!(fs::read_to_string(&allowed).unwrap(), "reno cubic bbr\n");
+}
+
+#[test]
 fn they_give_a_process_no_more_than_it_needs() {
     for name in PROGRAMS.into_iter().chain(["wcdn-publisher"]) {
         let path = file(&format!("systemd/{name}.service"));

@@ -1,5 +1,8 @@
 //! `wcdn doctor` passes on a healthy deployment, and names the cause of each injected fault.
 
+#[cfg(target_os = "linux")]
+#[path = "doctor/congestion.rs"]
+mod congestion;
 #[path = "doctor/contract.rs"]
 mod contract;
 #[path = "doctor/recovery.rs"]

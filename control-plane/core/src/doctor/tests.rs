@@ -12,7 +12,7 @@ use wcdn_store::fleet::model::NodeRegistration;
 use super::{
     certificates::CertificateExpiry,
     check::format_name_list,
-    fleet,
+    congestion, fleet,
     self_tests::{TestedEdge, skew_ms},
     storage_nodes,
 };
@@ -44,6 +44,11 @@ fn clock_skew_warns_above_two_seconds_and_fails_above_a_minute() {
     assert_eq!(behind.status(), CheckStatus::Fail);
     assert_eq!(behind.message, "clock skew: 90 s behind the control plane");
     assert_eq!(fleet::check_clocks(&[], Ok(5_000))[0].subject, "database");
+}
+
+#[test]
+fn an_older_edge_has_no_congestion_check() {
+    assert_eq!(congestion::check(&edge(0)), None);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
-use wcdn_daemon::config::Problems;
+use wcdn_daemon::{config::Problems, congestion::CongestionControl};
 use wcdn_types::{NodeId, Region};
 use wcdn_walrus::BaseUrl;
 
@@ -38,6 +38,8 @@ pub struct Listen {
     /// before the old one stops. Then the admin port closes as soon as a drain begins: probes are
     /// to meet the new one.
     pub reuse_port: bool,
+    /// The TCP congestion control algorithm for connections from viewers and from other regions.
+    pub congestion_control: CongestionControl,
     /// For other nodes of the region, which read blobs through this one; nowhere if not given, and
     /// then this one does not read through them either. Keep it off the internet.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -83,6 +85,7 @@ impl Default for Listen {
             edge: ([127, 0, 0, 1], 4510).into(),
             tls: None,
             reuse_port: false,
+            congestion_control: CongestionControl::default(),
             peer: None,
             admin: ([127, 0, 0, 1], 4511).into(),
         }

@@ -12,7 +12,7 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_crypto::content::KeyTransport;
-use wcdn_daemon::secret::Key;
+use wcdn_daemon::{congestion::Selection, secret::Key};
 use wcdn_gossip::driver::EdgePlane;
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 use wcdn_walrus::Resolver;
@@ -128,7 +128,7 @@ pub(super) fn start(
     (shared, metrics): (&Arc<Edge>, &Metrics),
     kept: Option<(Arc<Disk>, Kept)>,
     peers: Option<Peers>,
-    address: SocketAddr,
+    (address, congestion): (SocketAddr, &Selection),
     (tasks, shutdown): (&TaskTracker, &CancellationToken),
 ) -> io::Result<Option<Following>> {
     let Some(key) = secrets.cluster_key.as_ref().filter(|_| config.control.is_given()) else {
@@ -187,7 +187,8 @@ pub(super) fn start(
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::default();
     let (pool, membership) = (edge.fills.pool().clone(), Arc::clone(&edge.membership));
-    let self_test = SelfTest::new(config, secrets, pool, membership, Arc::clone(&metrics.redis))
+    let redis_metrics = Arc::clone(&metrics.redis);
+    let self_test = SelfTest::new(config, secrets, pool, membership, redis_metrics, congestion)
         .map_err(io::Error::other)?;
     let importer = Arc::new(Importer {
         local: local_state(edge, disk.clone()),

@@ -145,13 +145,16 @@ pub fn start(
         .map_err(system("the API port (api_proxy.listen)"))?;
     let region_server = region_fills::start(&config, &secrets, &edge, &mut registry, &work)
         .map_err(system("fills between regions"))?;
+    let region_listener = region_server.as_ref().map(|(_, listener)| listener);
+    let wide_area = [Some(&listeners.edge), listeners.tls.as_ref(), region_listener];
+    let congestion = config.listen.congestion_control.apply(wide_area.into_iter().flatten());
     let following = follow::start(
         &config,
         &secrets,
         (&edge, &metrics),
         kept,
         peering.peers.clone(),
-        addresses.0,
+        (addresses.0, &congestion),
         (&services, &close),
     )
     .map_err(system("the control plane session"))?;
@@ -263,6 +266,7 @@ pub fn start(
     tracing::info!(
         region = %node.config.node.region, node = %node.config.node.id,
         edge = %node.edge, tls = node.tls.map(tracing::field::display), admin = %node.admin, origins = node.config.origins().len(),
+        congestion_control = congestion.active,
         "edge started"
     );
     Ok(node)

@@ -10,11 +10,17 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use wcdn_daemon::tls::{Certificates, Validity};
+use wcdn_daemon::{
+    congestion::Selection,
+    tls::{Certificates, Validity},
+};
 use wcdn_probe::{ProbeFailure, storage_node};
 use wcdn_types::{
     BlobId,
-    pb::edge::v1::{CertificateExpiry, SelfTestRequest, SelfTestResult, StorageNodeProbe},
+    pb::edge::v1::{
+        CertificateExpiry, CongestionControlStatus, SelfTestRequest, SelfTestResult,
+        StorageNodeProbe,
+    },
 };
 use wcdn_walrus::{Encoding, InvalidShards, StorageNode};
 
@@ -43,6 +49,7 @@ pub(crate) struct SelfTest {
     certificates: Option<(&'static str, Certificates)>,
     /// The certificate for the control plane, which is read only at startup.
     client_certificate: Option<Validity>,
+    congestion_control: CongestionControlStatus,
 }
 
 impl SelfTest {
@@ -52,6 +59,7 @@ impl SelfTest {
         pool: Pool,
         membership: Arc<Membership>,
         redis: Arc<RedisMetrics>,
+        congestion: &Selection,
     ) -> Result<Self, InvalidShards> {
         let setting = if config.tls.acme.is_some() { "tls.acme" } else { "tls.certificate" };
         let client_pem = secrets.control_identity.as_ref().map(|(certificate, _)| certificate);
@@ -64,6 +72,7 @@ impl SelfTest {
             has_public_url: config.node.url.is_some(),
             certificates: secrets.certificates.clone().map(|certificates| (setting, certificates)),
             client_certificate: client_pem.and_then(|pem| Validity::of_pem(pem)),
+            congestion_control: congestion_status(congestion),
         })
     }
 
@@ -75,6 +84,7 @@ impl SelfTest {
             has_public_url: self.has_public_url,
             certificates: self.certificate_expiries(),
             redis_available: self.redis.as_ref().map(|redis| redis.available.get() >= 1.0),
+            congestion_control: Some(self.congestion_control.clone()),
             ..SelfTestResult::default()
         };
         if request.probe {
@@ -112,6 +122,12 @@ impl SelfTest {
         };
         StorageNodeProbe { url: node.url().to_string(), has_metadata, error }
     }
+}
+
+fn congestion_status(selection: &Selection) -> CongestionControlStatus {
+    let Selection { active, rejection } = selection.clone();
+    let (problem, next_step) = rejection.map(|it| (it.cause, it.next_step)).unwrap_or_default();
+    CongestionControlStatus { active: active.unwrap_or_default(), problem, next_step }
 }
 
 fn unix_ms(time: SystemTime) -> u64 {
