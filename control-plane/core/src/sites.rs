@@ -1,6 +1,7 @@
 //! Sites: the URLs of their host names, and what edges look up to serve them.
 
 pub mod edges;
+pub mod manifest_job;
 pub mod manifests;
 pub mod ops;
 

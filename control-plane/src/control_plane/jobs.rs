@@ -18,6 +18,7 @@ use wcdn_core::{
     renewal::export_expiry_losses,
     s3,
     services::Services,
+    sites::manifest_job,
 };
 use wcdn_daemon::{
     tls::{Certificates, Reloaded},
@@ -67,6 +68,7 @@ pub(super) async fn start(
 
     // Sites.
     services.domains.add_jobs(jobs);
+    manifest_job::add_jobs(store, jobs);
     services.walrus_sites.add_jobs(config, committees, health, jobs);
 
     // The database and the keys.

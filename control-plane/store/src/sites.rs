@@ -6,6 +6,7 @@
 //! - `publish`: switching the live deploy
 //! - `settings`, `protection`: settings, and the effects of a password
 //! - `routes`, `manifests`: what edges load
+//! - `stored_manifests`: encoded copies of the live manifests
 //! - `invalidate`: telling edges to load it again
 //! - `last_modified`: the date that edges send
 //! - `renewal`: sites whose vault does not renew
@@ -25,6 +26,7 @@ mod reserved;
 mod retention;
 pub(crate) mod routes;
 pub(crate) mod settings;
+pub mod stored_manifests;
 mod summary;
 
 use serde_json::{Value, json};

@@ -38,6 +38,7 @@ const EVENT_LOG: &[Row] = &[
     row("check-domains", MissingTable("domains")),
     row("reconcile-domains", MissingTable("verified_hosts")),
     row("prune-deploys", MissingTable("deploys")),
+    row("store-manifests", MissingTable("site_manifests")),
     row("remove-walrus-sites", MissingTable("walrus_sites")).at_startup(),
 ];
 

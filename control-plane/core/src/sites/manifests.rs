@@ -1,4 +1,4 @@
-//! Building manifests, and sending them to edges.
+//! Loading manifests, and sending them to edges.
 
 use std::{
     sync::{Arc, Weak},
@@ -22,7 +22,7 @@ use wcdn_store::{Store, StoreError, walrus_sites::model::MANIFEST_ID_PREFIX};
 
 use crate::{lifecycle::Lifecycle, refusal::Refusal, walrus_sites::manifest_pages};
 
-/// How long a built manifest is kept. All edges request it shortly after a deploy.
+/// How long a built manifest is kept. All edges request it during a deploy, before it is stored.
 const CACHE_TTL: Duration = Duration::from_secs(10);
 
 const CACHE_BYTES: u64 = 48 << 20;
@@ -138,10 +138,7 @@ impl ManifestCache {
             return Err(unknown());
         }
         let build = || async {
-            let wire = read(store, id).await?.ok_or_else(unknown)?;
-            let encoding =
-                spawn_blocking(move || ChunkedManifest::new(wire.encode_to_vec().into()));
-            let encoded = encoding.await.map_err(|_| StoreError::Damaged { what: "manifest" })?;
+            let encoded = load(store, id).await?.ok_or_else(unknown)?;
             let manifest = Arc::new(BuiltManifest { encoded, pages: Mutex::default() });
             // The cache weighs an entry only when it is inserted.
             self.0.insert(id.to_owned(), Arc::new(OnceCell::from(Arc::clone(&manifest))));
@@ -167,20 +164,34 @@ fn paginate(manifest: &ChunkedManifest) -> Result<Vec<GetManifestResponse>, Stor
     Ok(pages)
 }
 
-async fn read(store: &Store, id: &str) -> Result<Option<GetManifestResponse>, StoreError> {
+/// Returns the queue in which a deploy's manifest is read.
+pub(super) async fn edge_turn(store: &Store, id: &str) -> Result<OwnerKey, StoreError> {
+    // The inverted key is a second queue, so that edges do not wait behind the owner's own requests.
+    Ok(OwnerKey(!store.in_time(store.for_edges().manifest_owner(id)).await?.0))
+}
+
+/// Reads the stored copy of a manifest, or builds the manifest if it has no current copy.
+async fn load(store: &Store, id: &str) -> Result<Option<ChunkedManifest>, StoreError> {
     if id.starts_with(MANIFEST_ID_PREFIX) {
         let query = store.in_time(store.walrus_site_manifest(id));
-        let found = store.in_turn(OwnerKey::NONE, query).await?;
-        let to_wire = |site| GetManifestResponse { walrus_site: Some(site), ..Default::default() };
-        return Ok(found.map(to_wire));
+        let Some(site) = store.in_turn(OwnerKey::NONE, query).await? else { return Ok(None) };
+        let wire = GetManifestResponse { walrus_site: Some(site), ..Default::default() };
+        return split(move || Some(wire.encode_to_vec())).await;
     }
-    // The inverted key is a second queue, so that edges do not wait behind the owner's own requests.
-    let owner = OwnerKey(!store.in_time(store.for_edges().manifest_owner(id)).await?.0);
-    let found = store.in_turn(owner, store.in_time(store.manifest(id))).await?;
-    Ok(found.map(|manifest| GetManifestResponse {
-        redirects: manifest.redirects.into(),
-        headers: manifest.headers.into(),
-        files: manifest.files,
-        walrus_site: None,
-    }))
+    let turn = edge_turn(store, id).await?;
+    if let Some(stored) = store.in_turn(turn, store.in_time(store.stored_manifest(id))).await?
+        && let Some(manifest) = split(move || stored.decompress()).await?
+    {
+        return Ok(Some(manifest));
+    }
+    let built = store.in_turn(turn, store.in_time(store.manifest(id))).await?;
+    split(move || Some(built?.into_wire().encode_to_vec())).await
+}
+
+/// Runs `encode` on a blocking thread, and splits its result into chunks.
+async fn split(
+    encode: impl FnOnce() -> Option<Vec<u8>> + Send + 'static,
+) -> Result<Option<ChunkedManifest>, StoreError> {
+    let task = spawn_blocking(move || encode().map(|bytes| ChunkedManifest::new(bytes.into())));
+    task.await.map_err(|_| StoreError::Damaged { what: "manifest" })
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use sqlx::AnyConnection;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     ContentId, RemovalTarget,
     pb::{
-        edge::v1::{ManifestFile, NamedVault, SiteRoute},
+        edge::v1::{GetManifestResponse, ManifestFile, NamedVault, SiteRoute},
         event::v1::FileDetails,
     },
 };
@@ -18,7 +19,7 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx,
-    db::states::with_states,
+    db::{row::from_row, states::with_states},
     files::served::{
         ServedParts, ServedRow, is_readable_from_spool, is_served_by_id, served_columns,
     },
@@ -35,7 +36,64 @@ pub struct Manifest {
     pub files: Vec<ManifestFile>,
     /// The blob ID or CID of each pending or split file, by its ID in `files`.
     pub pending: BTreeMap<ContentId, RemovalTarget>,
+    /// The value of `revision!` in the snapshot from which the manifest was built.
+    pub(super) revision: String,
+    /// The deploys whose assets a fallback manifest lists.
+    pub(super) sources: Vec<String>,
 }
+
+/// The parts of a manifest's ID that select its content.
+pub(super) struct ManifestId<'a> {
+    pub(super) deploy: &'a str,
+    /// Set only for a fallback manifest.
+    pub(super) fallback_tag: Option<&'a str>,
+}
+
+from_row! {
+    struct DeployRow {
+        vault: String,
+        redirects: Vec<u8>,
+        headers: Vec<u8>,
+        instant: i64,
+        revision: String,
+    }
+}
+
+/// SQL that is true if the deploy `p` is published or announced.
+macro_rules! is_available {
+    () => {
+        "(p.remove_at_ms = 0 OR p.fallback_until_ms > 0)"
+    };
+}
+pub(super) use is_available;
+
+/// SQL that is true if the deploy `p` or an earlier one was published with pending files.
+///
+/// That changes every entry. Later deploys inherit it, so that edges can reuse the entries of unchanged files.
+macro_rules! is_instant {
+    () => {
+        "EXISTS (SELECT 1 FROM deploys q WHERE q.vault = p.vault AND q.number <= p.number AND q.instant = 1)"
+    };
+}
+pub(super) use is_instant;
+
+/// SQL for a text that changes with the manifests of the deploy `p`. The site's tag covers its files, versions and blobs.
+///
+/// Add any other mutable input here. Each release has its own revisions. Between releases, raise the number after the version
+/// when the same rows give another manifest.
+macro_rules! revision {
+    () => {
+        concat!(
+            "(SELECT '",
+            env!("CARGO_PKG_VERSION"),
+            "/1 ' || s.content_tag || ' ' || CAST(v.server_side_encryption AS TEXT) || CASE WHEN ",
+            $crate::sites::manifests::is_instant!(),
+            " THEN ' instant' ELSE '' END \
+             FROM sites s CROSS JOIN vaults v WHERE s.vault = p.vault AND v.id = p.vault)"
+        )
+    };
+}
+pub(super) use revision;
 
 /// Selects the files of the deploy `$1` in the vault `$2` that edges can serve.
 macro_rules! select {
@@ -55,7 +113,26 @@ macro_rules! select {
     };
 }
 
+impl<'a> ManifestId<'a> {
+    pub(super) fn parse(id: &'a str) -> Self {
+        let mut parts = id.split('-');
+        let deploy = parts.next().unwrap_or_default();
+        let tag = parts.next().unwrap_or_default();
+        Self { deploy, fallback_tag: id.ends_with(FALLBACK_SUFFIX).then_some(tag) }
+    }
+}
+
 impl Manifest {
+    /// Returns the message that edges receive.
+    pub fn into_wire(self) -> GetManifestResponse {
+        GetManifestResponse {
+            redirects: self.redirects.into(),
+            headers: self.headers.into(),
+            files: self.files,
+            walrus_site: None,
+        }
+    }
+
     fn from_rows(id: &str, rows: &[ServedRow], parts: &ServedParts, is_instant: bool) -> Self {
         let mut listed_parts = 0;
         let mut omitted_files = 0_u32;
@@ -138,7 +215,7 @@ impl Store {
         let select = sqlx::query_scalar(
             "SELECT v.owner FROM deploys p JOIN vaults v ON v.id = p.vault WHERE p.id = $1",
         );
-        let select = select.bind(id.split('-').next().unwrap_or_default());
+        let select = select.bind(ManifestId::parse(id).deploy);
         let owner: Option<String> = select.fetch_optional(&self.readers).await?;
         Ok(owner.as_deref().map_or(OwnerKey::NONE, OwnerKey::new))
     }
@@ -146,23 +223,25 @@ impl Store {
     /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` unless its
     /// deploy is published or announced.
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
-        let deploy = id.split('-').next().unwrap_or_default();
+        let ManifestId { deploy, fallback_tag } = ManifestId::parse(id);
         let mut tx = self.begin_index_scan_snapshot().await?;
-        // The flag changes every entry. Later deploys inherit it, so that edges can reuse the entries of unchanged files.
-        let found: Option<(String, Vec<u8>, Vec<u8>, i64)> = sqlx::query_as(
-            "SELECT p.vault, p.redirects, p.headers, (SELECT MAX(q.instant) FROM deploys q \
-             WHERE q.vault = p.vault AND q.number <= p.number) FROM deploys p WHERE p.id = $1 \
-             AND (p.remove_at_ms = 0 OR p.fallback_until_ms > 0)",
-        )
-        .bind(deploy)
-        .fetch_optional(&mut *tx)
-        .await?;
-        let Some((vault, redirects, headers, instant)) = found else { return Ok(None) };
-        let manifest = if id.ends_with(FALLBACK_SUFFIX) {
-            let tag = id.split('-').nth(1).unwrap_or_default();
-            let rows = fallback_files(&mut tx, &vault, deploy, tag).await?;
+        let select = sqlx::query_as(concat!(
+            "SELECT p.vault, p.redirects, p.headers, CAST(CASE WHEN ",
+            is_instant!(),
+            " THEN 1 ELSE 0 END AS BIGINT) AS instant, COALESCE(",
+            revision!(),
+            ", '') AS revision FROM deploys p WHERE p.id = $1 AND ",
+            is_available!()
+        ));
+        let found: Option<DeployRow> = select.bind(deploy).fetch_optional(&mut *tx).await?;
+        let Some(DeployRow { vault, redirects, headers, instant, revision }) = found else {
+            return Ok(None);
+        };
+        let manifest = if let Some(tag) = fallback_tag {
+            let sources = fallback_sources(&mut tx, &vault, deploy, tag).await?;
+            let rows = fallback_files(&mut tx, &vault, deploy, &sources).await?;
             let parts = ServedParts::load(&mut tx, &rows).await?;
-            Manifest::from_rows(id, &rows, &parts, false)
+            Manifest { sources, ..Manifest::from_rows(id, &rows, &parts, false) }
         } else {
             let select = sqlx::query_as(select!(" ORDER BY d.path")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
@@ -170,21 +249,21 @@ impl Store {
             Manifest { redirects, headers, ..Manifest::from_rows(id, &rows, &parts, instant != 0) }
         };
         tx.rollback().await?;
-        Ok(Some(manifest))
+        Ok(Some(Manifest { revision, ..manifest }))
     }
 }
 
-/// Returns the assets that `base` lacks. The live deploy is a source too, because an edge may not have switched to it yet.
+/// Returns the deploys that add assets to `base`. The live deploy is one too, because an edge may not have switched to it yet.
 ///
 /// A deploy with `Basic-Auth` rules is never a source. A protected deploy is one only while the whole site has a password. An
 /// outdated `tag` may come from a route without that password or without encryption, so it gets no source that needs either.
-async fn fallback_files(
-    tx: &mut Tx,
+pub(super) async fn fallback_sources(
+    connection: &mut AnyConnection,
     vault: &str,
     base: &str,
     tag: &str,
-) -> Result<Vec<ServedRow>, StoreError> {
-    let sources: Vec<String> = sqlx::query_scalar(
+) -> Result<Vec<String>, StoreError> {
+    let sources = sqlx::query_scalar(
         "SELECT p.id FROM sites s CROSS JOIN deploys p \
          WHERE s.vault = $1 AND p.vault = $1 AND p.id <> $2 AND (p.id = s.live \
          OR p.fallback_until_ms > 0) AND p.has_passwords = 0 AND (p.protected = 0 \
@@ -197,8 +276,18 @@ async fn fallback_files(
     .bind(base)
     .bind(MAX_FALLBACK_DEPLOYS)
     .bind(tag)
-    .fetch_all(&mut **tx)
+    .fetch_all(connection)
     .await?;
+    Ok(sources)
+}
+
+/// Returns the assets of `sources` that `base` lacks.
+async fn fallback_files(
+    tx: &mut Tx,
+    vault: &str,
+    base: &str,
+    sources: &[String],
+) -> Result<Vec<ServedRow>, StoreError> {
     let mut files = BTreeMap::new();
     for source in sources {
         let rows: Vec<ServedRow> = sqlx::query_as(select!(

@@ -1,4 +1,5 @@
 mod keep_warm;
+mod stored_manifests;
 
 use std::{sync::Arc, time::Duration};
 

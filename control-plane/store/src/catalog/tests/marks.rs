@@ -99,6 +99,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          has_passwords protected"),
     ("deploy_files", SnapshotWith("UPDATE OF published_at_ms ON deploys"),
         "deploy path name digest is_asset"),
+    ("site_manifests", DERIVED, "id revision sources gzip"),
     ("domains", STATUS, "next_check_at_ms status"),
     ("domains", SnapshotWith("INSERT ON domains"), "host vault token created_at_ms"),
     ("verified_hosts", Snapshot, "vault"),
