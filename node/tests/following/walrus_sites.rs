@@ -209,10 +209,9 @@ async fn on_chain_headers_replace_quilt_tags_and_the_cors_defaults() {
         let reply = request(&node, host, "GET /a.css", &condition).await;
         assert_eq!((reply.status, reply.header("strict-transport-security")), (304, hsts));
     }
-    let gzip = async || request(&node, HOST, "GET /a.css", "accept-encoding: gzip\r\n").await;
-    eventually("a variant is ready", async || gzip().await.header("content-encoding") == "gzip")
-        .await;
-    assert!(gzip().await.header("etag").ends_with(".gzip\""));
+    let gzip = request(&node, HOST, "GET /a.css", "accept-encoding: gzip\r\n").await;
+    assert_eq!(gzip.header("content-encoding"), "gzip");
+    assert!(gzip.header("etag").ends_with(".gzip\""));
 
     let page = get(&node, "/b").await;
     assert_eq!(

@@ -15,6 +15,8 @@ use wcdn_tests::{
     redis::{Redis, record_key, slice_key},
 };
 
+use crate::serving::compression::compressed;
+
 /// Two nodes of each region before one Redis. There is one region by default.
 async fn fleet(redis: &Redis, change: impl FnOnce(&mut Topology)) -> Fleet {
     Fleet::single(|topology| {
@@ -53,6 +55,20 @@ async fn what_one_node_filled_another_serves_from_redis() {
     assert_eq!(reply.header("etag"), format!("\"{id}\""));
     assert_eq!(get(&fleet, 1, &id).await.header("x-source"), "memory");
     assert_eq!(fleet.fetches(&id).await, fetched, "no origin was asked again");
+}
+
+#[tokio::test]
+async fn the_first_viewer_gets_text_from_redis_compressed() {
+    let redis = Redis::start().await;
+    let fleet = fleet(&redis, |topology| topology.edge.cache.compress_by_id = true).await;
+    let text = "0123456789abcde\n".repeat(1 << 16);
+    let id = fleet.store(text.clone().into()).await;
+    get(&fleet, 0, &id).await;
+    eventually("the region has the blob", || redis.has(&id)).await;
+    let url = fleet.edge(1, &format!("/cdn/{id}"));
+    let accept = [("accept-encoding", "gzip")];
+    let reply = compressed(&fleet.client, &url, &accept, ("gzip", &text)).await;
+    assert_eq!(reply.header("x-source"), "redis");
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use std::sync::{
 use parking_lot::Mutex;
 use wcdn_daemon::fair::{Capacity, FairQueue, OwnerKey};
 
-use super::encoder::Encoder;
+use super::{backlog::BacklogPermit, encoder::Encoder};
 use crate::entry::{Entry, Key};
 
 /// A request to compute one variant.
@@ -18,6 +18,8 @@ pub(super) struct Job {
     /// Weak, so that a queued job does not keep an entry from being evicted.
     pub(super) entry: Weak<Entry>,
     pub(super) encoder: Encoder,
+    /// Present if requests wait for the job.
+    pub(super) _permit: Option<BacklogPermit>,
 }
 
 /// The sending half of a queue.

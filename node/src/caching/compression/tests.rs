@@ -1,13 +1,16 @@
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http::{HeaderValue, header::ACCEPT_ENCODING};
+use tokio::time::Instant;
 use wcdn_daemon::fair::Capacity;
 use wcdn_types::{BlobId, ByteSize, Position};
 
-use super::*;
+use super::{backlog::MAX_AWAITED_LENGTH, *};
 use crate::{
     cache::Lookup,
+    config,
     content::{etag, media_type::MediaType},
     entry::{Key, Level, Part, Record, cost},
     event_log::Log,
@@ -20,6 +23,7 @@ struct Fixture {
     compressor: Compressor,
     worker: Worker,
     jobs: queue::JobReceiver,
+    awaited_jobs: queue::JobReceiver,
 }
 
 fn key(n: u8) -> Key {
@@ -37,13 +41,17 @@ impl Fixture {
         let (cache, metrics) = (Arc::new(Cache::new(&config, true, Log::none())), Arc::default());
         let worker = Worker::new(&cache, &metrics);
         let (queue, jobs) = queue::job_queue(Capacity { shared: 2, reserved: 1 });
+        let (awaited_queue, awaited_jobs) = queue::job_queue(Capacity::of_total(64));
         let compressor = Compressor {
             compresses_by_id: true,
-            fast_jobs: queue.clone(),
+            max_wait: MAX_WAIT,
+            backlog: Backlog::default(),
+            awaited_jobs: awaited_queue,
+            background_jobs: queue.clone(),
             best_jobs: queue,
             metrics,
         };
-        Self { cache, compressor, worker, jobs }
+        Self { cache, compressor, worker, jobs, awaited_jobs }
     }
 
     fn admit_with(&self, n: u8, body: Vec<u8>, change: impl FnOnce(&mut Record)) {
@@ -67,17 +75,30 @@ impl Fixture {
         self.admit_with(n, text(), |_| {});
     }
 
-    /// Requests an entry. Those from 100 belong to a second owner.
-    fn request(&self, n: u8, accept: &'static str) -> Option<Arc<Entry>> {
+    fn entry(&self, n: u8) -> Arc<Entry> {
         let Lookup::Hit(entry) = self.cache.lookup(&key(n)) else { panic!("{n} is not cached") };
+        entry
+    }
+
+    /// Selects the body of an entry. Those from 100 belong to a second owner.
+    fn select(&self, n: u8, accept: &'static str, may_wait: bool) -> Selection {
         let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(accept))].into_iter().collect();
-        let selected = self.compressor.select(
-            OwnerKey((n / 100).into()),
-            &key(n),
-            &entry,
-            AcceptedCodings::from_request(&headers),
-        );
-        selected.map(|(_, variant)| variant)
+        let accepted = AcceptedCodings::from_request(&headers);
+        let owner = OwnerKey((n / 100).into());
+        self.compressor.select(owner, &key(n), &self.entry(n), accepted, || may_wait)
+    }
+
+    /// Returns the variant for a request that does not wait.
+    fn request(&self, n: u8, accept: &'static str) -> Option<Arc<Entry>> {
+        match self.select(n, accept, false) {
+            Selection::Variant(_, variant) => Some(variant),
+            Selection::Uncompressed => None,
+            Selection::Pending(_) => panic!("the request for {n} may not wait"),
+        }
+    }
+
+    fn waits(&self, n: u8, accept: &'static str) -> bool {
+        matches!(self.select(n, accept, true), Selection::Pending(_))
     }
 
     fn run_jobs(&self) -> Vec<Encoder> {
@@ -110,6 +131,55 @@ fn each_variant_is_computed_once_and_hot_brotli_is_recompressed_once() {
     let best = fixture.request(1, "br").unwrap();
     assert!(best.record().length < fast.record().length);
     assert_eq!(best.etag(), fast.etag());
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_first_requests_wait_for_one_job() {
+    let fixture = Fixture::new(64);
+    fixture.admit(1);
+    let entry = fixture.entry(1);
+    let mut waits = [(); 3].map(|()| {
+        assert!(fixture.waits(1, "gzip"));
+        Box::pin(fixture.compressor.wait_for(&entry, Coding::Gzip))
+    });
+    assert!(waits.iter_mut().all(|wait| wait.now_or_never().is_none()));
+    fixture.worker.run(&fixture.awaited_jobs.pop().unwrap());
+    assert!(fixture.awaited_jobs.pop().is_none());
+    assert!(waits.iter_mut().all(|wait| wait.now_or_never().is_some()));
+
+    // A ready variant is sent at once, and the preferred one follows in the background.
+    assert!(matches!(fixture.select(1, "br, gzip", true), Selection::Variant(Coding::Gzip, _)));
+    assert_eq!(fixture.run_jobs(), [Encoder::BrotliFast]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_job_ends_the_wait_and_still_serves_later_requests() {
+    let fixture = Fixture::new(64);
+    fixture.admit(1);
+    assert!(fixture.waits(1, "br"));
+    let started = Instant::now();
+    fixture.compressor.wait_for(&fixture.entry(1), Coding::Brotli).await;
+    assert_eq!(started.elapsed(), MAX_WAIT);
+    assert!(fixture.request(1, "br").is_none());
+    fixture.worker.run(&fixture.awaited_jobs.pop().unwrap());
+    assert!(fixture.request(1, "br").is_some());
+}
+
+#[test]
+fn requests_do_not_wait_for_a_large_file_or_beyond_their_owners_share() {
+    let fixture = Fixture::new(64);
+    fixture.admit_with(0, vec![0; usize::try_from(MAX_AWAITED_LENGTH).unwrap() + 1], |_| {});
+    assert!(!fixture.waits(0, "gzip"));
+    for n in [1, 2, 3, 4, 5, 100] {
+        fixture.admit_with(n, vec![0; 1 << 20], |_| {});
+    }
+    let waits = [1, 2, 3, 4, 4, 100].map(|n| fixture.waits(n, "gzip"));
+    assert_eq!(waits, [true, true, true, false, false, true]);
+    let background = std::iter::from_fn(|| fixture.jobs.pop()).map(|job| job.key);
+    assert_eq!(background.collect::<Vec<_>>(), [key(0), key(4)]);
+
+    while fixture.awaited_jobs.pop().is_some() {}
+    assert!(fixture.waits(5, "gzip"), "a job that has ended leaves the backlog");
 }
 
 #[test]

@@ -28,8 +28,12 @@ pub(super) struct ThreadSettings {
     pause_factor: u32,
 }
 
-/// The thread that computes first variants.
-pub(super) const FAST: ThreadSettings =
+/// The thread that computes the variants that requests wait for. At a lower priority, a busy host would make them time out.
+pub(super) const AWAITED: ThreadSettings =
+    ThreadSettings { name: "compress-now", niceness: 0, pause_factor: 0 };
+
+/// The thread that computes other first variants.
+pub(super) const BACKGROUND: ThreadSettings =
     ThreadSettings { name: "compress", niceness: 10, pause_factor: 0 };
 
 /// The thread that recompresses hot entries, with at most a quarter of one CPU.
@@ -102,9 +106,8 @@ impl Worker {
         {
             disk.store_variant((job.key, &entry), (coding, &variant), is_final);
         }
-        slot.release(is_final);
-        drop(entry);
         self.metrics.count_job(job.encoder, result);
+        slot.release(is_final);
     }
 
     fn compress(&self, cache: &Cache, entry: &Entry, encoder: Encoder) -> io::Result<JobResult> {

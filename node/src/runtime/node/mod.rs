@@ -347,7 +347,7 @@ fn assemble(
             work,
             cut.clone(),
         ),
-        compressor: Compressor::start(&config.cache, &cache)?,
+        compressor: Compressor::start(config, &cache)?,
         cache,
         fills,
         membership: Arc::new(membership),

@@ -128,7 +128,12 @@ fn inspect(
         )? {
             // The byte-range route can still reject the request.
             Some(content) => {
-                let reply = respond::with_content(edge, request, &resource, content)?;
+                let reply = match respond::with_content(edge, request, &resource, content) {
+                    Ok(reply) => reply,
+                    Err(respond::NoReply::Failed(error)) => return Err(error),
+                    // A dry run accepts no content coding, so this does not occur.
+                    Err(respond::NoReply::Compressing(_)) => return Err(ServeError::unresolved()),
+                };
                 result = DryRunResult { contents: result.contents, ..describe_reply(&reply) };
             }
             None => {

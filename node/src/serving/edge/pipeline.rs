@@ -30,7 +30,7 @@ use super::{
     },
     resource::Resource,
     respond::{
-        self,
+        self, Compressing, NoReply,
         finish::{finish, finish_reply, finish_uncounted},
     },
     trace,
@@ -48,6 +48,7 @@ const MAX_READS_OF_REPLACED_FILE: usize = 2;
 enum Wait {
     Load,
     Read(Box<Authorized<Resource>>),
+    Compress(Box<Resource>, Box<Compressing>),
     Recover(Failure),
 }
 
@@ -214,6 +215,10 @@ async fn complete(
                 reads += 1;
                 Box::pin(open(edge, request, *resource, reads)).await.map(|result| opened = result)
             }
+            Wait::Compress(resource, compressing) => {
+                opened = Box::pin(wait_for_variant(edge, *resource, *compressing, reads)).await;
+                Ok(())
+            }
         };
         let progress = waited.and_then(|()| {
             authorize::check_log_freshness(&edge.log)?;
@@ -246,6 +251,17 @@ async fn open(
     }
 }
 
+/// Waits for a compressed variant. Returns `None` if the content was purged meanwhile, and must be read again.
+async fn wait_for_variant(
+    edge: &Edge,
+    resource: Resource,
+    compressing: Compressing,
+    reads: usize,
+) -> Option<Box<Opened>> {
+    let content = compressing.variant.wait(edge, compressing.content).await?;
+    Some(Box::new(Opened { resource, content, reads }))
+}
+
 #[inline]
 fn send(
     edge: &Edge,
@@ -253,7 +269,13 @@ fn send(
     resource: Authorized<Resource>,
     content: Content,
 ) -> Result<Reply, Wait> {
-    let mut reply = respond::with_content(edge, request, &resource, content)?;
+    let mut reply = match respond::with_content(edge, request, &resource, content) {
+        Ok(reply) => reply,
+        Err(NoReply::Failed(error)) => return Err(error.into()),
+        Err(NoReply::Compressing(compressing)) => {
+            return Err(Wait::Compress(Box::new(resource.into_inner()), compressing));
+        }
+    };
     reply.set_resource(resource.into_inner());
     Ok(reply)
 }

@@ -3,7 +3,7 @@
 use std::{
     net::IpAddr,
     ops::Range,
-    sync::{Arc, OnceLock},
+    sync::{Arc, OnceLock, atomic::AtomicBool},
 };
 
 use http::{
@@ -63,6 +63,8 @@ pub(super) struct Request {
     pub(super) log: Option<Box<Pending>>,
     /// Set if the request waited for a quilt's index.
     pub(super) index_read: OnceLock<IndexRead>,
+    /// Set once the request has found no compressed variant. It waits for one only the first time.
+    pub(super) has_missed_variant: AtomicBool,
 }
 
 impl Request {
@@ -96,6 +98,7 @@ impl Request {
             stream: None,
             log: None,
             index_read: OnceLock::new(),
+            has_missed_variant: AtomicBool::new(false),
         }
     }
 

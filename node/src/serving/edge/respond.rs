@@ -14,7 +14,7 @@ use http::{
     header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, IF_RANGE},
 };
 
-use self::preconditions::Precondition;
+use self::{encoding::PendingVariant, preconditions::Precondition};
 use super::{
     authorize::Authorized,
     body::Body,
@@ -38,6 +38,25 @@ use crate::{
     },
     entry::Level,
 };
+
+/// The reason that open content has no response.
+pub(super) enum NoReply {
+    Failed(ServeError),
+    /// The response should be built again once the content is compressed.
+    Compressing(Box<Compressing>),
+}
+
+/// Content whose response waits for a compressed variant.
+pub(super) struct Compressing {
+    pub(super) content: Content,
+    pub(super) variant: PendingVariant,
+}
+
+impl From<ServeError> for NoReply {
+    fn from(error: ServeError) -> Self {
+        Self::Failed(error)
+    }
+}
 
 /// Returns the bytes that the response will need, so that they can be read before it is built.
 pub(super) fn needed_bytes<'a>(
@@ -104,13 +123,14 @@ pub(super) fn revalidate(
 /// Builds the response for a resource whose content is open.
 ///
 /// # Errors
-/// If a precondition fails, a range cannot be satisfied, or the content is a blocked replica.
+/// If a precondition fails, a range cannot be satisfied, or the content is a blocked replica. At most once per request,
+/// if a compressed variant will be ready soon.
 pub(super) fn with_content(
     edge: &Edge,
     request: &Request,
     resource: &Authorized<Resource>,
     mut content: Content,
-) -> Result<Reply, ServeError> {
+) -> Result<Reply, NoReply> {
     let guard = Some(resource.guard(&edge.log, &content.id)?);
     resource.describe(edge, &mut content.facts);
     let status = resource.status();
@@ -122,8 +142,10 @@ pub(super) fn with_content(
     {
         return Ok(Reply { guard, varies_by_encoding, ..response.into() });
     }
-    if varies_by_encoding {
-        encoding::select_variant(edge, request.accepted_codings(), &mut content);
+    if varies_by_encoding
+        && let Some(variant) = encoding::select_variant(edge, request, &mut content)
+    {
+        return Err(NoReply::Compressing(Box::new(Compressing { content, variant })));
     }
     let source = content.facts.served_from();
     let result = Some(content.facts.result);

@@ -13,6 +13,7 @@ use std::sync::{
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use super::{Entry, Record, SLICE, budget::Reservation};
 use crate::content::{coding::Coding, etag};
@@ -25,6 +26,8 @@ pub(super) type Variants = [VariantSlot; Coding::ALL.len()];
 pub(crate) struct VariantSlot {
     variant: ArcSwapOption<Entry>,
     state: AtomicU8,
+    /// Wakes the requests that wait for the job.
+    released: Notify,
     /// Responses since the last job ended. Counted only while a better variant is possible.
     responses: AtomicU32,
     /// The variant's part of the limit for variants that cannot be evicted.
@@ -37,6 +40,8 @@ const IDLE: u8 = 0;
 const BUSY: u8 = 1;
 /// No further job would give a better result.
 const FINAL: u8 = 2;
+/// Like [`BUSY`], but the job will end soon enough for requests to wait for it.
+const AWAITED: u8 = 3;
 
 impl VariantSlot {
     /// Returns the variant, if it is ready.
@@ -49,6 +54,25 @@ impl VariantSlot {
         self.state.load(Acquire) == FINAL
     }
 
+    /// Returns whether a job may be queued.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.state.load(Acquire) == IDLE
+    }
+
+    /// Returns whether the slot has a job that requests may wait for.
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.state.load(Acquire) == AWAITED
+    }
+
+    /// Waits until the slot has no such job. Cancel safe.
+    pub(crate) async fn job_ended(&self) {
+        // Created before the state is read, so that it cannot miss a release.
+        let released = self.released.notified();
+        if self.is_awaited() {
+            released.await;
+        }
+    }
+
     /// Counts a response, and returns whether there were at least `threshold` since the last job.
     pub(crate) fn count_response(&self, threshold: u32) -> bool {
         self.state.load(Relaxed) == IDLE && self.responses.fetch_add(1, Relaxed) >= threshold - 1
@@ -56,20 +80,30 @@ impl VariantSlot {
 
     /// Claims the slot for a job. Only one caller succeeds until [`Self::release`].
     pub(crate) fn claim(&self) -> bool {
-        self.state.load(Relaxed) == IDLE
-            && self.state.compare_exchange(IDLE, BUSY, Acquire, Relaxed).is_ok()
+        self.claim_as(BUSY)
+    }
+
+    /// Like [`Self::claim`], for a job that requests may wait for.
+    pub(crate) fn claim_awaited(&self) -> bool {
+        self.claim_as(AWAITED)
     }
 
     /// Ends a job. Unless `is_final`, a later request can start another.
     pub(crate) fn release(&self, is_final: bool) {
         self.responses.store(0, Relaxed);
         self.state.store(if is_final { FINAL } else { IDLE }, Release);
+        self.released.notify_waiters();
     }
 
     /// Sets or replaces the variant.
     pub(crate) fn store(&self, variant: Entry, pinned_share: Option<Reservation>) {
         self.variant.store(Some(Arc::new(variant)));
         *self.pinned_share.lock() = pinned_share;
+    }
+
+    fn claim_as(&self, state: u8) -> bool {
+        self.state.load(Relaxed) == IDLE
+            && self.state.compare_exchange(IDLE, state, Acquire, Relaxed).is_ok()
     }
 }
 

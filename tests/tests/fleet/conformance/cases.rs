@@ -93,7 +93,7 @@ pub(super) struct Case {
 #[derive(Clone, Copy)]
 pub(super) enum Expected {
     Whole,
-    /// The whole file, which may be compressed if the row is.
+    /// The whole file, which is compressed if the row is.
     WholeOrGzip,
     Part(fn(usize) -> Range<usize>),
     /// A multipart response, or the whole file if it is precompressed.

@@ -23,8 +23,9 @@ pub(super) fn representation(case: &Case, resource: &Resource, reply: &Reply) ->
     };
     ensure!(reply.complete, "the body of a {} was cut", reply.status);
     match expected {
-        Expected::WholeOrGzip if is_variant(resource, reply) => {
+        Expected::WholeOrGzip if row.has(Property::Compressed) => {
             status(reply, 200)?;
+            header(reply, "content-encoding", "gzip")?;
             let mut decoded = Vec::new();
             GzDecoder::new(&reply.body[..]).read_to_end(&mut decoded)?;
             ensure!(decoded == *content, "the body decodes to other bytes");

@@ -184,9 +184,7 @@ impl Matrix {
             let row = resource.row;
             eventually(&format!("{row:?} is {state:?}"), async || {
                 let reply = resource.url.get(network, &[("accept-encoding", "gzip")]).await;
-                let is_compressed = reply.header("content-encoding") == "gzip";
                 check_source(state, resource, &reply).is_ok()
-                    && (is_compressed || !row.has(Property::Compressed))
             })
             .await;
             // Most header cases transfer the whole file.

@@ -53,9 +53,9 @@ async fn only_the_owner_stores_variants_and_it_restores_the_best_ones() {
         let request = fleet.client.request(Method::GET, &fleet.edge(edge, &format!("/cdn/{id}")));
         request.header("accept-encoding", coding).send().await
     };
-    let fast = shorter_than(text.len(), async || get(&fleet, other, "br").await).await;
-    let gzip = shorter_than(text.len(), async || get(&fleet, owner, "gzip").await).await;
-    shorter_than(text.len(), async || get(&fleet, owner, "br").await).await;
+    let fast = get(&fleet, other, "br").await;
+    let gzip = get(&fleet, owner, "gzip").await;
+    get(&fleet, owner, "br").await;
     fleet.wait_until_written(owner, 3).await;
 
     // A fast variant is restored, and is still recompressed once it is hot.
@@ -95,7 +95,7 @@ async fn a_site_file_is_compressed_at_once_after_an_eviction_and_a_restart() {
     let get = async |fleet: &DiskFleet| {
         sites::request(fleet, 0, SITE, "/a.css").header("accept-encoding", "gzip").send().await
     };
-    let original = shorter_than(text.len(), async || get(&fleet).await).await;
+    let original = get(&fleet).await;
     fleet.wait_until_written(0, 2).await;
 
     // Repeated requests keep the other blobs in memory for longer than the stylesheet.

@@ -8,7 +8,7 @@ use serde_json::json;
 use wcdn_tests::{
     Fleet,
     client::{Client, Reply},
-    eventually, sites,
+    region, sites,
 };
 
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
 };
 
 const BROWSER: (&str, &str) = ("accept-encoding", "gzip, deflate, br, zstd");
-const GZIP: (&str, &str) = ("accept-encoding", "br;q=0.5, gzip");
+const GZIP: (&str, &str) = ("accept-encoding", "br;q=0, gzip");
 
 fn text(seed: u32) -> String {
     (0..40).map(|n| format!(".column-{n} {{ margin: {seed}px; display: block }}\n")).collect()
@@ -32,19 +32,17 @@ pub(crate) async fn get(client: &Client, url: &str, headers: &[(&str, &str)]) ->
     send(client, Method::GET, url, headers).await
 }
 
-/// Repeats a request until its variant is ready, and checks that it decodes to `expected`.
+/// Sends one request, and checks that the response has the coding and decodes to `expected`.
 pub(crate) async fn compressed(
     client: &Client,
     url: &str,
     headers: &[(&str, &str)],
     (coding, expected): (&str, &str),
 ) -> Reply {
-    eventually(&format!("{url} is sent as {coding}"), async || {
-        get(client, url, headers).await.header("content-encoding") == coding
-    })
-    .await;
-    let (reply, mut decoded) = (get(client, url, headers).await, String::new());
-    match reply.header("content-encoding") {
+    let reply = get(client, url, headers).await;
+    assert_eq!(reply.header("content-encoding"), coding, "{url}");
+    let mut decoded = String::new();
+    match coding {
         "br" => brotli::Decompressor::new(&reply.body[..], 4_096).read_to_string(&mut decoded),
         _ => flate2::read::GzDecoder::new(&reply.body[..]).read_to_string(&mut decoded),
     }
@@ -78,7 +76,7 @@ async fn id_urls_negotiate_revalidate_and_lose_their_variants_to_purges_and_bloc
     let (text, operator) = (text(1), fleet.operator());
     let id = fleet.store(Bytes::from(text.clone())).await;
     let (url, strong) = (fleet.edge(0, &format!("/cdn/{id}")), format!("\"{id}\""));
-    let first = get(&fleet.client, &url, &[BROWSER]).await;
+    let first = get(&fleet.client, &url, &[]).await;
     assert_eq!((&first.body[..], &*vary(&first)), (text.as_bytes(), "accept-encoding"));
 
     for client in [&fleet.client, &Client::http2()] {
@@ -119,12 +117,27 @@ async fn id_urls_negotiate_revalidate_and_lose_their_variants_to_purges_and_bloc
     assert_eq!(fleet.metric("wcdn_compression_jobs_total", "encoding=\"gzip\"").await, 1.0);
 
     operator.purge(&[id]).await;
-    let reply = get(&fleet.client, &url, &[BROWSER]).await;
-    assert_eq!((reply.header("x-cache"), reply.header("content-encoding")), ("MISS", ""));
-    compressed(&fleet.client, &url, &[BROWSER], ("br", &text)).await;
+    let reply = compressed(&fleet.client, &url, &[BROWSER], ("br", &text)).await;
+    assert_eq!(reply.header("x-cache"), "MISS");
     operator.block(&[id]).await;
     for headers in [&[BROWSER][..], &[BROWSER, ("if-none-match", &weak)]] {
         assert_eq!(get(&fleet.client, &url, headers).await.status.as_u16(), 451);
+    }
+}
+
+#[tokio::test]
+async fn the_first_viewer_of_one_mebibyte_gets_it_compressed_from_walrus_and_from_a_peer() {
+    let fleet = region::peered(|topology| {
+        topology.regions = 1;
+        topology.edge.cache.compress_by_id = true;
+    })
+    .await;
+    let text = "0123456789abcde\n".repeat(1 << 16);
+    let id = fleet.store(Bytes::from(text.clone())).await;
+    for (edge, source) in region::owners(&id).into_iter().zip(["walrus", "peer"]) {
+        let url = fleet.edge(edge, &format!("/cdn/{id}"));
+        let reply = compressed(&fleet.client, &url, &[GZIP], ("gzip", &text)).await;
+        assert_eq!(reply.header("x-source"), source);
     }
 }
 

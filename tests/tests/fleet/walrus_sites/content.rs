@@ -131,10 +131,8 @@ async fn files_support_compression_ranges_and_conditions() {
 
     for coding in ["br", "gzip"] {
         let accept = [("accept-encoding", coding)];
-        let is_compressed =
-            async || get(&fleet, "/a.css", &accept).await.header("content-encoding") == coding;
-        eventually(&format!("the stylesheet is sent as {coding}"), is_compressed).await;
         let reply = get(&fleet, "/a.css", &accept).await;
+        assert_eq!(reply.header("content-encoding"), coding);
         assert_eq!((decode(&reply), reply.header("vary")), (css.clone(), "accept-encoding"));
         let revalidation = [accept[0], ("if-none-match", reply.header("etag"))];
         assert_eq!(get(&fleet, "/a.css", &revalidation).await.status, 304);

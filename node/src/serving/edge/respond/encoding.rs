@@ -1,13 +1,14 @@
 //! Content negotiation for compressed responses: which responses vary, and which variant a request gets.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use http::{HeaderMap, HeaderValue, header::VARY};
 use wcdn_daemon::fair::OwnerKey;
 
 use crate::{
+    compression::Selection,
     content::{
-        coding::{self, AcceptedCodings, COMPRESSED_LENGTHS},
+        coding::{self, COMPRESSED_LENGTHS, Coding},
         owner_headers::OwnerHeaders,
     },
     edge::{
@@ -20,7 +21,24 @@ use crate::{
         response::{About, Facts},
         response_headers::Hit,
     },
+    entry::Entry,
+    event_log::metrics::Tier,
 };
+
+/// A variant that is being computed, and that the request should wait for.
+pub(in crate::edge) struct PendingVariant {
+    source: Arc<Entry>,
+    coding: Coding,
+}
+
+impl PendingVariant {
+    /// Waits until the variant is ready, has failed or is late. Returns `content`, unless it was purged meanwhile.
+    pub(in crate::edge) async fn wait(self, edge: &Edge, content: Content) -> Option<Content> {
+        edge.compressor.wait_for(&self.source, self.coding).await;
+        let token = self.source.record().token;
+        edge.log.admits(&content.id.blob(), token, Tier::Fill).then_some(content)
+    }
+}
 
 /// Returns whether the resource's settings allow compression.
 pub(super) fn is_enabled(edge: &Edge, request: &Request, facts: &Facts) -> bool {
@@ -44,17 +62,27 @@ pub(super) fn is_eligible(edge: &Edge, request: &Request, content: &Content) -> 
         && !facts.about.owner_headers().is_some_and(OwnerHeaders::is_compressed)
 }
 
-/// Replaces the body with an accepted variant, if one is ready.
-pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, content: &mut Content) {
+/// Replaces the body with an accepted variant, if one is ready. Otherwise returns the one to wait for, if any.
+pub(super) fn select_variant(
+    edge: &Edge,
+    request: &Request,
+    content: &mut Content,
+) -> Option<PendingVariant> {
     let (About::Entry(described), ByteSource::Memory(body)) =
         (&mut content.facts.about, &mut content.source)
     else {
-        return;
+        return None;
     };
     let key = content_cache_key(&content.id);
     let owner = content.facts.terms.as_ref().map_or(OwnerKey::NONE, |terms| terms.owner());
-    let Some((coding, variant)) = edge.compressor.select(owner, &key, body, accepted) else {
-        return;
+    let accepted = request.accepted_codings();
+    let may_wait = || !request.has_missed_variant.swap(true, Relaxed);
+    let (coding, variant) = match edge.compressor.select(owner, &key, body, accepted, may_wait) {
+        Selection::Variant(coding, variant) => (coding, variant),
+        Selection::Pending(coding) => {
+            return Some(PendingVariant { source: Arc::clone(body), coding });
+        }
+        Selection::Uncompressed => return None,
     };
     content.length = variant.record().length;
     if let Some(terms) = &mut content.facts.terms {
@@ -62,6 +90,7 @@ pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, content: &m
     }
     *described = Arc::clone(&variant);
     *body = variant;
+    None
 }
 
 /// Adds a header name to `Vary`. Other values are merged into the same line, because some caches read only one.
