@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     net::SocketAddr,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use anyhow::Context;
@@ -119,6 +120,11 @@ impl ControlPlane {
     #[deprecated(note = "renamed to `connect_edge`")]
     pub fn introduce(&self, edge: &mut wcdn_node::Config) {
         self.connect_edge(edge)
+    }
+
+    /// Moves the clock of the background jobs forward, so that those that are due run.
+    pub fn advance_job_clock(&self, time: Duration) {
+        self.plane.advance_job_clock(time);
     }
 
     pub(crate) fn connection_info(&self) -> ConnectionInfo {

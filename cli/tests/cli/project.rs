@@ -91,7 +91,7 @@ async fn a_flag_with_an_optional_value_does_not_consume_the_folder() {
     for folder in ["dist", "false"] {
         shell.file(&format!("{folder}/index.html"), "home");
         shell.file(&format!("{folder}/.hidden"), "");
-        for flag in ["--spa", "--strict", "--instant", "--require-encryption"] {
+        for flag in ["--spa", "--strict", "--instant", "--immutable", "--require-encryption"] {
             let notes = shell.run(&format!("deploy {flag} {folder}")).await.stderr;
             assert!(notes.contains(&format!("{folder}/.hidden")), "{flag}: {notes}");
         }

@@ -2,6 +2,7 @@
 //!
 //! - `deploys`: creating, listing and deleting deploys
 //! - `content`: which files of the vault a deploy uses, and their state
+//! - `history`: the contents that a path has had
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
 //! - `settings`, `protection`: settings, and the effects of a password
@@ -15,6 +16,7 @@
 
 mod content;
 mod deploys;
+mod history;
 pub(crate) mod invalidate;
 pub(crate) mod last_modified;
 pub mod manifests;

@@ -376,6 +376,7 @@ impl NewDeploy {
             message: self.message.unwrap_or_default(),
             preview: self.preview,
             allow: self.allow,
+            immutable: false,
         })
     }
 }

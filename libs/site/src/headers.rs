@@ -51,7 +51,7 @@ pub(super) struct HeaderBlock {
 }
 
 /// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
-const MAX_RULE_BLOCKS_PER_FILE: usize = 1_000;
+pub(super) const MAX_RULE_BLOCKS_PER_FILE: usize = 1_000;
 const MAX_LINES: usize = 10_000;
 const MAX_LINE_CHARS: usize = MAX_HEADER_BYTES_PER_PATH;
 const MAX_PATH_CHARS: usize = 2_000;
@@ -203,6 +203,19 @@ impl HeaderRules {
     /// Returns the number of accepted lines.
     pub(super) fn len(&self) -> usize {
         self.lines
+    }
+
+    /// Returns how many more blocks with one header the file can have.
+    pub(super) fn spare_blocks(&self) -> usize {
+        let paths = MAX_RULE_BLOCKS_PER_FILE.saturating_sub(self.blocks.len());
+        paths.min(MAX_LINES.saturating_sub(self.lines) / 2)
+    }
+
+    /// Returns a test for the paths at which a block sets or removes a single-value header, on any host.
+    pub(super) fn header_matcher(&self, name: &HeaderName) -> impl Fn(&str) -> bool + use<'_> {
+        let blocks = self.blocks.iter().filter(|(_, block)| block.replaced.contains(name));
+        let patterns: Vec<&PathPattern> = blocks.map(|(pattern, _)| pattern).collect();
+        move |path: &str| patterns.iter().any(|pattern| pattern.matches(path))
     }
 
     /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.

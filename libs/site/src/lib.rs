@@ -7,10 +7,12 @@
 pub mod checks;
 pub mod deploy;
 mod destination;
+pub mod fingerprint;
 mod folder_object;
 mod header_names;
 mod headers;
 mod ignored;
+pub mod immutable;
 mod lines;
 mod matched;
 pub mod media_type;

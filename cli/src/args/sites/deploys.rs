@@ -21,6 +21,7 @@ Project file:
 
 JSON output:
   {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}, and `risks` if there are any
+  With --immutable, also `immutable`: {files, reused: [path], overLimit}
   With --dry-run: {dryRun, files, estimate, risks: [{kind, subject, message}]}
 
   `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. \
@@ -65,6 +66,8 @@ pub(crate) struct DeployArgs {
     #[arg(skip)]
     pub(crate) instant: bool,
     #[arg(skip)]
+    pub(crate) immutable: bool,
+    #[arg(skip)]
     pub(crate) spa: bool,
     #[arg(skip)]
     pub(crate) strict: bool,
@@ -72,8 +75,8 @@ pub(crate) struct DeployArgs {
     pub(crate) require_encryption: bool,
     /// After a successful deploy, save the site, DIR and options in ./wcdn.toml, so that later commands can omit them
     ///
-    /// The saved options are --spa, --strict, --require-encryption, --instant, --max-cost, --exclude, --rules and --allow.
-    /// A later flag replaces a saved value, as in --spa=false, or adds to a saved list.
+    /// The saved options are --spa, --strict, --require-encryption, --instant, --immutable, --max-cost, --exclude, --rules and
+    /// --allow. A later flag replaces a saved value, as in --spa=false, or adds to a saved list.
     #[arg(long, conflicts_with = "dry_run")]
     pub(crate) save: bool,
     /// Ignore everything in wcdn.toml except `site` and `dir`
@@ -85,6 +88,11 @@ pub(crate) struct DeployArgs {
     /// Go live as soon as the files are uploaded, and store them on Walrus in the background
     #[arg(long = "instant", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_instant: Option<bool>,
+    /// Let browsers cache fingerprinted files, such as assets/index-B3xK9aQz.js, for a year
+    ///
+    /// Your own Cache-Control rules take precedence. A name that an earlier deploy used for different content is skipped.
+    #[arg(long = "immutable", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) given_immutable: Option<bool>,
     /// List the risks, check the size limits and estimate the cost, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,

@@ -4,6 +4,7 @@ mod advice;
 mod convert;
 mod dropped;
 mod dry_run;
+mod immutable;
 mod manifest;
 mod middleware;
 mod preflight;
@@ -127,6 +128,7 @@ impl PreparedDeploy {
         } else if has_passwords {
             return Err(SiteError::PasswordsUnsupported.into());
         }
+        self.report_fingerprints(&created, output);
         let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
         let find = |missing: &MissingFile| self.manifest.files.get(&missing.path);
         let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();
@@ -203,6 +205,7 @@ impl PreparedDeploy {
             uploaded_bytes: uploads.iter().map(LocalFile::size).sum(),
             skipped: self.manifest.skipped.clone(),
             risks,
+            immutable: created.immutable.map(Into::into),
         });
         let published = Published { site, deploy, change: response.change, upload };
         published.report(client, output, &self.args.wait).await
@@ -269,6 +272,7 @@ impl PreparedDeploy {
             headers: rules.headers.content.clone().into(),
             message: self.args.message.clone(),
             preview: self.args.preview,
+            immutable: self.args.immutable,
         };
         let rpc = async |admin: &mut Admin, request| admin.sites.create_deploy(request).await;
         client.call(DEPLOY_LABEL, request, rpc).await.map_err(|failure| match failure {

@@ -12,7 +12,7 @@ use serde_json::json;
 use wcdn_proto::pb::admin::v1::{
     File, ListDeployFilesRequest, ListDeployFilesResponse, ListFilesRequest,
 };
-use wcdn_site::{HEADERS, REDIRECTS};
+use wcdn_site::{HEADERS, REDIRECTS, immutable::GeneratedRules};
 
 use super::{PAGE_SIZE, fetch_pages, fetch_site};
 use crate::{
@@ -118,7 +118,9 @@ async fn write_files(
     progress: &Progress,
 ) -> io::Result<usize> {
     fs::create_dir_all(folder)?;
-    for (name, content) in [(REDIRECTS, &manifest.redirects), (HEADERS, &manifest.headers)] {
+    // In an edited copy, generated rules would become the site's own, and apply to reused names too.
+    let (own_headers, _) = GeneratedRules::split(&manifest.headers);
+    for (name, content) in [(REDIRECTS, &manifest.redirects[..]), (HEADERS, own_headers)] {
         if !content.is_empty() {
             fs::write(folder.join(name), content)?;
         }

@@ -4,7 +4,7 @@ use std::{io, path::PathBuf};
 
 use serde::Serialize;
 use wcdn_json::sites as json;
-use wcdn_proto::pb::admin::v1::{Change, Deploy, DeployState, Receipt, Site};
+use wcdn_proto::pb::admin::v1::{Change, Deploy, DeployState, ImmutableFiles, Receipt, Site};
 
 use super::{date, print_fields, shown_url, warn_if_no_url};
 use crate::{
@@ -40,6 +40,23 @@ pub(super) struct UploadSummary {
     pub(super) skipped: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Review::is_empty")]
     pub(super) risks: Review,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) immutable: Option<ImmutableSummary>,
+}
+
+/// The effect of `--immutable`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct ImmutableSummary {
+    files: u32,
+    reused: Vec<String>,
+    over_limit: u32,
+}
+
+impl From<ImmutableFiles> for ImmutableSummary {
+    fn from(ImmutableFiles { files, reused, over_limit }: ImmutableFiles) -> Self {
+        Self { files, reused, over_limit }
+    }
 }
 
 #[derive(Debug, Serialize)]

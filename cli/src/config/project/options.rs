@@ -14,6 +14,7 @@ pub(crate) struct DeployOptions {
     pub(crate) strict: bool,
     pub(crate) require_encryption: bool,
     pub(crate) instant: bool,
+    pub(crate) immutable: bool,
     pub(crate) exclude: Vec<String>,
     pub(crate) rules: Vec<PathBuf>,
     pub(crate) allow: Vec<String>,
@@ -34,6 +35,7 @@ impl DeployOptions {
             "strict" => self.strict = flag()?,
             "require_encryption" => self.require_encryption = flag()?,
             "instant" => self.instant = flag()?,
+            "immutable" => self.immutable = flag()?,
             "exclude" => self.exclude = list()?,
             "rules" => self.rules = list()?.into_iter().map(PathBuf::from).collect(),
             "allow" => self.allow = list()?,
@@ -52,7 +54,7 @@ impl DeployOptions {
     }
 
     /// Returns every key with its value, or with `None` if it has the default.
-    pub(crate) fn entries(&self) -> [(&'static str, Option<Value>); 8] {
+    pub(crate) fn entries(&self) -> [(&'static str, Option<Value>); 9] {
         let flag = |is_set: bool| is_set.then_some(Value::Boolean(true));
         let list = |items: &[String]| (!items.is_empty()).then(|| Value::from(items.to_vec()));
         let rules: Vec<String> = self.rules.iter().map(|path| path.display().to_string()).collect();
@@ -61,6 +63,7 @@ impl DeployOptions {
             ("strict", flag(self.strict)),
             ("require_encryption", flag(self.require_encryption)),
             ("instant", flag(self.instant)),
+            ("immutable", flag(self.immutable)),
             ("exclude", list(&self.exclude)),
             ("rules", list(&rules)),
             ("allow", list(&self.allow)),
@@ -92,6 +95,7 @@ mod tests {
                 strict: true,
                 require_encryption: true,
                 instant: true,
+                immutable: true,
                 exclude: vec!["*.map".into()],
                 rules: vec!["vercel.json".into()],
                 allow: vec!["demo.key".into()],

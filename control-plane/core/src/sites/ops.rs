@@ -1,8 +1,10 @@
 //! Site operations: create, get, list, update and delete.
 
 pub mod deploys;
+mod immutable;
 mod manifest;
 mod passwords;
+mod progress;
 mod renewal;
 
 use wcdn_proto::pb::admin::v1 as admin;

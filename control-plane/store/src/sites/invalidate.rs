@@ -21,6 +21,14 @@ pub(super) async fn replace_fallback_tag(tx: &mut Tx, vault: &str) -> Result<(),
     Ok(())
 }
 
+/// Makes edges reload every manifest of a site, once they are notified of the vault.
+pub(super) async fn replace_content_tag(tx: &mut Tx, vault: &str) -> Result<(), StoreError> {
+    let update =
+        sqlx::query("UPDATE sites SET content_tag = $1, fallback_tag = $1 WHERE vault = $2");
+    update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
+    Ok(())
+}
+
 /// Invalidates the manifests of all sites, and gives the sites later dates. Edges reload their routes in a new log epoch.
 ///
 /// After a restore, edges and browsers may have content from the lost database under the restored tags and dates.
@@ -66,9 +74,7 @@ pub(crate) async fn for_changed_files(
         if is_modified {
             last_modified::advance(tx, vault).await?;
         }
-        let update =
-            sqlx::query("UPDATE sites SET content_tag = $1, fallback_tag = $1 WHERE vault = $2");
-        update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
+        replace_content_tag(tx, vault).await?;
     }
     routes::events_for_vaults(tx, changed).await
 }

@@ -1,3 +1,4 @@
+mod history;
 mod keep_warm;
 mod stored_manifests;
 

@@ -1,5 +1,7 @@
 //! The website hosting commands against a real control plane and real edges.
 
+#[path = "sites/fingerprints.rs"]
+mod fingerprints;
 #[path = "sites/review.rs"]
 mod review;
 

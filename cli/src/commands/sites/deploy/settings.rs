@@ -75,6 +75,7 @@ impl ProjectContext {
         args.strict = args.given_strict.unwrap_or(saved.strict);
         args.require_encryption = args.given_require_encryption.unwrap_or(saved.require_encryption);
         args.instant = args.given_instant.unwrap_or(saved.instant);
+        args.immutable = args.given_immutable.unwrap_or(saved.immutable);
         args.max_cost = args.max_cost.or(saved.max_cost);
         // Flags add to the saved lists, so that one more `--exclude` does not publish what the file excludes.
         args.exclude = [saved.exclude, anchor_patterns(&args.exclude, &args.folder)].concat();
@@ -116,6 +117,7 @@ impl ProjectContext {
             strict: args.strict,
             require_encryption: args.require_encryption,
             instant: args.instant,
+            immutable: args.immutable,
             exclude: without_repeats(args.exclude.iter()),
             rules: args.rules.clone(),
             allow: without_repeats(self.saved_allow.iter().chain(&args.allow)),
@@ -147,6 +149,7 @@ fn is_overridden(key: &str, args: &DeployArgs) -> bool {
         "strict" => args.given_strict.is_some(),
         "require_encryption" => args.given_require_encryption.is_some(),
         "instant" => args.given_instant.is_some(),
+        "immutable" => args.given_immutable.is_some(),
         "max_cost" => args.max_cost.is_some(),
         _ => false,
     }

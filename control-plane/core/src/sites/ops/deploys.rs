@@ -6,11 +6,14 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     now_ms,
-    publishing::batch_hints::BatchHint,
     sites::model::{Deploy, DeployProgress, Site, Switch},
 };
 
-use super::{find as find_site, manifest, needs_pin, passwords, renewal::deploy_problem};
+use super::{
+    find as find_site, immutable, manifest, needs_pin, passwords,
+    progress::{is_servable, is_stored, progress, save_progress},
+    renewal::deploy_problem,
+};
 use crate::{
     auth::Caller,
     files::ops::names::notify_edges,
@@ -36,6 +39,7 @@ pub async fn create(
     }
     let mut hosts = super::verified_domains(records, &site).await?;
     hosts.push(format!("{}.{}", site.name, sites.config.domain));
+    let wants_immutable = request.immutable;
     let (mut new, mut warnings) = manifest::parse(request, &hosts)?;
     let is_encrypted = new.has_passwords || site.vault.settings.server_side_encryption;
     manifest::check_parts(&new.files, intake.config(), is_encrypted)?;
@@ -45,6 +49,11 @@ pub async fn create(
             caller.needs(Scope::SitesDeploy)?;
         }
         new.headers = passwords::hash_rules(records, sites, &site, new.headers).await?;
+    }
+    let mut immutable = None;
+    if wants_immutable {
+        let added = Box::pin(immutable::add_rules(records, sites, &site, new)).await?;
+        (new, immutable) = (added.0, Some(added.1));
     }
     let drops_passwords =
         !new.has_passwords && passwords::live_password_rules(records, &site).await?.is_some();
@@ -73,6 +82,7 @@ pub async fn create(
         warnings,
         is_protected,
         drops_passwords,
+        immutable,
     })
 }
 
@@ -214,6 +224,7 @@ pub async fn roll_back(
         site.check_stays_protected(&deploy)?;
         passwords::check_keeps_rules(records, sites, &site, &deploy).await?;
     }
+    Box::pin(immutable::revise_rules(records, &site, &deploy)).await?;
     let switch = Switch { replaces: &site.live, make_public: request.make_public };
     let (site, deploy) =
         announce_and_publish(records, sites, caller, &site, &deploy, Some(switch)).await?;
@@ -288,60 +299,6 @@ async fn find_replaced(records: &Records, site: &Site) -> Result<Deploy, Refusal
     let base = live.map(|live| live.base).unwrap_or_default();
     let replaced = store.in_time(store.deploy(site, &base)).await?;
     replaced.ok_or_else(|| Refusal::NoEarlierDeploy { site: site.name.clone() })
-}
-
-async fn progress(
-    records: &Records,
-    sites: &SiteHosting,
-    site: &Site,
-    deploy: &mut Deploy,
-) -> Result<DeployProgress, Refusal> {
-    let count = records.store.in_time(records.store.deploy_progress(site, &deploy.id));
-    let mut progress = records.store.in_turn(site.vault.owner_key(), count).await?;
-    if progress.missing == 0 && progress.last_unbatched_ms > 0 {
-        records.store.hint_batch(&site.vault.id, BatchHint::Last, progress.last_unbatched_ms).await;
-    }
-    if deploy.is_cost_pending && progress.storing + progress.failed == 0 {
-        records.store.in_time(records.store.settle_deploy_cost(site, deploy)).await?;
-    }
-    save_progress(records, sites, site, deploy, &progress).await;
-    // Files are marked as expired with a delay. An estimated epoch must not reject files that may still be stored.
-    let confirmed_epoch = sites.committees.confirmed_epoch().unwrap_or(0);
-    if (1..=confirmed_epoch).contains(&progress.end_epoch) {
-        progress.missing = progress.missing.max(1);
-    }
-    Ok(progress)
-}
-
-/// Stores a count for listings. After a failure, the next listing counts again.
-async fn save_progress(
-    records: &Records,
-    sites: &SiteHosting,
-    site: &Site,
-    deploy: &Deploy,
-    progress: &DeployProgress,
-) {
-    let save = records.store.save_deploy_progress(
-        site,
-        deploy,
-        progress,
-        sites.committees.epoch(),
-        now_ms(),
-    );
-    if let Err(error) = save.await {
-        tracing::debug!(deploy = deploy.id, %error, "cannot store the file count of a deploy");
-    }
-}
-
-/// Returns whether every edge can serve the files that are on their way to Walrus.
-fn is_servable(sites: &SiteHosting, progress: &DeployProgress) -> bool {
-    [progress.missing, progress.unserved, progress.failed] == [0; 3]
-        && sites.nodes.sessions.all_serve_pending_files()
-}
-
-/// Returns whether Walrus has every file.
-fn is_stored(progress: &DeployProgress) -> bool {
-    [progress.missing, progress.storing, progress.failed] == [0; 3]
 }
 
 async fn to_wire(

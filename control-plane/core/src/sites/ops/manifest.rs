@@ -5,7 +5,9 @@ use std::collections::{BTreeSet, HashSet};
 use wcdn_config::Uploads;
 use wcdn_crypto::content::ciphertext_len;
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_site::{HEADERS, Ignored, REDIRECTS, Rules, Severity, checks, passwords};
+use wcdn_site::{
+    HEADERS, Ignored, REDIRECTS, Rules, Severity, checks, immutable::GeneratedRules, passwords,
+};
 use wcdn_store::{
     files::model::FileName,
     sites::model::{MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, NewDeploy, NewDeployFile},
@@ -101,10 +103,12 @@ pub(super) fn parse(
     }
     // A commit message may have a body.
     let subject = request.message.trim().lines().next().unwrap_or_default();
+    // Rules that were generated for another deploy may cover a name that this one reuses.
+    let (own_headers, _) = GeneratedRules::split(&request.headers);
     let deploy = NewDeploy {
         files,
         redirects: request.redirects.to_vec(),
-        headers: request.headers.to_vec(),
+        headers: own_headers.to_vec(),
         has_passwords: passwords::first_rule_line(&request.headers).is_some(),
         message: parse::text("message", subject.to_owned())?,
         is_preview: request.preview,

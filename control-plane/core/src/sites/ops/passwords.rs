@@ -145,7 +145,7 @@ pub(super) async fn live_password_rules(
 }
 
 /// Runs `work` on a blocking thread, in the turn of the site's owner, so that one tenant cannot occupy every CPU.
-async fn run_blocking<T: Send + 'static>(
+pub(super) async fn run_blocking<T: Send + 'static>(
     sites: &SiteHosting,
     site: &Site,
     work: impl FnOnce() -> T + Send + 'static,
