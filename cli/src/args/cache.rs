@@ -9,11 +9,12 @@ use super::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CacheCommand {
-    /// Show why a URL fails and how to fix it, and where its content is cached
+    /// Show why a URL fails or was slow, and where its content is cached
     ///
     /// For a URL or VAULT/NAME, prints the status that a viewer without credentials gets, the site, vault, rule and
-    /// version that apply, the cause and suggested fixes. This requires the files:read scope. The cache status on each
-    /// edge requires cache:read and an unrestricted API key.
+    /// version that apply, the cause, suggested fixes, and the slowest fetches of the last hour. This requires the
+    /// files:read scope. The cache status on each edge requires cache:read and an unrestricted API key. For a blob ID,
+    /// prints only the cache status; use the blob's URL to see its fetches.
     ///
     /// The exit code is 2 if the URL is not served and no cache status is available.
     #[command(after_long_help = examples(&[

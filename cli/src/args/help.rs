@@ -281,7 +281,7 @@ pub(super) const EXPLAIN: &str = "\
 JSON output:
   {id, blocked, pinned, restriction, nodes: [{node, region, unanswered, holding: {tier, partial, blocked, pinned, length, verified, contentType, \
   token, removed, fetchedAt, applied}, pin: {state, reason}}], explanation: {url, status, code, reason, summary, notes, edge, site, \
-  deploy, vault, file, version, rule, redirects: [{url, status, rule}], fixes: [{description, command, url}]}}
+  deploy, vault, file, version, rule, redirects: [{url, status, rule}], fixes: [{description, command, url}], fetches}}
 
   `explanation` is omitted for an ID. The other fields are omitted if no cache status is available.
 

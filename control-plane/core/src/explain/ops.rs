@@ -90,7 +90,7 @@ impl Explainer<'_> {
             let mut report = Report::new(url);
             Box::pin(self.explain(&mut report)).await?;
             self.explain_fetch(&mut report).await?;
-            Box::pin(self.explain_slowness(&mut report)).await;
+            Box::pin(self.explain_slowness(&mut report)).await?;
             let Some(next) = report.redirect_target() else { return Ok(report.finish(earlier)) };
             let loop_start = earlier.iter().position(|it| it.url == report.url);
             if loop_start.is_some() || earlier.len() >= MAX_REDIRECTS {

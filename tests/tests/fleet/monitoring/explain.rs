@@ -217,6 +217,13 @@ async fn a_slow_fetch_is_explained_to_its_tenant_and_in_more_detail_to_the_opera
         assert_mentions(&explain(&network.operator, &url).await, "read from");
         assert!(explain(&bob, &url).await["fetches"].is_null());
     }
+
+    // A copy of the same bytes does not reveal when the original was read.
+    assert_eq!(text(&bob.store("bob", "copy", "one").await["blobId"]), id);
+    let copy = format!("{EDGE}/cdn/n/bob/copy");
+    wait_for_status(&network, &copy, 200).await;
+    assert!(explain(&bob, &copy).await["fetches"].is_null());
+    assert!(explain(&ann, &format!("{EDGE}/cdn/n/ann/slow")).await["fetches"].is_array());
 }
 
 #[tokio::test]
