@@ -69,7 +69,12 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
             format!(
                 "the edge has not confirmed events for {seconds} s, so purges may not reach it"
             ),
-            "Check that the edge is running and can reach the control plane over TCP and UDP.",
+            if node.has_session {
+                "An edge confirms only events that it has saved, so fix any edge-storage warning \
+                 first. Then check that it can reach the control plane over TCP and UDP."
+            } else {
+                "Check that the edge is running and can reach the control plane over TCP and UDP."
+            },
         ),
         State::Lost => subject.fail(
             "the edge is lost, so purge and block receipts are incomplete",

@@ -61,6 +61,12 @@ pub(super) struct Aggregators {
     pub(super) unavailable: u64,
 }
 
+impl ServingFacts {
+    fn has_storage_problem(&self, name: &str) -> bool {
+        self.storage_problems.iter().any(|(edge, _)| edge.as_str() == name)
+    }
+}
+
 pub(super) fn assess(facts: &ServingFacts) -> Answer {
     let mut answer = Answer::default();
     assess_errors(&facts.traffic, &mut answer);
@@ -72,6 +78,14 @@ pub(super) fn assess(facts: &ServingFacts) -> Answer {
         match state {
             EdgeState::Serving | EdgeState::Stopped => {}
             EdgeState::Cordoned => answer.add(Level::Warning, format!("edge {name} is cordoned")),
+            // The edge has reported its storage problem, so the network is not the cause.
+            EdgeState::Unreachable(age) if facts.has_storage_problem(name) => {
+                let age = format_age(*age);
+                let message = format!(
+                    "edge {name} has not confirmed events for {age}, so receipts wait for it"
+                );
+                answer.add(Level::Warning, message);
+            }
             EdgeState::Unreachable(age) => {
                 let age = format_age(*age);
                 let message = format!(

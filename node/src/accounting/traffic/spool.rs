@@ -135,8 +135,8 @@ impl Spool {
             tracing::warn!(
                 series,
                 number,
-                "the control plane's traffic records differ from those this edge sent; one of the two was \
-                 restored to an earlier state"
+                "the control plane's traffic records differ from those this edge saved; either the edge \
+                 could not save them, or one of the two was restored to an earlier state"
             );
         }
         state.queue_entry(|| journal::encode_numbering_entry(numbers, removed));

@@ -106,6 +106,18 @@ fn serving_covers_edges_drains_origins_errors_and_caps() {
 }
 
 #[test]
+fn an_edge_that_cannot_save_events_is_not_called_unreachable() {
+    let mut facts = healthy();
+    fill_volume(&mut facts);
+    facts.serving.edges[0].state = EdgeState::Unreachable(Duration::from_secs(480));
+    let details = build(&facts).serving.unwrap().details;
+    assert_eq!(
+        details[0],
+        "Edge eu-1 has not confirmed events for 8 min, so receipts wait for it."
+    );
+}
+
+#[test]
 fn funding_is_ok_only_with_a_date_and_without_problems() {
     #[rustfmt::skip]
     let cases: &[Case] = &[
