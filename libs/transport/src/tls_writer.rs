@@ -6,11 +6,13 @@ use std::{
     io::{self, IoSlice, Write as _},
     pin::Pin,
     task::{Context, Poll, ready},
+    time::Duration,
 };
 
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
+    time::Instant,
 };
 use tokio_rustls::server::TlsStream;
 
@@ -18,6 +20,12 @@ use crate::socket::{RawSocket, WRITE_BATCH};
 
 /// Maximum plaintext bytes in a TLS record (RFC 8446 §5.1).
 const MAX_RECORD: usize = 16 << 10;
+
+/// Plaintext bytes of a record that fits in one packet, with IPv6, TCP options and the overhead of TLS.
+const PACKET_RECORD: usize = 1_369;
+
+/// Time without writes after which records start small again, because TCP may have reduced its window.
+const IDLE: Duration = Duration::from_secs(1);
 
 /// Writes up to this size, such as the end of an HTTP/2 frame that did not fit in a record, wait to share the next record.
 const MAX_DEFERRED: usize = 1 << 10;
@@ -34,21 +42,30 @@ pub(crate) struct TlsWriter<S> {
     stream: TlsStream<S>,
     /// Plaintext that was accepted but is not encrypted yet.
     deferred: Vec<u8>,
+    /// Maximum plaintext bytes in the next record. It starts at one packet, and each full record adds another.
+    ///
+    /// A client can only decrypt whole records, and one of [`MAX_RECORD`] bytes exceeds what TCP sends in its first round trip.
+    record_limit: usize,
+    /// When the last write was completely flushed, unless another has followed.
+    flushed_at: Option<Instant>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TlsWriter<S> {
     pub(crate) fn new(mut stream: TlsStream<S>) -> Self {
         stream.get_mut().1.set_buffer_limit(Some(WRITE_BATCH));
-        Self { stream, deferred: Vec::new() }
+        Self { stream, deferred: Vec::new(), record_limit: PACKET_RECORD, flushed_at: None }
     }
 
     /// Encrypts one record from the deferred bytes and the start of `slices`, and returns how many bytes it took in total.
     /// Returns 0 if the TLS buffer is full.
     fn encrypt(&mut self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+        if self.flushed_at.take().is_some_and(|flushed_at| flushed_at.elapsed() >= IDLE) {
+            self.record_limit = PACKET_RECORD;
+        }
         let sources = std::iter::once(&self.deferred[..]).chain(slices.iter().map(|it| &**it));
         let mut parts = [IoSlice::new(&[]); MAX_RECORD / MAX_COPY + 4];
         let mut count = 0;
-        let mut space = MAX_RECORD;
+        let mut space = self.record_limit;
         for part in sources.flat_map(|source| source.chunks(MAX_COPY)).take(parts.len()) {
             let length = part.len().min(space);
             parts[count] = IoSlice::new(&part[..length]);
@@ -58,7 +75,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsWriter<S> {
                 break;
             }
         }
-        self.stream.get_mut().1.writer().write_vectored(&parts[..count])
+        let taken = self.stream.get_mut().1.writer().write_vectored(&parts[..count])?;
+        if taken == self.record_limit {
+            self.record_limit = (taken + PACKET_RECORD).min(MAX_RECORD);
+        }
+        Ok(taken)
     }
 
     /// Encrypts one record, sending earlier ones if it needs space. Returns how many bytes of `slices` it took.
@@ -115,7 +136,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TlsWriter<S> {
         while !self.deferred.is_empty() {
             ready!(self.poll_encrypt(cx, &[]))?;
         }
-        Pin::new(&mut self.stream).poll_flush(cx)
+        ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+        self.flushed_at.get_or_insert_with(Instant::now);
+        Poll::Ready(Ok(()))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -186,6 +209,45 @@ mod tests {
         let mut received = Vec::new();
         tokio::try_join!(writing, reader.read_to_end(&mut received)).unwrap();
         assert!(received == sent);
+    }
+
+    /// Sends `length` bytes, and returns the plaintext size of each record.
+    async fn record_sizes(
+        writer: &mut TlsWriter<DuplexStream>,
+        socket: &mut DuplexStream,
+        length: usize,
+    ) -> Vec<usize> {
+        // The content type and the authentication tag of TLS 1.3.
+        const OVERHEAD: usize = 17;
+        writer.write_all(&vec![1; length]).await.unwrap();
+        writer.flush().await.unwrap();
+        let mut sizes = Vec::new();
+        while sizes.iter().sum::<usize>() < length {
+            socket.read_exact(&mut [0; 3]).await.unwrap();
+            let size = usize::from(socket.read_u16().await.unwrap());
+            socket.read_exact(&mut vec![0; size]).await.unwrap();
+            sizes.push(size - OVERHEAD);
+        }
+        sizes
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn records_grow_from_one_packet_and_shrink_after_an_idle_period() {
+        let (mut writer, mut reader) = connect(1 << 20).await;
+        // Consume the session tickets.
+        writer.write_u8(0).await.unwrap();
+        writer.flush().await.unwrap();
+        reader.read_u8().await.unwrap();
+
+        let socket = reader.get_mut().0;
+        let first = record_sizes(&mut writer, socket, 200_000).await;
+        assert_eq!(first[..3], [1_369, 2_738, 4_107]);
+        // A record that is cut at the end of a batch does not count as full.
+        assert_eq!(first[12], MAX_RECORD);
+        tokio::time::advance(IDLE / 2).await;
+        assert_eq!(record_sizes(&mut writer, socket, MAX_RECORD).await, [MAX_RECORD]);
+        tokio::time::advance(IDLE).await;
+        assert_eq!(record_sizes(&mut writer, socket, 4_107).await, [1_369, 2_738]);
     }
 
     #[tokio::test]
