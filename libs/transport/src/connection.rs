@@ -28,11 +28,12 @@ use crate::{
     reject::{self, RejectionLimit},
     session::Session,
     signals::WakeFilter,
-    socket::{RawSocket, ResetFlag, Socket},
+    socket::{RawSocket, Socket, SocketControl},
     tls_writer::TlsWriter,
 };
 
 /// Maximum unsent bytes in the kernel. With more, a slow client's progress would show too rarely for the send timeout.
+/// HTTP/2 lowers it.
 const NOTSENT_LOWAT: u32 = 512 << 10;
 
 /// Whether a listener uses TLS.
@@ -95,15 +96,15 @@ pub(crate) async fn run<S: Server>(
     if let Err(error) = SockRef::from(&stream).set_tcp_notsent_lowat(NOTSENT_LOWAT) {
         tracing::debug!(target: CONNECTION, %error, "cannot set TCP_NOTSENT_LOWAT");
     }
-    let reset = ResetFlag::default();
+    let control = SocketControl::default();
     // Pinned outside `select!`, so that the reset flag is set before the socket is dropped.
-    let serving = pin!(establish(&endpoint, stream, peer, &reset));
+    let serving = pin!(establish(&endpoint, stream, peer, &control));
     let mut abort = pin!(endpoint.abort.cancelled());
     let filter = WakeFilter::new();
     tokio::select! {
         biased;
         () = serving => {}
-        () = poll_fn(|cx| filter.poll(cx, |cx| abort.as_mut().poll(cx))) => reset.set(),
+        () = poll_fn(|cx| filter.poll(cx, |cx| abort.as_mut().poll(cx))) => control.reset_on_drop(),
     }
 }
 
@@ -111,10 +112,10 @@ async fn establish<S: Server>(
     endpoint: &Endpoint<S>,
     stream: TcpStream,
     mut peer: IpAddr,
-    reset: &ResetFlag,
+    control: &SocketControl,
 ) {
     let server = &endpoint.server;
-    let mut stream = Peeked::new(Socket::new(stream, reset.clone()));
+    let mut stream = Peeked::new(Socket::new(stream, control.clone()));
     if server.expects_proxy_header(peer) {
         match stream.read_proxy_header().await {
             Ok(source) => peer = source.unwrap_or(peer),
@@ -138,7 +139,7 @@ async fn establish<S: Server>(
         progress: Arc::default(),
         requests: &endpoint.requests,
         shutdown: &endpoint.shutdown,
-        reset,
+        socket: control,
     };
     let result = match &endpoint.transport {
         Transport::Plain => serve_http(&session, stream, None).await,

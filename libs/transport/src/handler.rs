@@ -1,9 +1,18 @@
 //! The interface between the transport and the application.
 
-use std::{error::Error, fs::File, net::IpAddr, sync::Arc, time::SystemTime};
+use std::{
+    error::Error,
+    fs::File,
+    net::IpAddr,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+    time::SystemTime,
+};
 
 use futures_util::future::BoxFuture;
 use http::request::Parts;
+use http_body::Frame;
 use tokio_util::sync::CancellationToken;
 
 use crate::{limits::Limits, protocol::Protocol, streams::Streams};
@@ -96,7 +105,19 @@ pub trait Body<H>:
 {
     /// Returns a file that contains the rest of `chunk`, and its offset there, to send it with `sendfile`.
     fn file<'a>(chunk: &'a Self::Data, handler: &H) -> Option<(&'a File, u64)>;
+
+    /// Like `poll_frame`, but yields at most `max_bytes`. The default ignores the limit, so a large chunk delays urgent responses.
+    fn poll_chunk(
+        &mut self,
+        cx: &mut Context<'_>,
+        _max_bytes: usize,
+    ) -> PolledChunk<Self::Data, Self::Error> {
+        Pin::new(self).poll_frame(cx)
+    }
 }
+
+/// The result of polling a [`Body`].
+pub type PolledChunk<D, E> = Poll<Option<Result<Frame<D>, E>>>;
 
 /// A response that is available now or later.
 pub enum Answer<R> {

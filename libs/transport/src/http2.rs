@@ -1,6 +1,7 @@
 //! HTTP/2 on top of hyper, with limits on the memory and work that a client can cause.
 
 mod flood;
+mod pace;
 mod write_buffer;
 
 use std::{
@@ -14,7 +15,7 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, Either};
-use http::Method;
+use http::{HeaderName, Method, header::CONTENT_TYPE};
 use http_body::Body as _;
 use http_body_util::BodyExt as _;
 use hyper::{Request, body::Incoming, rt::Executor, server::conn::http2};
@@ -28,6 +29,7 @@ use tokio_util::task::TaskTracker;
 
 use self::{
     flood::FloodGuard,
+    pace::Pace,
     write_buffer::{Flushing, WriteBuffer},
 };
 use crate::{
@@ -36,8 +38,14 @@ use crate::{
     linger,
     progress::Tracked,
     protocol::Protocol,
+    scheduled_body::ScheduledBody,
     session::Session,
-    streams::{Streams, timeouts::StreamTimeouts},
+    streams::{
+        Streams,
+        priority::Priority,
+        scheduler::{Scheduler, Ticket, Turns},
+        timeouts::StreamTimeouts,
+    },
     timeouts::Action,
 };
 
@@ -58,6 +66,8 @@ const MAX_PENDING_RESETS: usize = 20;
 /// Maximum streams reset for client errors, including excess requests, over the life of a connection.
 const MAX_ERROR_RESETS: usize = 256;
 
+static PRIORITY: HeaderName = HeaderName::from_static("priority");
+
 /// Serves an HTTP/2 connection until it closes.
 pub(crate) async fn serve<S: Server>(
     session: &Session<'_, S>,
@@ -72,7 +82,13 @@ pub(crate) async fn serve<S: Server>(
         true => WriteBuffer::over_buffered(tracked, Arc::clone(&streams)),
         false => WriteBuffer::new(tracked, Arc::clone(&streams)),
     };
-    let service = Service { handler: Arc::clone(&handler), tasks: session.requests.clone() };
+    let mut pace = Pace::new();
+    let scheduler = Arc::new(Scheduler::new(pace.round_bytes()));
+    let service = Service {
+        handler: Arc::clone(&handler),
+        scheduler: Arc::clone(&scheduler),
+        tasks: session.requests.clone(),
+    };
     let executor = InlineExecutor(session.requests.clone());
     let serving = builder(&session.limits, executor).serve_connection(io.clone(), service);
     let mut timeouts = StreamTimeouts::new(Instant::now());
@@ -80,10 +96,18 @@ pub(crate) async fn serve<S: Server>(
         Action::Continue if handler.is_draining(Protocol::Http2) => Action::Close,
         action => action,
     };
-    let close = |serving: Pin<&mut Flushing<http2::Connection<_, _, _>, _, _>>| {
+    let close = |serving: Pin<&mut Flushing<http2::Connection<_, _, _>, _, _, _>>| {
         Pin::new(&mut serving.get_mut().connection).graceful_shutdown();
     };
-    let serving = io.clone().flush_after(serving);
+    session.socket.limit_unsent(pace.unsent_limit());
+    let serving = io.clone().flush_after(serving, |flush: Poll<()>, cx: &Context<'_>| {
+        if flush.is_pending() {
+            return pace.record_full();
+        }
+        pace.record_drained(progress.written());
+        session.socket.limit_unsent(pace.unsent_limit());
+        scheduler.start_round(pace.round_bytes(), cx);
+    });
     let closed_cleanly = session.supervise(&handler, serving, close, check).await;
     if closed_cleanly && !progress.is_flooding() {
         linger::close(TokioIo::new(io)).await;
@@ -109,28 +133,59 @@ fn builder(limits: &Limits, executor: InlineExecutor) -> http2::Builder<InlineEx
 /// Adapts a [`Handler`] to hyper.
 struct Service<H> {
     handler: Arc<H>,
+    scheduler: Arc<Scheduler>,
     tasks: TaskTracker,
 }
 
-type ServiceResult<B> = Result<http::Response<B>, Infallible>;
+type ScheduledResponse<H> = http::Response<ScheduledBody<<H as Handler>::Body, H>>;
+type ServiceResult<H> = Result<ScheduledResponse<H>, Infallible>;
 
 impl<H: Handler> hyper::service::Service<Request<Incoming>> for Service<H> {
-    type Response = http::Response<H::Body>;
+    type Response = ScheduledResponse<H>;
     type Error = Infallible;
-    type Future = Either<Ready<ServiceResult<H::Body>>, BoxFuture<'static, ServiceResult<H::Body>>>;
+    type Future = Either<Ready<ServiceResult<H>>, BoxFuture<'static, ServiceResult<H>>>;
 
     fn call(&self, request: Request<Incoming>) -> Self::Future {
         let (head, body) = request.into_parts();
         if !matches!(head.method, Method::GET | Method::HEAD) && !body.is_end_stream() {
             self.tasks.spawn(discard(body));
         }
+        let request = RequestOrder {
+            scheduler: Arc::clone(&self.scheduler),
+            ticket: self.scheduler.ticket(),
+            priority: head.headers.get(&PRIORITY).map(|value| Priority::parse(value.as_bytes())),
+        };
         match self.handler.handle(head) {
-            Answer::Ready(response) => Either::Left(ready(Ok(response.into_http(&self.handler)))),
+            Answer::Ready(response) => {
+                Either::Left(ready(Ok(request.schedule(response, &*self.handler))))
+            }
             Answer::Waiting(response) => {
                 let handler = Arc::clone(&self.handler);
-                Either::Right(Box::pin(async move { Ok(response.await.into_http(&handler)) }))
+                Either::Right(Box::pin(
+                    async move { Ok(request.schedule(response.await, &*handler)) },
+                ))
             }
         }
+    }
+}
+
+/// What a request determines about the order of its response.
+struct RequestOrder {
+    scheduler: Arc<Scheduler>,
+    ticket: Ticket,
+    /// The request's `Priority` header.
+    priority: Option<Priority>,
+}
+
+impl RequestOrder {
+    fn schedule<H: Handler>(self, response: H::Response, handler: &H) -> ScheduledResponse<H> {
+        let response = response.into_http(handler);
+        let priority = self.priority.unwrap_or_else(|| {
+            let content_type = response.headers().get(CONTENT_TYPE);
+            Priority::of_content_type(content_type.map_or(b"", |value| value.as_bytes()))
+        });
+        let turns = Turns::new(self.scheduler, priority, self.ticket);
+        response.map(|body| ScheduledBody::new(body, turns))
     }
 }
 

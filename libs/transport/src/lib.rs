@@ -11,7 +11,8 @@
 //! `http2`. Both run under `session`, which applies timeouts, revocations and shutdown.
 //!
 //! The traits mention neither sockets nor hyper. Another multiplexed protocol, such as HTTP/3, needs its own listener and
-//! a module like `http2`, which tracks requests in [`streams::Streams`] and calls [`Response::into_http`].
+//! a module like `http2`, which tracks requests in [`streams::Streams`], calls [`Response::into_http`], and orders the
+//! bodies with `streams::scheduler`.
 
 mod accept;
 mod connection;
@@ -25,6 +26,7 @@ mod peek;
 mod progress;
 mod protocol;
 mod reject;
+mod scheduled_body;
 mod session;
 mod signals;
 mod socket;
@@ -37,7 +39,9 @@ mod tls_writer;
 pub use self::{
     accept::serve,
     connection::{Endpoint, Transport},
-    handler::{Answer, Body, ConnectionInfo, Event, Handler, ParseError, Response, Server},
+    handler::{
+        Answer, Body, ConnectionInfo, Event, Handler, ParseError, PolledChunk, Response, Server,
+    },
     limits::{Limits, MAX_HEADERS},
     protocol::Protocol,
     reject::RejectionLimit,

@@ -17,7 +17,7 @@ use crate::{
     log_target::CONNECTION,
     progress::Progress,
     signals::{Signal, Signals},
-    socket::ResetFlag,
+    socket::SocketControl,
     streams::Streams,
     timeouts::{Action, Timeouts},
 };
@@ -32,7 +32,7 @@ pub(crate) struct Session<'a, S: Server> {
     pub(crate) progress: Arc<Progress>,
     pub(crate) requests: &'a TaskTracker,
     pub(crate) shutdown: &'a CancellationToken,
-    pub(crate) reset: &'a ResetFlag,
+    pub(crate) socket: &'a SocketControl,
 }
 
 impl<S: Server> Session<'_, S> {
@@ -101,7 +101,7 @@ impl<S: Server> Session<'_, S> {
                 Signal::Shutdown => close(serving.as_mut()),
             }
         }
-        self.reset.set();
+        self.socket.reset_on_drop();
         false
     }
 
@@ -109,7 +109,7 @@ impl<S: Server> Session<'_, S> {
         tracing::debug!(target: CONNECTION, peer = %self.info.peer, error, "connection closed early");
         // A revoked body may have caused the error while the kernel still holds part of it.
         if handler.abort_revoked().is_some() {
-            self.reset.set();
+            self.socket.reset_on_drop();
         }
     }
 

@@ -1,4 +1,4 @@
-//! A client's TCP socket, with `sendfile` and abortive close.
+//! A client's TCP socket, with `sendfile`, a limit on unsent data, and abortive close.
 
 use std::{
     fs::File,
@@ -6,7 +6,7 @@ use std::{
     pin::Pin,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU32, Ordering::Relaxed},
     },
     task::{Context, Poll, ready},
 };
@@ -16,6 +16,7 @@ use rustix::{
     io::Errno,
     net::{SendAncillaryBuffer, SendFlags, send, sendmsg},
 };
+use socket2::SockRef;
 use tokio::{
     io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::TcpStream,
@@ -29,32 +30,60 @@ use crate::log_target;
 /// 64 KiB would pass through the network stack twice.
 pub(crate) const WRITE_BATCH: usize = 64_000;
 
-/// A socket that is reset on drop if its [`ResetFlag`] is set.
+/// A socket that is reset on drop if its [`SocketControl`] requests that.
 ///
 /// After a normal close, the kernel keeps sending its buffer. A slow client could hold megabytes for hours that
 /// way, outside every connection limit.
 #[derive(Debug)]
 pub(crate) struct Socket {
     stream: TcpStream,
-    reset: ResetFlag,
+    control: SocketControl,
+    /// The last limit from `control` that was given to the kernel, or 0.
+    unsent_limit: u32,
 }
 
-/// A shared flag that selects an abortive close.
+/// A handle to change the options of a [`Socket`] that other layers own.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ResetFlag {
-    is_set: Arc<AtomicBool>,
+pub(crate) struct SocketControl(Arc<Options>);
+
+#[derive(Debug, Default)]
+struct Options {
+    resets_on_drop: AtomicBool,
+    unsent_limit: AtomicU32,
 }
 
-impl ResetFlag {
+impl SocketControl {
     /// Makes the socket send RST and discard unsent data when it is dropped.
-    pub(crate) fn set(&self) {
-        self.is_set.store(true, Relaxed);
+    pub(crate) fn reset_on_drop(&self) {
+        self.0.resets_on_drop.store(true, Relaxed);
+    }
+
+    /// Makes writes wait while the kernel has this many unsent bytes.
+    pub(crate) fn limit_unsent(&self, bytes: u32) {
+        self.0.unsent_limit.store(bytes, Relaxed);
     }
 }
 
 impl Socket {
-    pub(crate) fn new(stream: TcpStream, reset: ResetFlag) -> Self {
-        Self { stream, reset }
+    pub(crate) fn new(stream: TcpStream, control: SocketControl) -> Self {
+        Self { stream, control, unsent_limit: 0 }
+    }
+
+    /// Applies a changed limit on unsent data, and returns the flags for the next write.
+    #[inline]
+    fn prepare_write(&mut self) -> SendFlags {
+        let limit = self.control.0.unsent_limit.load(Relaxed);
+        if limit != self.unsent_limit {
+            self.unsent_limit = limit;
+            if let Err(error) = SockRef::from(&self.stream).set_tcp_notsent_lowat(limit) {
+                tracing::debug!(target: log_target::SOCKET, %error, "cannot set TCP_NOTSENT_LOWAT");
+            }
+        }
+        // The kernel checks the limit only when it starts a new packet of up to 64 KiB. `MSG_EOR` ends the packet.
+        if (1..WRITE_BATCH).contains(&(limit as usize)) {
+            return SendFlags::NOSIGNAL | SendFlags::EOR;
+        }
+        SendFlags::NOSIGNAL
     }
 }
 
@@ -114,7 +143,7 @@ fn poll_send(
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        if self.reset.is_set.load(Relaxed)
+        if self.control.0.resets_on_drop.load(Relaxed)
             && let Err(error) = self.stream.set_zero_linger()
         {
             tracing::debug!(target: log_target::SOCKET, %error, "cannot reset a connection");
@@ -140,19 +169,22 @@ impl AsyncWrite for Socket {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, bytes)
+        let flags = self.prepare_write();
+        let socket = &self.stream;
+        poll_send(socket, cx, || Ok(send(socket, bytes, flags)?))
     }
 
     /// Uses `sendmsg`. Tokio uses `writev`, which also runs the kernel's permission and notification hooks for files.
     #[inline]
     fn poll_write_vectored(
-        self: Pin<&mut Self>,
+        mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        let flags = self.prepare_write();
         let socket = &self.stream;
         let mut control = SendAncillaryBuffer::default();
-        poll_send(socket, cx, || Ok(sendmsg(socket, slices, &mut control, SendFlags::NOSIGNAL)?))
+        poll_send(socket, cx, || Ok(sendmsg(socket, slices, &mut control, flags)?))
     }
 
     #[inline]
@@ -182,7 +214,7 @@ mod tests {
     use super::*;
 
     /// Fills a socket, drops it, and returns the result of the client's read.
-    async fn read_after_drop(reset: &ResetFlag) -> io::Result<usize> {
+    async fn read_after_drop(reset: &SocketControl) -> io::Result<usize> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (stream, _) = listener.accept().await.unwrap();
@@ -257,9 +289,9 @@ mod tests {
 
     #[tokio::test]
     async fn close_delivers_unsent_data_and_reset_discards_it() {
-        let reset = ResetFlag::default();
+        let reset = SocketControl::default();
         assert!(read_after_drop(&reset).await.unwrap() > 65_536);
-        reset.set();
+        reset.reset_on_drop();
         assert_eq!(
             read_after_drop(&reset).await.unwrap_err().kind(),
             io::ErrorKind::ConnectionReset

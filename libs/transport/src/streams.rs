@@ -3,6 +3,8 @@
 //! A chunk is *queued* when the body yields it, *consumed* when the protocol library releases it, and *flushed* when the
 //! kernel has it. The body records the first two steps.
 
+pub(crate) mod priority;
+pub(crate) mod scheduler;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeouts;

@@ -123,6 +123,38 @@ async fn a_request_over_http2_names_one_host() {
 }
 
 #[tokio::test]
+async fn an_urgent_response_overtakes_earlier_ones_over_http2() {
+    const LENGTH: usize = 2 << 20;
+    const INITIAL_WINDOW_SIZE: u16 = 4;
+    const WINDOW: u32 = 1 << 30;
+    const URGENT_STREAM: u32 = 13;
+    let fleet = Fleet::single(|_| {}).await;
+    let path = format!("/cdn/{}", fleet.store(bytes(3, LENGTH)).await);
+    fleet.get(&path).await;
+    let mut line = Line::open(fleet.address(), &[(INITIAL_WINDOW_SIZE, WINDOW)]).await;
+    let mut frames = frame(kind::WINDOW_UPDATE, 0, 0, &WINDOW.to_be_bytes());
+    for stream in (1..=URGENT_STREAM).step_by(2) {
+        let priority = if stream == URGENT_STREAM { "u=0" } else { "u=5, i" };
+        let block = get(Some("edge.example"), &path, &[("priority", priority)]);
+        frames.extend(frame(kind::HEADERS, END, stream, &block));
+    }
+    line.send(&frames).await.unwrap();
+
+    let mut urgent = 0;
+    let mut others = 0;
+    while urgent < LENGTH {
+        let data = line.next_of(kind::DATA).await.unwrap();
+        let received = if data.stream == URGENT_STREAM { &mut urgent } else { &mut others };
+        *received += data.payload.len();
+    }
+    // Equal shares would give the others six times as much.
+    assert!(others < 2 * LENGTH, "{others} bytes of other responses came first");
+    while others < 6 * LENGTH {
+        others += line.next_of(kind::DATA).await.unwrap().payload.len();
+    }
+}
+
+#[tokio::test]
 async fn tls_speaks_both_versions_and_the_protocol_that_was_agreed() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);

@@ -41,9 +41,10 @@ struct Buffered<S, T> {
 
 /// A connection future that flushes its [`WriteBuffer`] after each poll.
 #[derive(Debug)]
-pub(crate) struct Flushing<C, S, T> {
+pub(crate) struct Flushing<C, S, T, F> {
     pub(crate) connection: C,
     stream: WriteBuffer<S, T>,
+    on_flush: F,
 }
 
 impl<S, T> Clone for WriteBuffer<S, T> {
@@ -73,9 +74,12 @@ impl<S, T> WriteBuffer<S, T> {
         buffer
     }
 
-    /// Wraps the connection that writes to this buffer.
-    pub(crate) fn flush_after<C>(self, connection: C) -> Flushing<C, S, T> {
-        Flushing { connection, stream: self }
+    /// Wraps the connection that writes to this buffer. After each poll, `on_flush` learns whether the socket has accepted all data.
+    pub(crate) fn flush_after<C, F>(self, connection: C, on_flush: F) -> Flushing<C, S, T, F>
+    where
+        F: FnMut(Poll<()>, &Context<'_>),
+    {
+        Flushing { connection, stream: self, on_flush }
     }
 }
 
@@ -109,10 +113,11 @@ impl<S: Write + Unpin, T> Buffered<S, T> {
     }
 }
 
-impl<C, S, T> Future for Flushing<C, S, T>
+impl<C, S, T, F> Future for Flushing<C, S, T, F>
 where
     C: Future + Unpin,
     S: Write + Unpin,
+    F: FnMut(Poll<()>, &Context<'_>) + Unpin,
 {
     type Output = C::Output;
 
@@ -126,6 +131,9 @@ where
                 buffered.failure = Some(error);
                 cx.waker().wake_by_ref();
             }
+            let flush = if buffered.has_unsent { Poll::Pending } else { Poll::Ready(()) };
+            drop(buffered);
+            (self.on_flush)(flush, cx);
         }
         ended
     }
@@ -237,7 +245,8 @@ mod tests {
     #[test]
     fn separately_flushed_frames_share_one_write() {
         let stream = WriteBuffer::new(Socket::default(), Arc::default());
-        let mut sending = stream.clone().flush_after(Box::pin(three_frames(stream.clone())));
+        let mut sending =
+            stream.clone().flush_after(Box::pin(three_frames(stream.clone())), |_, _| {});
         let polled = Pin::new(&mut sending).poll(&mut Context::from_waker(Waker::noop()));
         assert!(polled.is_pending());
         assert_eq!(stream.0.lock().stream.writes, [b"onetwosix"]);
@@ -247,7 +256,8 @@ mod tests {
     fn connection_is_notified_when_its_client_disconnects() {
         let mut stream =
             WriteBuffer::new(Socket { is_closed: true, ..Socket::default() }, Arc::default());
-        let mut sending = stream.clone().flush_after(Box::pin(three_frames(stream.clone())));
+        let mut sending =
+            stream.clone().flush_after(Box::pin(three_frames(stream.clone())), |_, _| {});
         let mut cx = Context::from_waker(Waker::noop());
         assert!(Pin::new(&mut sending).poll(&mut cx).is_pending());
         let Poll::Ready(result) = Pin::new(&mut stream).poll_flush(&mut cx) else { panic!() };
@@ -269,8 +279,10 @@ mod tests {
             writer.shutdown().await
         };
         let mut read = Vec::new();
-        let (written, ended) =
-            tokio::join!(stream.flush_after(Box::pin(writing)), client.read_to_end(&mut read));
+        let (written, ended) = tokio::join!(
+            stream.flush_after(Box::pin(writing), |_, _| {}),
+            client.read_to_end(&mut read)
+        );
         written.and(ended).unwrap();
         assert_eq!(read, sent);
     }

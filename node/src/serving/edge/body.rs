@@ -9,7 +9,7 @@ use std::{
 
 use bytes::{Buf, Bytes};
 use http_body::{Frame, SizeHint};
-use wcdn_transport::streams::MAX_CHUNK;
+use wcdn_transport::PolledChunk;
 use wcdn_types::KeyId;
 
 use super::connection::{Connection, Stream};
@@ -187,20 +187,15 @@ impl Body {
     pub(super) fn set_end(&mut self, end: End) {
         self.end = Some(end);
     }
-}
 
-impl http_body::Body for Body {
-    type Data = Piece;
-    type Error = Arc<FillError>;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
+    /// Yields the next chunk, of at most `max_bytes`.
+    pub(super) fn poll_piece(
+        &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Piece>, Self::Error>>> {
-        let is_one_of_many = self.end.as_ref().is_some_and(|end| end.stream.is_some());
-        let most = if is_one_of_many { MAX_CHUNK } else { usize::MAX };
+        max_bytes: usize,
+    ) -> PolledChunk<Piece, Arc<FillError>> {
         // The transport stops polling after an error or the end, so a failure is recorded once.
-        let bytes = match ready!(self.bytes.poll_chunk(most, cx)) {
+        let bytes = match ready!(self.bytes.poll_chunk(max_bytes, cx)) {
             Some(Ok(bytes)) => bytes,
             Some(Err(error)) => {
                 if let Some(end) = &mut self.end {
@@ -230,7 +225,7 @@ impl http_body::Body for Body {
             connection.log.metrics.cut.inc_by(u64::from(is_first));
             return Poll::Ready(Some(Err(Arc::new(FillError::Withheld))));
         }
-        let Self { bytes, left, end } = &mut *self;
+        let Self { bytes, left, end } = self;
         *left = left.saturating_sub(piece.remaining() as u64);
         if let Some(end) = end {
             end.sent.bytes += piece.remaining() as u64;
@@ -239,6 +234,15 @@ impl http_body::Body for Body {
             }
         }
         Poll::Ready(Some(Ok(Frame::data(piece))))
+    }
+}
+
+impl http_body::Body for Body {
+    type Data = Piece;
+    type Error = Arc<FillError>;
+
+    fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> PolledChunk<Piece, Self::Error> {
+        self.get_mut().poll_piece(cx, usize::MAX)
     }
 
     fn is_end_stream(&self) -> bool {

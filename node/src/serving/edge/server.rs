@@ -1,14 +1,14 @@
 //! Connects the transport crate to the pipeline, and applies the connection limits.
 
-use std::{fs::File, net::IpAddr, sync::Arc, time::SystemTime};
+use std::{fs::File, net::IpAddr, sync::Arc, task::Context, time::SystemTime};
 
 use http::request::Parts;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::net::TcpListener;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_transport::{
-    Answer, ConnectionInfo, Endpoint, Event, Handler, Limits, ParseError, Protocol, Server,
-    Transport, streams::Streams,
+    Answer, ConnectionInfo, Endpoint, Event, Handler, Limits, ParseError, PolledChunk, Protocol,
+    Server, Transport, streams::Streams,
 };
 
 use super::{
@@ -203,5 +203,14 @@ impl wcdn_transport::Body<EdgeHandler> for Body {
     #[inline]
     fn file<'a>(chunk: &'a Piece, handler: &EdgeHandler) -> Option<(&'a File, u64)> {
         chunk.file(&handler.edge.cache)
+    }
+
+    #[inline]
+    fn poll_chunk(
+        &mut self,
+        cx: &mut Context<'_>,
+        max_bytes: usize,
+    ) -> PolledChunk<Piece, Self::Error> {
+        self.poll_piece(cx, max_bytes)
     }
 }
