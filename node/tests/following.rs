@@ -102,10 +102,12 @@ impl Scene {
         let node = wcdn_node::start(config, listeners, shutdown.clone()).unwrap();
         let following = node.following().unwrap();
         let (catchup, log) = (Arc::clone(&following.catchup), Arc::clone(&following.log));
+        let sink = Arc::clone(&following.sink);
         let reading = async move {
             while !log.has_started_serving() && catchup.catch_up(Position::ORIGIN).await.is_err() {
                 sleep(Duration::from_millis(10)).await;
             }
+            sink.keep().await;
         };
         TaskTracker::new().spawn(shutdown.clone().run_until_cancelled_owned(reading));
         Running { node, shutdown }
