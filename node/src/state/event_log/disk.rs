@@ -194,15 +194,20 @@ impl Disk {
         .await;
     }
 
-    /// Saves a log snapshot that is in force up to `at`, and returns once it is synced.
-    pub(crate) async fn save_snapshot(self: &Arc<Self>, log: &Arc<Log>, at: Position) {
+    /// Saves the log snapshot that is in force, and returns its position once it is synced.
+    pub(crate) async fn save_snapshot(self: &Arc<Self>, log: &Arc<Log>) -> Position {
         let log = Arc::clone(log);
         self.write(move |disk| {
             let _saving = disk.saving.lock();
-            disk.write_checkpoint(&log, at.max(log.positions.applied()))?;
-            disk.rebase_journal(&log, at)
+            // A later snapshot may have come into force since the last attempt.
+            let at = log.positions.applied_or_snapshot();
+            if disk.write_checkpoint(&log, at)? == 0 {
+                return Err(io::Error::other("the event log's epoch changed during the write"));
+            }
+            disk.rebase_journal(&log, at)?;
+            Ok(at)
         })
-        .await;
+        .await
     }
 
     /// Returns whether the journal is large enough to compact. Blocks on disk I/O.
@@ -224,12 +229,12 @@ impl Disk {
     }
 
     /// Runs a journal write until it succeeds. Nothing is confirmed in the meantime.
-    async fn write(
+    async fn write<T: Send + 'static>(
         self: &Arc<Self>,
-        write: impl Fn(&Self) -> io::Result<()> + Send + Sync + 'static,
-    ) {
+        write: impl Fn(&Self) -> io::Result<T> + Send + Sync + 'static,
+    ) -> T {
         let (write, mut backoff) = (Arc::new(write), WRITE_BACKOFF);
-        loop {
+        let result = loop {
             let (disk, write) = (Arc::clone(self), Arc::clone(&write));
             let turn = Arc::clone(&self.turn).lock_owned().await;
             let writing = tokio::task::spawn_blocking(move || {
@@ -239,18 +244,19 @@ impl Disk {
             });
             let written = self.written(writing).await;
             self.health.record(JOURNAL_STORE, &self.dir, &written);
-            if written.is_ok() {
-                break;
+            if let Ok(result) = written {
+                break result;
             }
             self.metrics.blocks_not_kept.inc();
             sleep(backoff.next_delay()).await;
-        }
+        };
         let holds_lock = self.startup_lock.lock().is_some();
         owner::wait_for_successor(&self.dir, self.incarnation, holds_lock).await;
+        result
     }
 
     /// Waits for as long as it takes, and says so if that is long.
-    async fn written(&self, mut writing: JoinHandle<io::Result<()>>) -> io::Result<()> {
+    async fn written<T>(&self, mut writing: JoinHandle<io::Result<T>>) -> io::Result<T> {
         let written = match timeout(HANGS_AFTER, &mut writing).await {
             Ok(written) => written,
             Err(_elapsed) => {

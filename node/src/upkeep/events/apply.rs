@@ -163,10 +163,9 @@ impl Applier {
     /// Saves and confirms the snapshot that is in force, if it is unsaved.
     async fn save_snapshot(&self) {
         let Some(disk) = &self.disk else { return };
-        let at = self.log.positions.applied_or_snapshot();
-        if at > self.log.positions.applied() {
-            disk.save_snapshot(&self.log, at).await;
-            self.confirm_snapshot(at);
+        if self.log.positions.applied_or_snapshot() > self.log.positions.applied() {
+            let saved = disk.save_snapshot(&self.log).await;
+            self.confirm_snapshot(saved);
         }
     }
 
@@ -331,7 +330,7 @@ impl Applier {
 impl Sink for Applier {
     fn apply(&self, events: &Events) {
         let _turn = self.turn.lock();
-        let applied = self.log.positions.applied();
+        let applied = self.log.positions.applied_or_snapshot();
         let epoch = self.log.removed.epoch();
         // What is true stays true. A word on a block could even undo a later one that is forgotten.
         if events.first.epoch < epoch || events.last() <= applied {

@@ -232,6 +232,8 @@ async fn a_snapshot_is_enforced_once_and_confirmed_only_after_it_is_saved() {
     assert!(scene.applier.enforce_snapshot(&snapshot, None));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Hit(_)));
     scene.applier.apply(&events(at(2, 10), vec![Change::Block(vec![ContentId::Blob(id(10))])]));
+    // The snapshot lacks this block, so a later event has undone it.
+    scene.applier.apply(&events(at(2, 5), vec![Change::Block(vec![ContentId::Blob(id(5))])]));
     assert_eq!(positions.applied(), Position::ORIGIN);
 
     scene.applier.keep().await;
@@ -240,4 +242,25 @@ async fn a_snapshot_is_enforced_once_and_confirmed_only_after_it_is_saved() {
     let after_a_crash = Log::new(LogFollowMode::Log(LEASE), Some(&kept), Arc::default());
     assert_eq!(after_a_crash.positions.applied(), at(2, 10));
     assert_eq!(after_a_crash.blocked.count(), 2);
+}
+
+#[tokio::test]
+async fn a_retried_write_saves_and_confirms_the_snapshot_of_a_later_epoch() {
+    let home = tempfile::tempdir().unwrap();
+    let scene = Scene::with_disk(home.path()).await;
+    let snapshot = |position| Snapshot { position: Some(position), ..Snapshot::default() };
+    assert!(scene.applier.enforce_snapshot(&snapshot(at(1, 20)), None));
+    // A file cannot replace a directory.
+    let obstacle = home.path().join("events.state");
+    std::fs::create_dir(&obstacle).unwrap();
+    tokio::join!(scene.applier.keep(), async {
+        while scene.log.metrics.blocks_not_kept.get() == 0 {
+            tokio::task::yield_now().await;
+        }
+        assert!(scene.applier.enforce_snapshot(&snapshot(at(2, 5)), None));
+        std::fs::remove_dir(&obstacle).unwrap();
+    });
+    assert_eq!(scene.log.positions.applied(), at(2, 5));
+    let (_, kept) = Disk::open(home.path(), &"edge-1".parse().unwrap(), Arc::default()).unwrap();
+    assert_eq!(kept.position, at(2, 5));
 }

@@ -172,7 +172,8 @@ impl Scene {
         let (metrics, _) = Metrics::new("test", "test");
         let metrics = Arc::new(metrics);
         let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());
-        let open = |dir| Disk::open(dir, &"edge-1".parse().unwrap(), Arc::default()).unwrap();
+        let open =
+            |dir| Disk::open(dir, &"edge-1".parse().unwrap(), Arc::clone(&metrics.events)).unwrap();
         let (disk, saved) = parts.disk.map(open).unzip();
         let disk = disk.map(Arc::new);
         let log = Arc::new(Log::new(parts.follows, saved.as_ref(), Arc::clone(&metrics.events)));
