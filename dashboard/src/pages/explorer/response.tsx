@@ -15,7 +15,9 @@ const optional = (text?: string | null) => (text ? <UntrustedText text={text} />
 
 function lines(texts: string[]) {
   if (texts.length === 0) return undefined;
-  return texts.map((text) => <UntrustedText key={text} text={text} className="block not-first:mt-2" />);
+  return texts.map((text) => (
+    <UntrustedText key={text} text={text} className="block not-first:mt-2" />
+  ));
 }
 
 export function UrlResponsePanel({ explanation }: { explanation: UrlExplanation }) {
