@@ -41,7 +41,7 @@ pub struct Selection {
 pub struct Rejection {
     /// The cause, such as "bbr is not available in this host's kernel".
     pub cause: String,
-    /// What the operator can do about it.
+    /// The steps that fix the problem.
     pub next_step: String,
 }
 

@@ -169,7 +169,7 @@ impl<H: Handler> hyper::service::Service<Request<Incoming>> for Service<H> {
     }
 }
 
-/// What a request determines about the order of its response.
+/// The parts of a request that determine its response's place in the schedule.
 struct RequestOrder {
     scheduler: Arc<Scheduler>,
     ticket: Ticket,

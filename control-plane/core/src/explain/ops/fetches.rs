@@ -49,7 +49,7 @@ impl Explainer<'_> {
     async fn traceable_contents(&self, report: &Report) -> Result<Vec<Bytes>, Refusal> {
         let mut contents = report.routed.contents.clone();
         let VaultScope::Only { owners, vaults } = &self.scope else { return Ok(contents) };
-        // A report names only the sites and vaults that the caller can access. Anybody can write the URL of a blob.
+        // A report names only the sites and vaults that the caller can access. A blob URL proves no access.
         if report.response.site.is_empty() && report.response.vault.is_empty() {
             return Ok(Vec::new());
         }
