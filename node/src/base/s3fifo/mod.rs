@@ -3,6 +3,8 @@
 //! The order is that of S3-FIFO (Yang et al., SOSP 2023). What is new stands in a small queue; what was asked for
 //! again by the time it reaches the front moves on to the large one, and everything else leaves. So a crowd of
 //! things that are asked for once takes a tenth of the room, however large it is.
+//!
+//! Unlike in the paper, the number of uses that a value needs depends on its weight: see [`Queues::required_uses`].
 
 mod queues;
 
@@ -20,7 +22,7 @@ use foldhash::fast::RandomState;
 use hashbrown::{HashTable, hash_table::Entry};
 use parking_lot::{Mutex, RwLock};
 
-use self::queues::{Queue, Queues, Slot};
+use self::queues::{Admission, Queue, Queues, Slot};
 
 /// Values by key, in the order in which they are to go.
 ///
@@ -106,13 +108,13 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
                 Some(mem::replace(&mut place.value, value))
             }
             Entry::Vacant(vacant) => {
-                let (queue, slot) = order.join(hash, weight);
+                let Admission { queue, slot, uses } = order.join(hash, weight);
                 vacant.insert(Place {
                     key,
                     value,
                     queue,
                     slot,
-                    uses: AtomicU8::new(0),
+                    uses: AtomicU8::new(uses),
                     was_used: AtomicBool::new(false),
                 });
                 None
@@ -175,10 +177,14 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
             let place = found.get_mut();
             let weight = (self.weigh)(&place.value);
             let uses = place.uses.get_mut();
+            let required = match queue {
+                Queue::Small => order.required_uses(weight).max(1),
+                Queue::Large => 1,
+            };
             if !may_go(&place.value) {
                 // The small queue ends by itself: whoever is passed leaves it.
                 passed += usize::from(queue == Queue::Large);
-            } else if *uses > 0 && *spares > 0 {
+            } else if *uses >= required && *spares > 0 {
                 *uses = if queue == Queue::Small { 0 } else { *uses - 1 };
                 (passed, *spares) = (0, *spares - 1);
             } else {

@@ -26,6 +26,14 @@ pub(super) enum Queue {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Slot(u32);
 
+/// The position of a new value, and the number of uses that it starts with.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Admission {
+    pub(super) queue: Queue,
+    pub(super) slot: Slot,
+    pub(super) uses: u8,
+}
+
 #[derive(Debug, Clone, Copy)]
 struct Link {
     hash: u64,
@@ -63,9 +71,28 @@ impl Queue {
 }
 
 impl Queues {
-    /// Lets somebody in, at the end of the queue that they belong to.
-    pub(super) fn join(&mut self, hash: u64, weight: u64) -> (Queue, Slot) {
-        let queue = if self.ghosts.take(hash) { Queue::Large } else { Queue::Small };
+    /// Returns how many uses a value needs to enter the large queue.
+    ///
+    /// A heavy value displaces many light ones, so it must be more popular than they are. Weights are relative to the
+    /// mean, so a cache of similar values, such as video segments, is a plain S3-FIFO. That also limits a scan of light
+    /// values: it lowers the mean, and stops entering the large queue before it holds half of the weight.
+    pub(super) fn required_uses(&self, weight: u64) -> u8 {
+        let count = (self.small.count + self.large.count) as u64;
+        let mean = self.weight().checked_div(count).unwrap_or(weight).max(1);
+        match weight {
+            weight if weight < mean / 2 => 0,
+            weight if weight / mean < 3 => 1,
+            weight if weight / mean < 12 => 2,
+            _ => 3,
+        }
+    }
+
+    /// Adds a value at the end of the large queue if it needs no more uses, and of the small queue otherwise.
+    pub(super) fn join(&mut self, hash: u64, weight: u64) -> Admission {
+        // Returning soon after an eviction counts as one use.
+        let earned = u8::from(self.ghosts.take(hash));
+        let is_proven = earned >= self.required_uses(weight);
+        let (queue, uses) = if is_proven { (Queue::Large, 0) } else { (Queue::Small, earned) };
         let mut slot = self.links[FREE as usize].behind;
         if slot == FREE {
             slot = u32::try_from(self.links.len()).expect("memory ends before four billion values");
@@ -74,7 +101,7 @@ impl Queues {
         self.links[slot as usize].hash = hash;
         self.put(slot, queue.ring());
         self.total(queue).add(weight);
-        (queue, Slot(slot))
+        Admission { queue, slot: Slot(slot), uses }
     }
 
     /// Lets somebody out.
@@ -162,8 +189,8 @@ impl Total {
 
 /// Hashes of those that went from the small queue, the oldest first.
 ///
-/// Who is asked for again while it is here joins the large queue at once. Two that share 32 bits are taken for one:
-/// then one too many does.
+/// A value that returns while its hash is here has earned one use. Only 32 bits are kept, so a collision can give that
+/// use to another value.
 #[derive(Debug, Default)]
 struct Ghosts {
     queue: VecDeque<u32>,
