@@ -1,14 +1,21 @@
 //! CPU time of a hit by site host, compared with a hit by ID, while the edge has many sites loaded.
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, sqlite::SqliteConnectOptions};
+use sqlx::{
+    AssertSqlSafe, ConnectOptions as _, Connection as _, SqliteConnection,
+    sqlite::SqliteConnectOptions,
+};
+use tokio::time::{sleep, timeout};
 use wcdn_proto::ContentId;
 
 use super::{Hosting, Workload};
 use crate::figures::{Figures, Unit};
+
+/// Several passes of the `store-manifests` job, which runs every 30 s.
+const STORE_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figures> {
     let page = format!("{:<1024}", "<!doctype html><h1>Welcome</h1>");
@@ -50,13 +57,18 @@ async fn only_content_id(database: &Path) -> anyhow::Result<ContentId> {
     Ok(ContentId::try_from(&content[..])?)
 }
 
-/// Copies the only site in the control plane's database. Each copy has its own name, vault, deploy and manifest.
+/// Copies the only site in the control plane's database. Each copy has its own name, vault, deploy and stored manifest.
 /// Its deploy uses the files in the original's vault, which saves an upload for each.
 pub(super) async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
     let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
+    timeout(STORE_TIMEOUT, until_manifest_is_stored(&mut connection))
+        .await
+        .context("the control plane did not store the site's manifest")??;
     let tables = [
         ("deploys", "id = suffix"),
         ("deploy_files", "deploy = suffix"),
+        // Neither a manifest's bytes nor its revision name the site or the deploy.
+        ("site_manifests", "id = suffix"),
         ("vaults", "id = substr(id, 1, 16) || suffix, name = suffix, folded = suffix"),
         (
             "sites",
@@ -75,4 +87,14 @@ pub(super) async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()
     let script = format!("BEGIN IMMEDIATE; {} COMMIT;", statements.concat());
     sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut connection).await?;
     Ok(connection.close().await?)
+}
+
+/// Waits until the only site has a stored manifest with content, for its current files.
+async fn until_manifest_is_stored(connection: &mut SqliteConnection) -> anyhow::Result<()> {
+    let select = "SELECT EXISTS (SELECT 1 FROM sites s JOIN site_manifests m ON m.id = s.live \
+        WHERE INSTR(m.revision, ' ' || s.content_tag || ' ') > 0 AND LENGTH(m.gzip) > 0)";
+    while !sqlx::query_scalar::<_, bool>(select).fetch_one(&mut *connection).await? {
+        sleep(Duration::from_millis(200)).await;
+    }
+    Ok(())
 }
