@@ -24,7 +24,7 @@ BUILD_CLI := $(COMPILE) $(TEST_BUILD) --bin wcdn
 RELEASE_COMPILE := AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(COMPILE)
 
 .DEFAULT_GOAL := help
-.PHONY: help dashboard run build test test-all test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release require-cargo
+.PHONY: help dashboard run build test test-all test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench bench-all fuzz release require-cargo
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 21
@@ -96,12 +96,15 @@ references: require-cargo ## regenerate the CLI, configuration and Helm values r
 	$(BUILD_CLI)
 	@scripts/references
 
-bench: require-cargo ## run microbenchmarks, compare the edge with other caches, and check performance targets
+bench: require-cargo ## compare WCDN with other servers and check its performance targets; takes up to 40 minutes
 	@scripts/install bench
-	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %) -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
-	@[ -n "$(ARGS)" ] || $(MAKE) test-timed
+
+bench-all: require-cargo ## run the microbenchmarks, every benchmark scenario and the timed tests; takes about five hours
+	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
+	@$(MAKE) bench ARGS="--all $(ARGS)"
+	@$(MAKE) test-timed
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.

@@ -3,7 +3,6 @@
 pub(crate) mod audit;
 pub(crate) mod backups;
 pub(crate) mod browsers;
-pub(crate) mod cold;
 pub(crate) mod disk;
 pub(crate) mod encryption;
 pub(crate) mod events;

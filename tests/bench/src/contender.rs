@@ -26,14 +26,6 @@ impl Contender {
         Ok(Self::Edge(Edge::start(&setup)?))
     }
 
-    /// The process whose time counts, with its children.
-    pub(crate) fn pid(&self) -> u32 {
-        match self {
-            Self::Edge(edge) => edge.process().pid(),
-            Self::Other(running) => running.pid(),
-        }
-    }
-
     pub(crate) fn port(&self) -> u16 {
         match self {
             Self::Edge(edge) => edge.port,

@@ -6,7 +6,7 @@ use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::key_result::{Comparison, KeyResult};
+pub(crate) use self::key_result::KeyResult;
 
 /// A small table.
 #[derive(Debug, Serialize, Deserialize)]
@@ -119,6 +119,20 @@ impl Figures {
     pub(crate) fn at_most(&mut self, what: impl Into<String>, value: f64, most: f64, unit: Unit) {
         let target = (format!("≤ {}", unit.text(most)), value <= most);
         self.push(what.into(), value, unit, Some(target));
+    }
+
+    /// Adds a result to the page, with `most` as its target if there is one.
+    pub(crate) fn result(
+        &mut self,
+        what: impl Into<String>,
+        value: f64,
+        most: Option<f64>,
+        unit: Unit,
+    ) {
+        match most {
+            Some(most) => self.at_most(what, value, most, unit),
+            None => self.context(what, value, unit),
+        }
     }
 
     /// A figure that should be at least `least`.

@@ -1,6 +1,9 @@
 //! The results of a run, saved as JSON and rendered as the benchmark page.
 
 mod chart;
+mod commit;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::BTreeMap,
@@ -38,6 +41,9 @@ pub(crate) struct Report {
     /// This machine, if the run started on a different one.
     #[serde(skip)]
     other_machine: Option<String>,
+    /// The commit that this process measures.
+    #[serde(skip)]
+    commit: String,
     peers: String,
     /// The command that started the run, then those that resumed it.
     commands: Vec<String>,
@@ -49,6 +55,7 @@ pub(crate) struct Report {
 struct Scenario {
     name: String,
     seconds: u64,
+    commit: String,
     /// The machine that measured it, if the run started on a different one.
     #[serde(skip_serializing_if = "Option::is_none")]
     other_machine: Option<String>,
@@ -60,6 +67,7 @@ impl Report {
         Self {
             date: Timestamp::now().strftime("%Y-%m-%d").to_string(),
             machine: machine::description(),
+            commit: commit::describe(Path::new(env!("CARGO_MANIFEST_DIR"))),
             peers: target::peer_versions(),
             ..Self::default()
         }
@@ -80,7 +88,7 @@ impl Report {
             self.peers
         );
         let other_machine = (self.machine != saved.machine).then_some(self.machine);
-        Ok(Self { other_machine, ..saved })
+        Ok(Self { other_machine, commit: self.commit, ..saved })
     }
 
     fn load(file: &Path) -> anyhow::Result<Self> {
@@ -98,8 +106,13 @@ impl Report {
         self.commands.push(format!("wcdn-bench{arguments}"));
         self.commands.dedup();
         self.scenarios.retain(|scenario| scenario.name != name);
-        let other_machine = self.other_machine.clone();
-        self.scenarios.push(Scenario { name, seconds: took.as_secs(), other_machine, tables });
+        self.scenarios.push(Scenario {
+            name,
+            seconds: took.as_secs(),
+            commit: self.commit.clone(),
+            other_machine: self.other_machine.clone(),
+            tables,
+        });
     }
 
     /// Returns whether a scenario has run without errors.
@@ -116,7 +129,7 @@ impl Report {
         self.tables().filter_map(failure).collect()
     }
 
-    /// Writes `benchmarks.md` and its chart. `names` lists the scenarios of a full run, in order.
+    /// Writes `benchmarks.md` and its chart. `names` lists the default scenarios, in order.
     pub(crate) fn write_page(&self, folder: &Path, names: &[String]) -> anyhow::Result<()> {
         fs::create_dir_all(folder)?;
         let svg = chart::render(|result| self.key_row(result)?.finite_number())?;
@@ -128,11 +141,12 @@ impl Report {
         self.scenarios.iter().flat_map(|scenario| &scenario.tables)
     }
 
-    fn scenarios_on_other_machines(&self) -> BTreeMap<&str, Vec<&str>> {
+    /// Groups the names of the scenarios by `key`, and omits those without one.
+    fn names_by(&self, key: fn(&Scenario) -> Option<&str>) -> BTreeMap<&str, Vec<&str>> {
         let mut names = BTreeMap::<&str, Vec<&str>>::new();
         for scenario in &self.scenarios {
-            if let Some(machine) = &scenario.other_machine {
-                names.entry(machine).or_default().push(&scenario.name);
+            if let Some(key) = key(scenario) {
+                names.entry(key).or_default().push(&scenario.name);
             }
         }
         names
@@ -145,10 +159,10 @@ impl Report {
     /// Returns the first screen of the page: the chart, the key results and the filmstrip.
     fn summary(&self) -> Result<String, fmt::Error> {
         let mut summary = format!(
-            "A ratio is WCDN's result divided by a peer's in the same run. Details names the \
-             peer. Lower is better for times, and higher for rates.\n\
-             A range in parentheses is the interquartile range across rounds. Walrus is \
-             simulated.\n\n\
+            "A ratio is WCDN's result divided by a peer's in the same run, and lower is better. \
+             Details names the peer. LCP is the largest contentful paint.\n\
+             A range in parentheses is the interquartile range across rounds. The viewer's \
+             links are emulated with a round trip of 120 ms, and Walrus is simulated.\n\n\
              ![Bar chart of the ratios in the table below]({CHART_FILE})\n\n\
              {TABLE_HEADER}"
         );
@@ -181,11 +195,21 @@ impl Report {
              - Hardware: {machine}.\n\
              - Peers: {peers}.\n"
         );
-        if commands.len() > 1 {
-            page += "- **The run was resumed**, so its results can come from different commits. \
-                     The `--save` file lists every command.\n";
+        let commits = self.names_by(|it| Some(&it.commit));
+        for (commit, names) in &commits {
+            match commits.len() {
+                1 => writeln!(page, "- Commit: {commit}.")?,
+                _ => writeln!(
+                    page,
+                    "- **One of several commits**, for `{}`: {commit}.",
+                    names.join("`, `")
+                )?,
+            }
         }
-        for (machine, names) in self.scenarios_on_other_machines() {
+        if commands.len() > 1 {
+            page += "- The run was resumed. The `--save` file lists every command.\n";
+        }
+        for (machine, names) in self.names_by(|it| it.other_machine.as_deref()) {
             writeln!(page, "- **Different hardware** for `{}`: {machine}.", names.join("`, `"))?;
         }
         let find = |name: &String| scenarios.iter().find(|scenario| scenario.name == *name);
@@ -198,7 +222,9 @@ impl Report {
             writeln!(page, "- **Not measured:** {failure}")?;
         }
         write!(page, "\n## Targets\n\n{TABLE_HEADER}")?;
-        for table in names.iter().filter_map(find).flat_map(|scenario| &scenario.tables) {
+        let requested = scenarios.iter().filter(|scenario| !names.contains(&scenario.name));
+        let ordered = names.iter().filter_map(find).chain(requested);
+        for table in ordered.flat_map(|scenario| &scenario.tables) {
             rows(&mut page, table)?;
         }
         Ok(page + "\n" + METHOD)
@@ -224,120 +250,4 @@ fn write_row(page: &mut String, label: &str, row: &Row) -> fmt::Result {
 
 fn write(file: &Path, text: &str) -> anyhow::Result<()> {
     fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::figures::Unit;
-
-    #[test]
-    fn the_page_opens_with_every_key_result_including_losses_and_gaps() {
-        let mut hits = Figures::new("hits");
-        hits.at_most("large", 1.37, 1.05, Unit::Times);
-        hits.key_result(KeyResult::LargePlainHit);
-        hits.detail("nginx".into());
-        hits.at_most("unmarked", 0.5, 1.0, Unit::Times);
-        hits.at_least("undefined", f64::NAN, 1.0, Unit::Times);
-        hits.key_result(KeyResult::Misses);
-        let mut report = Report::default();
-        report.add("hits".into(), Duration::ZERO, vec![hits]);
-        let folder = tempfile::tempdir().unwrap();
-        let saved = folder.path().join("run.json");
-        report.save(&saved).unwrap();
-        Report::load(&saved).unwrap().write_page(folder.path(), &["hits".into()]).unwrap();
-
-        let page = fs::read_to_string(folder.path().join("benchmarks.md")).unwrap();
-        let (summary, full_run) = page.split_once("## Full run").unwrap();
-        let loss = "| 10 MiB hit without TLS: CPU | 1.37x | ≤ 1.05x, **missed** | nginx |";
-        assert!(summary.contains(loss) && summary.contains(CHART_FILE), "{summary}");
-        assert_eq!(summary.matches("not measured").count(), 10, "{summary}");
-        assert!(!summary.contains("unmarked"), "{summary}");
-        for text in ["met 1 of 3 targets", "| large |", "| unmarked |"] {
-            assert!(full_run.contains(text), "no {text:?} in {full_run}");
-        }
-
-        // The NaN must not be drawn as a win, and the purge has no peer.
-        let svg = fs::read_to_string(folder.path().join(CHART_FILE)).unwrap();
-        assert!(svg.contains(">1.37x<") && !svg.contains("Purge"), "{svg}");
-        assert_eq!(svg.matches("not measured").count(), 10, "{svg}");
-    }
-
-    #[test]
-    fn the_page_shows_the_filmstrip_once_the_viewer_scenario_has_run() {
-        let mut report = Report::default();
-        assert!(!report.summary().unwrap().contains(FILMSTRIP_FILE));
-        report.add("viewer".into(), Duration::ZERO, Vec::new());
-        assert!(report.summary().unwrap().contains(FILMSTRIP_FILE));
-    }
-
-    #[test]
-    fn a_run_is_assembled_from_invocations_with_the_same_peers() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("run.json");
-        for name in ["hits", "disk", "hits"] {
-            let mut report = Report::default().resume(&file).unwrap();
-            report.add(name.into(), Duration::ZERO, vec![Figures::new(name)]);
-            report.save(&file).unwrap();
-        }
-        let report = Report::default().resume(&file).unwrap();
-        assert!(report.is_measured("hits") && report.is_measured("disk"));
-        assert_eq!(report.tables().count(), 2);
-        let upgraded = Report { peers: "nginx 2".into(), ..Report::default() };
-        upgraded.resume(&file).unwrap_err();
-    }
-
-    #[test]
-    fn the_page_shows_the_first_command_and_says_whether_the_run_was_resumed() {
-        let mut report = Report { commands: vec!["wcdn-bench hits".into()], ..Report::default() };
-        assert!(!report.page(&[]).unwrap().contains("The run was resumed"));
-        report.commands.push("wcdn-bench disk --resume".into());
-        let page = report.page(&[]).unwrap();
-        assert!(page.contains("- Command: `wcdn-bench hits`,"), "{page}");
-        assert!(page.contains("The run was resumed") && !page.contains("disk --resume"), "{page}");
-    }
-
-    #[test]
-    fn the_page_names_scenarios_that_were_measured_on_different_hardware() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("run.json");
-        for (machine, name) in [("x86", "hits"), ("Arm", "disk"), ("Arm", "s3"), ("x86", "id")] {
-            let new = Report { machine: machine.into(), ..Report::default() };
-            let mut report = new.resume(&file).unwrap();
-            report.add(name.into(), Duration::ZERO, Vec::new());
-            report.save(&file).unwrap();
-        }
-        let page = Report::load(&file).unwrap().page(&[]).unwrap();
-        assert!(page.contains("- Hardware: x86."), "{page}");
-        assert!(page.contains("- **Different hardware** for `disk`, `s3`: Arm."), "{page}");
-        assert_eq!(page.matches("Different hardware").count(), 1, "{page}");
-    }
-
-    #[test]
-    fn a_saved_partial_run_lists_missed_targets_failures_and_scenarios_not_run() {
-        let mut pages = Figures::new("audit: pages").condensed();
-        pages.at_most("all", 12.0, 10.0, Unit::Count);
-        pages.at_most("rare", 1.0, 10.0, Unit::Count);
-        pages.note("median", f64::NAN, Unit::Count);
-        let mut report = Report::default();
-        report.add("audit".into(), Duration::ZERO, vec![pages]);
-        let failed = Figures::failed("disk", &anyhow::anyhow!("fio is missing"));
-        report.add("disk".into(), Duration::ZERO, vec![failed]);
-        let file = tempfile::NamedTempFile::new().unwrap();
-        report.save(file.path()).unwrap();
-
-        let report = Report::load(file.path()).unwrap();
-        let names = ["audit", "disk", "herd"].map(String::from);
-        assert_eq!(names.each_ref().map(|name| report.is_measured(name)), [true, false, false]);
-        let page = report.page(&names).unwrap();
-        for text in [
-            "met 1 of 2 targets",
-            "| all | 12 | ≤ 10, **missed** | highest of 2 results, of which 1 met the target |",
-            "**Not measured:** disk: fio is missing",
-            "**Not run:** `herd`.",
-        ] {
-            assert!(page.contains(text), "no {text:?} in {page}");
-        }
-        assert!(!page.contains("| rare") && !page.contains("| median"), "{page}");
-    }
 }

@@ -53,16 +53,6 @@ pub(crate) fn run_on(
     read(&mut command(processor, connections, seconds), url)
 }
 
-/// The same on processor 1, with a script in Lua that makes the requests.
-pub(crate) fn run_script(
-    url: &str,
-    script: &Path,
-    connections: u32,
-    seconds: u32,
-) -> anyhow::Result<Load> {
-    read(command(1, connections, seconds).arg("-s").arg(script), url)
-}
-
 /// The same on processor 1 with one more header, and what OpenSSL is to read first.
 pub(crate) fn run_with(
     url: &str,

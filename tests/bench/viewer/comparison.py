@@ -41,6 +41,7 @@ def add_values(
 def add_ratio(
     table: Table, what: str, results: Results, peer: Contender, limit: float | None = None
 ) -> None:
-    """Adds WCDN's result divided by a peer's, round by round."""
+    """Adds WCDN's time divided by a peer's, round by round."""
     ratios = [ours / theirs for ours, theirs in zip(results[WCDN], results[peer], strict=True)]
-    table.add(f"{what}, relative to {peer.name}", ratios, "Times", limit)
+    sides = [f"{it.name} {median(results[it]):.2f} s" for it in (WCDN, peer)]
+    table.add(f"{what}, relative to {peer.name}", ratios, "Times", limit, ", ".join(sides))

@@ -26,6 +26,7 @@ BROADBAND = Device("broadband", Profile(20, 50), 1350, 940)
 
 # Limits for the largest contentful paint of a first mobile visit, relative to a peer.
 TARGETS = {NGINX: 0.5, TUNED_NGINX: 0.9}
+KEY_RESULTS = {NGINX: "PaintAgainstNginx", TUNED_NGINX: "PaintAgainstTunedNginx"}
 
 
 @dataclass(frozen=True)
@@ -83,6 +84,8 @@ def tables(bench: Bench, device: Device, loads: PageLoads) -> Iterator[Table]:
         if peer != WCDN:
             limit = TARGETS.get(peer) if device == MOBILE else None
             add_ratio(first, "largest paint", largest, peer, limit)
+            if limit is not None:
+                first.key_result(KEY_RESULTS[peer])
     yield first
 
     repeat = visit_table(f"repeat visit, {device.name}", loads.repeat)

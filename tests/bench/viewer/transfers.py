@@ -56,6 +56,7 @@ def download(bench: Bench) -> Table:
     results = measure(bench, profile, "last_byte", lambda _: {"file": asdict(LARGE_FILE)})
     table = Table(f"a download of 3 MB ({profile}, {bench.default_congestion} by default)")
     add_values(table, "time from connect to last byte", results, "Seconds", 2.5)
+    table.key_result("LossyDownload")
     return table
 
 
@@ -71,6 +72,7 @@ def urgent(bench: Bench) -> Table:
     table = Table(f"an urgent 20 kB response behind six downloads ({profile})")
     add_values(table, "time from request to last byte", results, "Seconds")
     add_ratio(table, "the same", results, TUNED_NGINX, 1.2)
+    table.key_result("UrgentResponse")
     return table
 
 
@@ -82,6 +84,7 @@ def first_byte(bench: Bench) -> Table:
     table = Table(f"the first body byte of 40 kB on a new connection ({profile})")
     add_values(table, "time from connect", results, "Seconds")
     add_values(table, "round trips from connect", trips, "Count", 3)
+    table.key_result("RoundTrips")
     return table
 
 

@@ -43,7 +43,11 @@ def parse_arguments() -> argparse.Namespace:
         metavar="PERCENT",
         help="packet loss in each direction; can be repeated (default: 0 and 0.1)",
     )
-    add("--congestion", default="cubic", help="TCP congestion control (default: cubic)")
+    add(
+        "--congestion",
+        default="cubic",
+        help="TCP congestion control of all connections, including WCDN's (default: cubic)",
+    )
     add(
         "--disk-index-bytes",
         type=float,

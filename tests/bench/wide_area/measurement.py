@@ -4,7 +4,7 @@ import json
 import math
 import time
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Literal
 
 MIB = 1 << 20
@@ -40,16 +40,18 @@ class Settings:
 
 @dataclass(frozen=True)
 class Row:
-    """One result: the median of `rounds`. A round that did not complete is `None`."""
+    """One result: the median of `rounds`."""
 
     what: str
-    rounds: list[float | None]
+    rounds: list[float]
     unit: Unit
     limit: float | None
     detail: str
+    # A variant of `KeyResult` in `src/figures/key_result.rs`.
+    key_result: str | None = None
 
     def __str__(self) -> str:
-        value = median([math.inf if it is None else it for it in self.rounds])
+        value = median(self.rounds)
         render = FORMATS[self.unit].format
         target = ""
         if self.limit is not None:
@@ -71,9 +73,11 @@ class Table:
         limit: float | None = None,
         detail: str = "",
     ) -> None:
-        # JSON has no infinity.
-        finite = [it if math.isfinite(it) else None for it in rounds]
-        self.rows.append(Row(what, finite, unit, limit, detail))
+        self.rows.append(Row(what, rounds, unit, limit, detail))
+
+    def key_result(self, name: str) -> None:
+        """Repeats the last row in the summary of the benchmark page."""
+        self.rows[-1] = replace(self.rows[-1], key_result=name)
 
     def compare(self, what: str, wcdn: list[float], plain: list[float], limit: float) -> None:
         """Adds the ratio of two durations, round by round."""
@@ -82,7 +86,7 @@ class Table:
         self.add(f"{what}, relative to plain HTTP", ratios, "Times", limit, detail)
 
     def count_failures(self, what: str, successes: list[bool]) -> None:
-        self.add(what, [successes.count(False)], "Count", 0, f"of {len(successes)}")
+        self.add(what, [successes.count(False)], "Count", detail=f"of {len(successes)}")
 
     def __str__(self) -> str:
         if self.error is not None:

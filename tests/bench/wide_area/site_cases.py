@@ -8,7 +8,7 @@ from itertools import cycle, islice
 from pathlib import Path
 
 from deployment import CONTROL_PLANE, Deployment, Edge
-from measurement import MIB, BenchError, Settings, Table, median
+from measurement import MIB, BenchError, Settings, Table, median, wait_until
 from topology import REGIONS
 
 SITE = "original"
@@ -95,6 +95,8 @@ def rollback(deployment: Deployment, settings: Settings) -> Iterator[Table]:
             for edge in edges:
                 check_home_page(deployment, edge, SITE, page)
         redeploys = [deployment.cli(*deploy) for _ in range(settings.rounds)]
+        if uploaded := sum(it.output["uploaded"] for it in redeploys):
+            raise BenchError(f"unchanged redeploys uploaded {uploaded} files")
 
         table = Table(f"a site of {count} files, {links}")
         table.add(
@@ -110,8 +112,6 @@ def rollback(deployment: Deployment, settings: Settings) -> Iterator[Table]:
             "Seconds",
             limit=5 if has_targets else None,
         )
-        uploaded = sum(it.output["uploaded"] for it in redeploys)
-        table.add("unchanged redeploy: files to upload", [uploaded], "Count", 0)
         return table
 
     # The lossless links come first, because loss shrinks the windows of open connections.
@@ -146,6 +146,14 @@ def create_sites(deployment: Deployment, count: int) -> list[str]:
                 DROP TABLE copies;
             """)
     deployment.start_control_plane()
+    # The copies have their own paths, so the control plane must build each manifest.
+    with closing(sqlite3.connect(deployment.database)) as database:
+        select = "SELECT COUNT(*) FROM site_manifests"
+        wait_until(
+            "every manifest is stored",
+            lambda: database.execute(select).fetchall()[0][0] >= count,
+            interval=1,
+        )
     return [SITE, *(f"site-{suffix}" for suffix in suffixes)]
 
 

@@ -126,7 +126,10 @@ class Network:
         write_sysctl(name, value)
 
     def force_congestion(self, place: str, algorithm: str) -> None:
-        """Selects congestion control by route, which works even if the host restricts it."""
+        """Selects congestion control by route, which works even if the host restricts it.
+
+        The route overrides the algorithm that a listener selects, including WCDN's BBR.
+        """
         self.enter(place)
         ip(f"route replace 10.77.0.0/16 dev wan congctl {algorithm}")
 

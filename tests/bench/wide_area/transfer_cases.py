@@ -1,6 +1,5 @@
 """Uploads from a distant region, and reads of new files there."""
 
-import math
 import os
 import secrets
 import time
@@ -21,10 +20,9 @@ VIEWERS = 8
 
 @dataclass(frozen=True)
 class PendingRound:
-    """The time until all downloads completed, and whether each request succeeded."""
+    """The time until all downloads completed, and whether each other request succeeded."""
 
     seconds: float
-    downloads: list[bool]
     lookups: list[bool]
     receipts: list[bool]
 
@@ -49,11 +47,10 @@ def pending(deployment: Deployment, settings: Settings) -> Iterator[Table]:
                 plain.append(max(pool.map(network.plain_download, [size] * VIEWERS)))
             sent_before = network.bytes_sent_far()
             result = download_all(deployment, edges, files)
-            if network.bytes_sent_far() - sent_before < size * sum(result.downloads):
+            if network.bytes_sent_far() - sent_before < size * VIEWERS:
                 raise BenchError("the files reached the far region before the measurement")
             rounds.append(result)
         table = Table(f"{VIEWERS} pending files of {size / MIB:.2g} MiB at once, {link}")
-        table.count_failures("incomplete downloads", [ok for it in rounds for ok in it.downloads])
         table.compare("time", [it.seconds for it in rounds], plain, 1.3)
         table.count_failures("failed name lookups", [ok for it in rounds for ok in it.lookups])
         table.count_failures("incomplete receipts", [ok for it in rounds for ok in it.receipts])
@@ -155,5 +152,7 @@ def download_all(
             downloads = list(running)
         finally:
             finished.set()
-        seconds = time.monotonic() - started if all(downloads) else math.inf
-        return PendingRound(seconds, downloads, lookups.result(), receipts.result())
+        seconds = time.monotonic() - started
+        if not all(downloads):
+            raise BenchError(f"{downloads.count(False)} of {len(files)} downloads were incomplete")
+        return PendingRound(seconds, lookups.result(), receipts.result())

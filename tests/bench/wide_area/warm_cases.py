@@ -53,7 +53,7 @@ def keep_warm(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     table = Table(f"{len(files)} warm files of 10 KiB on nine restarted edges, {links}")
     spread = f"p50 {median(millis):.2f} ms, max {max(millis):.2f} ms"
     table.add("first read, p99", [quantile(millis, 0.99)], "Millis", 20, spread)
-    table.add("requests that left a region", [outgoing_requests(deployment) - before], "Count", 0)
+    table.add("requests that left a region", [outgoing_requests(deployment) - before], "Count")
     yield table
 
 

@@ -46,7 +46,7 @@ async fn compare(network: &Network, rounds: usize) -> anyhow::Result<Vec<Figures
     ];
     for (resource, load) in loads {
         let title = format!("fairness: while another tenant saturates {resource}");
-        tables.push(match catch_panic(load).await {
+        tables.push(match catch_panic(load).await.and_then(Timings::require_success) {
             Ok(loaded) => loaded.compare(&idle, title),
             Err(error) => Figures::failed(title, &error),
         });

@@ -68,19 +68,10 @@ fn alone(bodies: &[Body]) -> anyhow::Result<Figures> {
         let edge = Edge::start(&setup)?;
         let herds = herds(&origin, edge.port, "/cdn/", bodies)?;
         let fetches = middle(&herds, 1.0, |herd| herd.fetches);
-        figures.at_most(
-            format!("origin fetches per blob, verify {name}"),
-            fetches,
-            1.0,
-            Unit::Count,
-        );
+        figures.note(format!("origin fetches per blob, verify {name}"), fetches, Unit::Count);
         let what = format!("time to serve all viewers, verify {name}");
         let total = middle(&herds, 0.5, |herd| herd.total);
-        if tables == UNCHECKED {
-            figures.at_most(what, total, MOST, Unit::Seconds);
-        } else {
-            figures.context(what, total, Unit::Seconds);
-        }
+        figures.result(what, total, (tables == UNCHECKED).then_some(MOST), Unit::Seconds);
     }
     Ok(figures)
 }

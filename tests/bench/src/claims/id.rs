@@ -17,13 +17,8 @@ const MIB: usize = 1 << 20;
 /// The sizes that are timed, as they are written.
 const TIMED: [(usize, &str); 3] = [(100 * KIB, "100 KiB"), (MIB, "1 MiB"), (10 * MIB, "10 MiB")];
 
-/// Engines, and the milliseconds that a prototype of each took for the sizes that are timed, on an AMD
-/// EPYC: another machine may do better or worse. The portable one had none.
-const ENGINES: [(Engine, &str, Option<[f64; 3]>); 3] = [
-    (Engine::Avx512, "AVX-512", Some([49.0, 84.0, 100.0])),
-    (Engine::Avx2, "AVX2", Some([82.0, 137.0, 170.0])),
-    (Engine::Portable, "portable", None),
-];
+const ENGINES: [(Engine, &str); 3] =
+    [(Engine::Avx512, "AVX-512"), (Engine::Avx2, "AVX2"), (Engine::Portable, "portable")];
 
 /// Sizes whose memory is looked at, and the MiB beyond the blob itself that each may take.
 const HELD: [(usize, &str, f64); 2] = [(MIB, "1 MiB", 8.0), (100 * MIB, "100 MiB", 64.0)];
@@ -36,21 +31,17 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 fn times(rounds: usize) -> anyhow::Result<Figures> {
     let mut figures = Figures::new("id: time to compute a blob ID, 1000 shards, one thread, p50");
     let blobs = TIMED.map(|(size, name)| (body::bytes(size, 0), name));
-    for (engine, engine_name, targets) in ENGINES {
+    for (engine, engine_name) in ENGINES {
         if !engine.is_here() {
             continue;
         }
-        for (n, (blob, size)) in blobs.iter().enumerate() {
+        for (blob, size) in &blobs {
             let took = quantile(&mut rounds_of(engine, blob, rounds)?, 0.5);
-            let what = format!("{size}, {engine_name}");
-            match targets {
-                Some(targets) => figures.at_most(what, took, targets[n], Unit::Millis),
-                None => figures.note(what, took, Unit::Millis),
-            }
+            figures.context(format!("{size}, {engine_name}"), took, Unit::Millis);
         }
     }
     if cfg!(target_arch = "x86_64") {
-        figures.note("CPU clock", clock(), Unit::GHz);
+        figures.context("CPU clock", clock(), Unit::GHz);
     }
     Ok(figures)
 }

@@ -9,7 +9,7 @@ use anyhow::{Context as _, ensure};
 use serde::Deserialize;
 
 use crate::{
-    figures::{Figures, Rounds, Unit},
+    figures::{Figures, KeyResult, Rounds, Unit},
     process::{program, sibling},
 };
 
@@ -46,11 +46,11 @@ struct Table {
 #[derive(Debug, Deserialize)]
 struct Row {
     what: String,
-    /// The value of each round, or `None` if the round did not complete.
-    rounds: Vec<Option<f64>>,
+    rounds: Vec<f64>,
     unit: Unit,
     limit: Option<f64>,
     detail: String,
+    key_result: Option<KeyResult>,
 }
 
 fn parse_table(scenario: &str, line: &str) -> anyhow::Result<Figures> {
@@ -59,13 +59,15 @@ fn parse_table(scenario: &str, line: &str) -> anyhow::Result<Figures> {
     let mut figures = Figures::new(format!("{scenario}: {}", table.title));
     figures.error = table.error;
     for row in table.rows {
-        let rounds = Rounds(row.rounds.iter().map(|it| it.unwrap_or(f64::INFINITY)).collect());
-        match row.limit {
-            Some(limit) => figures.at_most(row.what, rounds.median(), limit, row.unit),
-            None => figures.context(row.what, rounds.median(), row.unit),
+        let rounds = Rounds(row.rounds);
+        figures.result(row.what, rounds.median(), row.limit, row.unit);
+        if !matches!(row.unit, Unit::Count) {
+            figures.spread(&rounds);
         }
-        figures.spread(&rounds);
         figures.detail(row.detail);
+        if let Some(result) = row.key_result {
+            figures.key_result(result);
+        }
     }
     Ok(figures)
 }
@@ -74,14 +76,38 @@ fn parse_table(scenario: &str, line: &str) -> anyhow::Result<Figures> {
 mod tests {
     use super::*;
 
+    /// Prints the viewer's tables for invented times, which are 0.3 s for every server.
+    const VIEWER_TABLES: &str = r#"
+from run_viewer import Bench, contenders, page_loads, show, transfers
+servers = [contenders.WCDN, contenders.NGINX, contenders.TUNED_NGINX, contenders.CADDY]
+bench = Bench(None, servers, None, None, 2, "CUBIC")
+visits = {it: [page_loads.Visit(0.3, 0.3, 0.3, 1, [])] * 2 for it in servers}
+transfers.measure = lambda *_: {it: [0.3, 0.3] for it in servers}
+for device in (page_loads.MOBILE, page_loads.BROADBAND):
+    for table in page_loads.tables(bench, device, page_loads.PageLoads(visits, visits)):
+        show(table, as_json=True)
+for case in transfers.CASES.values():
+    show(case(bench), as_json=True)
+"#;
+
     #[test]
-    fn incomplete_rounds_miss_their_target() {
-        let line = r#"{"title": "pending", "error": null, "rows": [
-            {"what": "a", "rounds": [1, null, null], "unit": "Times", "limit": 1.3, "detail": ""},
-            {"what": "b", "rounds": [0], "unit": "Count", "limit": 0, "detail": "of 8"},
-            {"what": "c", "rounds": [2.5], "unit": "MiB", "limit": null, "detail": ""}]}"#;
-        let figures = parse_table("wide-area", line).unwrap();
-        assert_eq!(figures.verdicts().collect::<Vec<_>>(), [false, true]);
+    #[ignore = "needs Python"]
+    fn each_target_of_the_viewer_program_is_a_key_result() {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/viewer");
+        let mut python = Command::new("python3");
+        python.args(["-B", "-c", VIEWER_TABLES]).current_dir(folder);
+        let tables = tables("viewer", python).unwrap();
+        assert_eq!(tables.iter().flat_map(Figures::verdicts).count(), 5);
+        for (result, target, is_met) in [
+            (KeyResult::PaintAgainstNginx, "≤ 0.50x", false),
+            (KeyResult::PaintAgainstTunedNginx, "≤ 0.90x", false),
+            (KeyResult::LossyDownload, "≤ 2.50 s", true),
+            (KeyResult::UrgentResponse, "≤ 1.20x", true),
+            (KeyResult::RoundTrips, "≤ 3", true),
+        ] {
+            let row = tables.iter().find_map(|table| table.key_row(result)).unwrap();
+            assert_eq!(row.target, Some((target.to_owned(), is_met)), "{result:?}");
+        }
     }
 
     #[test]

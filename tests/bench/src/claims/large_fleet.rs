@@ -25,7 +25,7 @@ use tokio::{
 use self::fleet::Fleet;
 use crate::{
     cpu,
-    figures::{Figures, KeyResult, Unit, quantile},
+    figures::{Figures, Unit, quantile},
     process::resident,
 };
 
@@ -88,9 +88,6 @@ async fn run(edges: u16) -> anyhow::Result<Figures> {
     fleet.stop_membership.cancel();
     let latencies = fleet.purge(PURGES, Duration::from_secs(1)).await?;
     add_latency(&mut figures, "single purges, fixed membership", latencies);
-    if edges == EDGES {
-        figures.key_result(KeyResult::Purge);
-    }
 
     figures.note("peak memory of the simulation", resident(process::id(), "VmHWM:")?, Unit::MiB);
     Ok(figures)

@@ -108,9 +108,6 @@ fn is_verified(headers: &HeaderMap) -> bool {
 /// Adds the ratio of two medians of seconds, with an upper limit if it has one.
 fn compare(figures: &mut Figures, what: &str, edge: &Rounds, direct: &Rounds, limit: Option<f64>) {
     let (edge, direct) = (edge.median(), direct.median());
-    match limit {
-        Some(limit) => figures.at_most(what, edge / direct, limit, Unit::Times),
-        None => figures.context(what, edge / direct, Unit::Times),
-    }
+    figures.result(what, edge / direct, limit, Unit::Times);
     figures.detail(format!("edge {edge:.2} s, aggregator {direct:.2} s"));
 }

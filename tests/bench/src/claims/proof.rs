@@ -39,19 +39,14 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     })
 }
 
-/// The result of requesting each small blob once.
-struct Misses {
-    per_second: f64,
-    unverified: usize,
-}
-
 async fn store_small(fleet: &Fleet, is_quick: bool) -> Vec<BlobId> {
     let count = if is_quick { 50 } else { 600 };
     let stored = stream::iter(0..count).map(|seed| fleet.store(bytes(seed, SMALL)));
     stored.buffer_unordered(2).collect().await
 }
 
-async fn request_each(client: &Client, edge_url: &str, ids: &[BlobId]) -> Misses {
+/// Requests each blob once, and returns the misses per second. Every response must be verified.
+async fn request_each(client: &Client, edge_url: &str, ids: &[BlobId]) -> anyhow::Result<f64> {
     let began = Instant::now();
     let asked = stream::iter(ids).map(|id| async move {
         let reply = client.get(&format!("{edge_url}/cdn/{id}")).await;
@@ -59,16 +54,16 @@ async fn request_each(client: &Client, edge_url: &str, ids: &[BlobId]) -> Misses
     });
     let proved = asked.buffer_unordered(VIEWERS).filter(|proved| std::future::ready(*proved));
     let unverified = ids.len() - proved.count().await;
-    Misses { per_second: ids.len() as f64 / began.elapsed().as_secs_f64(), unverified }
+    ensure!(unverified == 0, "the edge did not verify {unverified} of {} misses", ids.len());
+    Ok(ids.len() as f64 / began.elapsed().as_secs_f64())
 }
 
 async fn small(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
     let ids = store_small(fleet, is_quick).await;
-    let misses = request_each(&fleet.client, &fleet.edge(0, ""), &ids).await;
+    let per_second = request_each(&fleet.client, &fleet.edge(0, ""), &ids).await?;
     let mut figures =
         Figures::new("proof: verified 10 kB misses, three aggregators, hashes from storage nodes");
-    figures.at_least("verified misses", misses.per_second, 300.0, Unit::PerSecond);
-    figures.at_most("unverified misses", misses.unverified as f64, 0.0, Unit::Count);
+    figures.at_least("verified misses", per_second, 300.0, Unit::PerSecond);
     Ok(figures)
 }
 

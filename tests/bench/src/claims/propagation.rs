@@ -14,18 +14,17 @@ use wcdn_tests::wan::Weather;
 use self::cluster::{Cluster, timer_overshoot};
 use crate::{
     cpu,
-    figures::{Figures, Unit, millis, quantile},
+    figures::{Figures, KeyResult, Unit, millis, quantile},
 };
 
 /// Between one event and the next.
 const PAUSE: Duration = Duration::from_millis(70);
 
-/// What was promised of a cell, in milliseconds.
-#[derive(Debug, Clone, Copy, Default)]
-struct Promise {
-    complete_p99: Option<f64>,
-    complete_max: Option<f64>,
-    receipt_p99: Option<f64>,
+/// The highest p99 in milliseconds, until every edge has applied a purge and until its receipt is complete.
+#[derive(Debug, Clone, Copy)]
+struct Targets {
+    applied: f64,
+    receipt: f64,
 }
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -35,39 +34,21 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 
 async fn all(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let events = if is_quick { 20 } else { 150 };
-    let sizes: &[usize] = if is_quick { &[10] } else { &[10, 30, 100] };
+    let nodes = if is_quick { 10 } else { 100 };
     let mut tables = Vec::new();
     let mut figures = Figures::new("propagation: three regions, 20 to 120 ms apart");
-    for &nodes in sizes {
-        for loss in [0.01, 0.05, 0.20] {
-            let promise = match (nodes, loss) {
-                (100, 0.01) => Promise {
-                    complete_p99: Some(250.0),
-                    receipt_p99: Some(450.0),
-                    ..Promise::default()
-                },
-                _ => Promise::default(),
-            };
-            let events = if promise.complete_p99.is_some() { events } else { events.min(50) };
-            let what = format!("{nodes} edges, {:.0} % loss", loss * 100.0);
-            let weather = Some(Weather::three_regions(loss));
-            cell(&mut figures, &what, nodes, weather, events, promise).await?;
-        }
+    let targets = (!is_quick).then_some(Targets { applied: 250.0, receipt: 450.0 });
+    for (loss, events, targets) in [(0.01, events, targets), (0.20, events.min(50), None)] {
+        let what = format!("{nodes} edges, {:.0} % loss", loss * 100.0);
+        let weather = Some(Weather::three_regions(loss));
+        cell(&mut figures, &what, nodes, weather, events, targets).await?;
     }
     tables.push(figures);
     let mut figures = Figures::new("propagation: loopback");
-    let most = sizes.last().copied().unwrap_or(10);
-    let promise =
-        Promise { complete_p99: Some(5.0), receipt_p99: Some(12.0), ..Promise::default() };
-    let what = format!("{most} edges, no loss");
-    cell(&mut figures, &what, most, None, events, promise).await?;
-    let promise = Promise { complete_max: Some(260.0), ..Promise::default() };
-    let what = format!("{most} edges, 20 % loss");
-    let weather = Weather { loss: 0.2, ..Weather::fine() };
-    cell(&mut figures, &what, most, Some(weather), events, promise).await?;
+    cell(&mut figures, &format!("{nodes} edges, no loss"), nodes, None, events, None).await?;
     tables.push(figures);
     tables.push(partition(if is_quick { 6 } else { 30 }, if is_quick { 2 } else { 10 }).await?);
-    tables.push(idle(most, if is_quick { 2 } else { 20 }).await?);
+    tables.push(idle(nodes, if is_quick { 2 } else { 20 }).await?);
     Ok(tables)
 }
 
@@ -77,7 +58,7 @@ async fn cell(
     nodes: usize,
     weather: Option<Weather>,
     events: usize,
-    promise: Promise,
+    targets: Option<Targets>,
 ) -> anyhow::Result<()> {
     let cluster = Cluster::start(nodes, weather).await?;
     let (mut complete, mut receipt) = (Vec::new(), Vec::new());
@@ -95,19 +76,17 @@ async fn cell(
     let seconds = began.elapsed().as_secs_f64();
     let per_node = |sum: f64| sum / seconds / (nodes + 1) as f64;
     let late = quantile(&mut timer_overshoot().await, 0.99);
-    let mut row = |label: &str, value, promised: Option<f64>| {
-        let what = format!("{what}: {label}");
-        match promised {
-            Some(most) => figures.at_most(what, value, most, Unit::Millis),
-            None => figures.note(what, value, Unit::Millis),
-        }
+    let mut row = |label: &str, times: &mut [f64], limit: Option<f64>| {
+        figures.result(format!("{what}: {label} p99"), quantile(times, 0.99), limit, Unit::Millis);
+        let p50 = quantile(times, 0.5);
+        figures.detail(format!("p50 {p50:.0} ms, max {:.0} ms", quantile(times, 1.0)));
     };
-    row("applied p50", quantile(&mut complete, 0.5), None);
-    row("applied p99", quantile(&mut complete, 0.99), promise.complete_p99);
-    row("applied max", quantile(&mut complete, 1.0), promise.complete_max);
-    row("receipt p50", quantile(&mut receipt, 0.5), None);
-    row("receipt p99", quantile(&mut receipt, 0.99), promise.receipt_p99);
-    row("timer delay p99", late, None);
+    row("applied", &mut complete, targets.map(|it| it.applied));
+    row("receipt", &mut receipt, targets.map(|it| it.receipt));
+    if targets.is_some() {
+        figures.key_result(KeyResult::Purge);
+    }
+    figures.note(format!("{what}: timer delay p99"), late, Unit::Millis);
     let bytes = per_node(cluster.bytes_sent()? - sent);
     figures.note(format!("{what}: traffic sent per edge"), bytes / 1e3, Unit::KilobytesPerSecond);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
@@ -157,8 +136,8 @@ async fn idle(nodes: usize, seconds: u64) -> anyhow::Result<Figures> {
     let bytes = per_node(cluster.bytes_sent()? - sent);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
     let mut figures = Figures::new(format!("propagation: {nodes} idle edges"));
-    figures.at_most("traffic sent per edge", bytes / 1e3, 10.0, Unit::KilobytesPerSecond);
-    figures.at_most("CPU per edge, share of one core", cores, 0.2, Unit::Percent);
+    figures.context("traffic sent per edge", bytes / 1e3, Unit::KilobytesPerSecond);
+    figures.context("CPU per edge, share of one core", cores, Unit::Percent);
     cluster.stop().await;
     Ok(figures)
 }

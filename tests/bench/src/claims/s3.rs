@@ -25,7 +25,7 @@ use wcdn_tests::{
 use self::client::{S3Client, element};
 use super::uploads::plane::{KEY, Plane};
 use crate::{
-    figures::{Figures, KeyResult, Rounds, Unit},
+    figures::{Figures, Rounds, Unit},
     process::wait_until_idle,
 };
 
@@ -132,7 +132,6 @@ fn small_puts(runtime: &Runtime, rounds: u32, count: u32) -> anyhow::Result<Figu
     let mut figures = compare(title, "objects", &rates, 1.0);
     let [garage, wcdn] = &rates;
     figures.detail(format!("WCDN {:.0}/s, Garage {:.0}/s", wcdn.median(), garage.median()));
-    figures.key_result(KeyResult::S3Put);
     Ok(figures)
 }
 

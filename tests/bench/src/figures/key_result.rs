@@ -5,78 +5,62 @@ use serde::{Deserialize, Serialize};
 /// A result that users choose a CDN by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum KeyResult {
+    PaintAgainstNginx,
+    PaintAgainstTunedNginx,
+    LossyDownload,
+    UrgentResponse,
+    RoundTrips,
     TrafficCpu,
     TrafficLatency,
     FullHandshake,
     SmallHit,
     LargeTlsHit,
-    LargePlainHit,
-    Misses,
     ColdFirstByte,
     ColdDownload,
-    TusUpload,
-    S3Put,
     Purge,
-}
-
-/// The meaning of a result's number.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Comparison {
-    /// WCDN's time divided by the peer's. Lower is better.
-    Time,
-    /// WCDN's rate divided by the peer's. Higher is better.
-    Rate,
-    /// An absolute value, without a peer.
-    Absolute,
+    SiteLoad,
 }
 
 impl KeyResult {
-    /// Every result, in page order.
-    pub(crate) const ALL: [Self; 12] = [
+    /// Every result, in page order. The viewer's come first.
+    pub(crate) const ALL: [Self; 13] = [
+        Self::PaintAgainstNginx,
+        Self::PaintAgainstTunedNginx,
+        Self::LossyDownload,
+        Self::UrgentResponse,
+        Self::RoundTrips,
         Self::TrafficCpu,
-        Self::TrafficLatency,
         Self::FullHandshake,
         Self::SmallHit,
         Self::LargeTlsHit,
-        Self::LargePlainHit,
-        Self::Misses,
         Self::ColdFirstByte,
         Self::ColdDownload,
-        Self::TusUpload,
-        Self::S3Put,
         Self::Purge,
+        Self::SiteLoad,
     ];
 
     /// Returns the label, which is written to Markdown and SVG without escaping.
     pub(crate) const fn label(self) -> &'static str {
         match self {
+            Self::PaintAgainstNginx => "Mobile page: LCP, against default nginx",
+            Self::PaintAgainstTunedNginx => "Mobile page: LCP, against tuned nginx",
+            Self::LossyDownload => "3 MB with 1% loss: download time",
+            Self::UrgentResponse => "Urgent response behind six downloads",
+            Self::RoundTrips => "New connection: round trips to the first byte",
             Self::TrafficCpu => "Browser traffic: CPU per request",
             Self::TrafficLatency => "Browser traffic: p99 at half load",
             Self::FullHandshake => "Full TLS handshake: CPU",
             Self::SmallHit => "10 KiB hit, HTTP/2 over TLS: CPU",
             Self::LargeTlsHit => "10 MiB hit over TLS: CPU",
-            Self::LargePlainHit => "10 MiB hit without TLS: CPU",
-            Self::Misses => "Unverified 10 KiB misses per CPU-second",
             Self::ColdFirstByte => "Uncached 1 MiB file: first byte",
             Self::ColdDownload => "Uncached 200 MiB file: download time",
-            Self::TusUpload => "tus throughput, both servers syncing",
-            Self::S3Put => "10 KiB S3 PUTs per second",
-            Self::Purge => "Purge of 1,000 simulated edges: receipt p99",
+            Self::Purge => "Purge of 100 edges in three regions: receipt p99",
+            Self::SiteLoad => "New edge: time to load 10,000 sites",
         }
     }
 
-    pub(crate) const fn comparison(self) -> Comparison {
-        match self {
-            Self::TrafficCpu
-            | Self::TrafficLatency
-            | Self::FullHandshake
-            | Self::SmallHit
-            | Self::LargeTlsHit
-            | Self::LargePlainHit
-            | Self::ColdFirstByte
-            | Self::ColdDownload => Comparison::Time,
-            Self::Misses | Self::TusUpload | Self::S3Put => Comparison::Rate,
-            Self::Purge => Comparison::Absolute,
-        }
+    /// Returns whether the number is WCDN's time divided by a peer's.
+    pub(crate) const fn is_ratio(self) -> bool {
+        !matches!(self, Self::LossyDownload | Self::RoundTrips | Self::Purge | Self::SiteLoad)
     }
 }

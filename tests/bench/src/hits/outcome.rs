@@ -108,7 +108,7 @@ fn compare(figures: &mut Figures, row: Row, cells: &[Cell], absences: &[Absence]
             Unit::Micros,
         );
     };
-    figures.at_most(row.name(), ratio.median(), row.max_ratio(), Unit::Times);
+    figures.result(row.name(), ratio.median(), row.max_ratio(), Unit::Times);
     figures.spread(&ratio);
     let skipped = absences.iter().filter(|it| it.row == row && it.target.is_peer());
     let skipped: Vec<&str> = skipped.map(|absence| absence.target.name()).collect();
@@ -124,7 +124,6 @@ fn compare(figures: &mut Figures, row: Row, cells: &[Cell], absences: &[Absence]
     match row {
         Row::H2Tls10k => figures.key_result(KeyResult::SmallHit),
         Row::Tls10m => figures.key_result(KeyResult::LargeTlsHit),
-        Row::Hot10m => figures.key_result(KeyResult::LargePlainHit),
         _ => {}
     }
 }

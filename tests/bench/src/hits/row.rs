@@ -46,6 +46,10 @@ pub(crate) enum Row {
 pub(crate) const PIECE: (usize, usize) = (5_242_880, 5_243_903);
 
 impl Row {
+    /// The workloads that run unless others are selected.
+    pub(crate) const DEFAULT: [Self; 4] =
+        [Self::Hot1k, Self::H2Tls10k, Self::H2Tls100k, Self::Tls10m];
+
     pub(crate) const ALL: [Self; 13] = [
         Self::Hot1k,
         Self::Hot10k,
@@ -101,17 +105,18 @@ impl Row {
     }
 
     /// Returns the target: the edge's CPU time per hit, relative to the best peer.
-    pub(crate) const fn max_ratio(self) -> f64 {
+    pub(crate) const fn max_ratio(self) -> Option<f64> {
         match self {
-            Self::Hot1k | Self::Hot10k => 0.7,
-            Self::Hot100k | Self::Hot1m => 0.95,
-            Self::H2Tls10k => 0.75,
-            Self::Tls1m | Self::Tls10m => 0.8,
-            Self::H2Tls100k => 0.85,
-            Self::H2c | Self::Tls => 1.0,
-            Self::Hot10m => 1.0 / 0.95,
-            Self::NotModified => 1.0 / 1.2,
-            Self::Range => 1.0 / 1.5,
+            Self::Hot1k | Self::Hot10k => Some(0.7),
+            Self::Hot100k | Self::Hot1m => Some(0.95),
+            Self::H2Tls10k => Some(0.75),
+            Self::Tls1m | Self::Tls10m => Some(0.8),
+            Self::H2Tls100k => Some(0.85),
+            Self::H2c | Self::Tls => Some(1.0),
+            Self::NotModified => Some(1.0 / 1.2),
+            Self::Range => Some(1.0 / 1.5),
+            // nginx uses `sendfile`, whose cost loopback charges to the reader.
+            Self::Hot10m => None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write as _};
 
-use crate::figures::{Comparison, KeyResult};
+use crate::figures::KeyResult;
 
 /// Layout, in pixels.
 const WIDTH: usize = 760;
@@ -22,7 +22,7 @@ const WORSE_COLOR: &str = "#d2600a";
 /// Draws a bar for each result that has a peer: right of parity if WCDN is better, left if it is worse.
 pub(super) fn render(ratio_of: impl Fn(KeyResult) -> Option<f64>) -> Result<String, fmt::Error> {
     let mut results = KeyResult::ALL.to_vec();
-    results.retain(|result| result.comparison() != Comparison::Absolute);
+    results.retain(|result| result.is_ratio());
     let bottom = HEADER_HEIGHT + results.len() * ROW_HEIGHT;
     let height = bottom + FOOTER_HEIGHT;
     // The background is opaque, because an image cannot rely on knowing the theme of its page.
@@ -59,9 +59,8 @@ fn bar(svg: &mut String, top: usize, result: KeyResult, ratio: Option<f64>) -> f
     let Some(ratio) = ratio else {
         return text(svg, PARITY_X + 6.0, baseline, "start", "not measured");
     };
-    let advantage = if result.comparison() == Comparison::Rate { ratio } else { ratio.recip() };
-    let width = advantage.log2().abs().min(MAX_DOUBLINGS) * PIXELS_PER_DOUBLING;
-    let is_better = advantage >= 1.0;
+    let width = ratio.log2().abs().min(MAX_DOUBLINGS) * PIXELS_PER_DOUBLING;
+    let is_better = ratio <= 1.0;
     let x = if is_better { PARITY_X } else { PARITY_X - width };
     let y = top + 3;
     let color = if is_better { BETTER_COLOR } else { WORSE_COLOR };
@@ -87,20 +86,18 @@ mod tests {
     }
 
     #[test]
-    fn wins_point_right_and_losses_left_for_both_times_and_rates() {
+    fn wins_point_right_and_losses_left() {
         let win = format!("x='510' width='70' fill='{BETTER_COLOR}'");
         let loss = format!("x='440' width='70' fill='{WORSE_COLOR}'");
         assert!(chart_with(KeyResult::SmallHit, 0.5).contains(&win));
         assert!(chart_with(KeyResult::SmallHit, 2.0).contains(&loss));
-        assert!(chart_with(KeyResult::Misses, 2.0).contains(&win));
-        assert!(chart_with(KeyResult::Misses, 0.5).contains(&loss));
     }
 
     #[test]
     fn an_extreme_ratio_stays_inside_the_chart_and_keeps_its_value() {
-        let svg = chart_with(KeyResult::Misses, 90.0);
-        assert!(svg.contains("x='510' width='175'") && svg.contains(">90.00x<"), "{svg}");
-        assert!(chart_with(KeyResult::Misses, 0.0).contains("x='335' width='175'"));
+        let svg = chart_with(KeyResult::SmallHit, 90.0);
+        assert!(svg.contains("x='335' width='175'") && svg.contains(">90.00x<"), "{svg}");
+        assert!(chart_with(KeyResult::SmallHit, 0.0).contains("x='510' width='175'"));
     }
 
     #[test]

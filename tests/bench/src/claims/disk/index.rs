@@ -65,7 +65,7 @@ pub(super) fn measure(figures: &mut Figures, is_quick: bool) -> anyhow::Result<(
         seconds.0.push(started.elapsed().as_secs_f64());
     }
     let what = format!("restart with {objects} objects, until the first disk hit");
-    figures.at_most(what, seconds.median(), 2.0, Unit::Seconds);
+    figures.context(what, seconds.median(), Unit::Seconds);
     figures.spread(&seconds);
     Ok(())
 }

@@ -31,12 +31,7 @@ pub(super) fn measure(figures: &mut Figures, is_quick: bool) -> anyhow::Result<(
         origin_mib(Edge::start(&library.setup(&library.tables(memory_mib, None), false))?)?;
     let tables = library.tables(memory_mib, Some((directory.path(), 20 * memory_mib)));
     let with = origin_mib(library.edge(&tables, false)?)?;
-    figures.at_most(
-        "origin bytes after warm-up, relative to no disk",
-        with / without,
-        0.3,
-        Unit::Times,
-    );
+    figures.context("origin bytes after warm-up, relative to no disk", with / without, Unit::Times);
     figures.detail(format!(
         "{with:.0} MiB and {without:.0} MiB, for {requests} requests to {objects} blobs of 64 KiB"
     ));

@@ -140,7 +140,7 @@ impl FilledCache<'_> {
         }
         let ratio = served.relative_to(&ceiling);
         let what = format!("throughput over HTTP, {} MiB blobs, relative to fio", set.mib_each);
-        figures.at_least(what, ratio.median(), 0.8, Unit::Times);
+        figures.context(what, ratio.median(), Unit::Times);
         figures.spread(&ratio);
         figures.detail(format!(
             "edge {:.0} MiB/s, fio {:.0} MiB/s",

@@ -48,30 +48,23 @@ impl Timings {
         ])
     }
 
-    /// Rejects a baseline in which an operation failed.
+    /// Rejects a measurement in which an operation failed.
     pub(super) fn require_success(self) -> anyhow::Result<Self> {
-        let failures = self.failures();
-        ensure!(failures.is_empty(), "operations failed without load: {failures:?}");
+        let failures: Vec<_> = self.0.iter().flat_map(|(_, samples)| &samples.failures).collect();
+        ensure!(failures.is_empty(), "operations failed: {failures:?}");
         Ok(self)
     }
 
-    /// Reports each median relative to `idle`, and the failures.
+    /// Reports each median relative to `idle`.
     pub(super) fn compare(&self, idle: &Self, title: String) -> Figures {
         let mut figures = Figures::new(title);
         for ((name, loaded), (_, idle)) in self.0.iter().zip(&idle.0) {
-            let (loaded, idle) = (loaded.median(), idle.median());
+            let (loaded, idle) = (loaded.millis.median(), idle.millis.median());
             let what = format!("{name}, relative to idle");
             figures.at_most(what, loaded / idle, MAX_SLOWDOWN, Unit::Times);
             figures.detail(format!("{loaded:.0} ms; idle {idle:.0} ms"));
         }
-        let failures = self.failures();
-        figures.at_most("failed operations", failures.len() as f64, 0.0, Unit::Count);
-        figures.detail(failures.into_iter().next().unwrap_or_default());
         figures
-    }
-
-    fn failures(&self) -> Vec<String> {
-        self.0.iter().flat_map(|(_, samples)| samples.failures.clone()).collect()
     }
 }
 
@@ -81,10 +74,6 @@ impl Samples {
             Ok(time) => self.millis.0.push(millis(time)),
             Err(error) => self.failures.push(format!("{error:#}")),
         }
-    }
-
-    fn median(&self) -> f64 {
-        if self.millis.0.is_empty() { f64::INFINITY } else { self.millis.median() }
     }
 }
 

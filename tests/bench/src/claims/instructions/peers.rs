@@ -17,7 +17,8 @@ use crate::{
     target::{Door, Surroundings, Target, certificate::Certificate},
 };
 
-pub(super) const TITLE: &str = "instructions: user-space instructions per memory hit";
+pub(super) const TITLE: &str =
+    "instructions: user-space instructions per memory hit, relative to the best peer";
 
 const ROWS: [Row; 3] = [Row::Hot1k, Row::Tls, Row::H2Tls10k];
 
@@ -62,8 +63,12 @@ pub(super) fn measure(requests: usize) -> anyhow::Result<Figures> {
     let (nginx, haproxy) = (profile(Target::Nginx)?, profile(Target::Haproxy64k)?);
     let mut figures = Figures::new(TITLE);
     for (n, row) in ROWS.iter().enumerate() {
-        figures.context(row.name(), edge[n], Unit::Count);
-        figures.detail(format!("nginx {:.0}, HAProxy 64k {:.0}", nginx[n], haproxy[n]));
+        let best = nginx[n].min(haproxy[n]);
+        figures.at_most(row.name(), edge[n] / best, 1.0, Unit::Times);
+        figures.detail(format!(
+            "wcdn edge {:.0}, nginx {:.0}, HAProxy 64k {:.0}",
+            edge[n], nginx[n], haproxy[n]
+        ));
     }
     Ok(figures)
 }

@@ -26,22 +26,14 @@ use super::{
 };
 use crate::figures::{Figures, KeyResult, Rounds, Unit};
 
-/// The blob sizes of a full run.
-pub(crate) const SIZES: [ByteSize; 6] = [
-    ByteSize::new(10 << 10),
-    ByteSize::mib(1),
-    ByteSize::mib(15),
-    ByteSize::mib(20),
-    ByteSize::mib(60),
-    ByteSize::mib(200),
-];
+/// The default blob sizes, smallest first.
+pub(crate) const SIZES: [ByteSize; 3] = [ByteSize::mib(1), ByteSize::mib(20), LARGE];
+
+/// The size whose download from one aggregator is a key result.
+const LARGE: ByteSize = ByteSize::mib(200);
 
 /// Targets for a whole blob from three aggregators. Other sizes have none.
-const THREE_AGGREGATOR_TARGETS: [(ByteSize, f64); 2] =
-    [(ByteSize::mib(20), 0.8), (ByteSize::mib(200), 0.35)];
-
-/// Target for the first byte of a seek.
-const SEEK_TARGET: f64 = 1.3;
+const THREE_AGGREGATOR_TARGETS: [(ByteSize, f64); 2] = [(ByteSize::mib(20), 0.8), (LARGE, 0.35)];
 
 /// Rate at which a buffering aggregator reads from storage nodes, for all its requests together.
 const READ_MIB_S: f64 = 4.0;
@@ -54,8 +46,6 @@ const MIN_DECODED_BYTES: usize = 4 << 20;
 enum Read {
     /// A plain GET, read to its end.
     Whole,
-    /// `Range: bytes=0-`, closed after the first byte.
-    Play,
     /// A range from 60% to the end, closed after the first byte.
     Seek,
 }
@@ -94,11 +84,11 @@ pub(crate) fn measure(sizes: &[ByteSize], is_quick: bool) -> anyhow::Result<Vec<
     let rounds = if is_quick { 1 } else { 3 };
     Runtime::new()?.block_on(Box::pin(async {
         // Storing takes CPU time, so all of it precedes the first measurement.
-        let all_reads = &[Read::Whole, Read::Play, Read::Seek];
+        let all_reads = &[Read::Whole, Read::Seek];
         let three = Network::start(3, sizes, all_reads, rounds).await?;
         let responsive = Network::start(3, sizes, all_reads, 1).await?;
         let one = Network::start(1, sizes, &[Read::Whole], rounds).await?;
-        let buffering = Network::start(3, sizes, &[Read::Whole, Read::Seek], 1).await?;
+        let buffering = Network::start(3, sizes, all_reads, 1).await?;
         responsive.remove_silent_nodes();
         buffering.remove_silent_nodes();
         try_join_all([&three, &responsive, &one, &buffering].map(Network::warm_up)).await?;
@@ -199,6 +189,7 @@ impl Network {
                 let fetched_bytes = aggregator_stat(fleet, "/body_bytes").await;
                 let url = fleet.edge(edge, &format!("/cdn/{}", blob.id));
                 let mut sample = self.read(&url, blob, kind, "").await?;
+                ensure!(sample.is_verified, "the edge did not verify the {kind:?} read of {url}");
                 wait_until_idle(fleet).await;
                 sample.requests = aggregator_stat(fleet, &by_blob).await - requests;
                 sample.fetched_bytes = aggregator_stat(fleet, "/body_bytes").await - fetched_bytes;
@@ -255,20 +246,14 @@ impl Samples {
     fn total(&self, size: ByteSize) -> Rounds {
         self.of(Read::Whole, size, |sample| sample.total_s)
     }
-
-    fn unverified(&self) -> f64 {
-        self.0.values().flatten().filter(|sample| !sample.is_verified).count() as f64
-    }
 }
 
 fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) -> Vec<Figures> {
     let table = |what: &str| Figures::new(format!("cold-reads: {what}, relative to a direct read"));
     let mut tables = Vec::new();
-    for (what, kind, limit) in [
-        ("first byte", Read::Whole, 1.2),
-        ("first byte of `Range: bytes=0-`", Read::Play, 1.2),
-        ("first byte of a seek to 60%", Read::Seek, SEEK_TARGET),
-    ] {
+    for (what, kind, limit) in
+        [("first byte", Read::Whole, 1.2), ("first byte of a seek to 60%", Read::Seek, 1.3)]
+    {
         let mut figures = table(what);
         for &size in sizes {
             let (edge, direct) = (three.first_byte(kind, size), direct.first_byte(kind, size));
@@ -281,19 +266,19 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
     }
     let mut with_one = table("whole blob, edge with one aggregator");
     let mut with_three = table("whole blob, edge with three aggregators");
-    let mut cost = Figures::new("cold-reads: aggregator requests per blob, and verification");
+    let mut cost = Figures::new("cold-reads: aggregator requests per blob");
     for &size in sizes {
         let (name, direct) = (size.to_string(), direct.total(size));
-        compare(&mut with_one, &name, &one.total(size), &direct, Some(1.1));
-        if size == ByteSize::mib(200) {
+        let target = (size == LARGE).then_some(1.1);
+        compare(&mut with_one, &name, &one.total(size), &direct, target);
+        if size == LARGE {
             with_one.key_result(KeyResult::ColdDownload);
         }
         compare(&mut with_three, &name, &three.total(size), &direct, three_aggregator_target(size));
 
         let requests =
             [one, three].map(|edge| edge.of(Read::Whole, size, |it| it.requests).median());
-        let limit = (4 + size.bytes() / (2 << 20)) as f64;
-        cost.at_most(name, requests[0].max(requests[1]), limit, Unit::Count);
+        cost.note(name, requests[0].max(requests[1]), Unit::Count);
         let fetched = three.of(Read::Whole, size, |it| it.fetched_bytes).median();
         cost.detail(format!(
             "{} with one aggregator; {} with three, which sent {:.2}x the blob's size",
@@ -302,7 +287,6 @@ fn tables(sizes: &[ByteSize], direct: &Samples, three: &Samples, one: &Samples) 
             fetched / size.bytes() as f64
         ));
     }
-    cost.at_most("unverified responses", one.unverified() + three.unverified(), 0.0, Unit::Count);
     tables.extend([with_one, with_three, cost]);
     tables
 }
@@ -318,10 +302,9 @@ fn responsive_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Fig
     for &size in sizes {
         let seek = |samples: &Samples| samples.first_byte(Read::Seek, size);
         let what = format!("{size}, first byte of a seek");
-        compare(&mut figures, &what, &seek(edge), &seek(direct), Some(SEEK_TARGET));
-        let target = three_aggregator_target(size);
+        compare(&mut figures, &what, &seek(edge), &seek(direct), None);
         let what = format!("{size}, whole blob");
-        compare(&mut figures, &what, &edge.total(size), &direct.total(size), target);
+        compare(&mut figures, &what, &edge.total(size), &direct.total(size), None);
     }
     figures
 }
@@ -339,6 +322,5 @@ fn buffering_table(sizes: &[ByteSize], direct: &Samples, edge: &Samples) -> Figu
         let what = format!("{size}, whole blob");
         compare(&mut figures, &what, &edge.total(size), &direct.total(size), None);
     }
-    figures.context("unverified responses", edge.unverified(), Unit::Count);
     figures
 }

@@ -1,7 +1,5 @@
 //! Load time of a cold deployed site, compared with reading the same files from one aggregator.
 
-use std::cell::Cell;
-
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, future::try_join_all, stream};
@@ -40,13 +38,14 @@ async fn run(rounds: u16) -> anyhow::Result<Figures> {
     deployer.create_site("cold").await;
     deployer.deploy("cold", &files).await;
     warm_up(&fleet, rounds).await?;
-    let (mut edge, mut requests, unverified) = (Rounds::default(), Rounds::default(), Cell::new(0));
+    let mut edge = Rounds::default();
+    let mut requests = Rounds::default();
     for round in 0..rounds.into() {
         let from_edge = async |name: &str| {
             let path = format!("/{}", name.trim_end_matches("index.html"));
             let reply = sites::get(&fleet, round, "cold.localhost", &path).await;
             ensure!(path != "/" || reply.header("x-cache") == "MISS", "the page was cached");
-            unverified.set(unverified.get() + u32::from(!is_verified(&reply.headers)));
+            ensure!(is_verified(&reply.headers), "the edge did not verify {path}");
             Ok(reply)
         };
         clear_aggregator_caches(&fleet).await;
@@ -70,7 +69,6 @@ async fn run(rounds: u16) -> anyhow::Result<Figures> {
     let mut figures = Figures::new("cold-site: 30 files and 5.8 MB over six connections");
     let what = "load time, relative to a direct read";
     compare(&mut figures, what, &edge, &Rounds(direct), Some(0.5));
-    figures.at_most("unverified responses", unverified.get().into(), 0.0, Unit::Count);
     figures.note("aggregator requests", requests.median(), Unit::Count);
     Ok(figures)
 }

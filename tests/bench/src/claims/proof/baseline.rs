@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use tokio::runtime::{Builder, Runtime};
 use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, client::Client};
@@ -83,10 +83,8 @@ impl Workload<'_> {
         let edge = Edge::launch_binary(binary, &[], &setup, None)?;
         let url = format!("http://127.0.0.1:{}", edge.port);
         let cpu = Stopwatch::start(edge.process().pid());
-        let misses = self.runtime.block_on(request_each(&Client::default(), &url, self.ids));
-        let failed = misses.unverified;
-        ensure!(failed == 0, "{} did not verify {failed} misses", binary.display());
-        samples.per_second.0.push(misses.per_second);
+        let per_second = self.runtime.block_on(request_each(&Client::default(), &url, self.ids));
+        samples.per_second.0.push(per_second.with_context(|| binary.display().to_string())?);
         samples.cpu_micros.0.push(cpu.seconds()? * 1e6 / self.ids.len() as f64);
         Ok(())
     }

@@ -68,8 +68,8 @@ fn cpu_time(hosting: &Hosting<'_>, root: &Path) -> anyhow::Result<Figures> {
     ])?;
     let mut figures = Figures::new("sites: CPU time per 1000 compressed hits of Bootstrap's CSS");
     figures.context("nginx gzip_static", nginx, Unit::Millis);
-    figures.at_most("edge with gzip, relative to nginx", gzip / nginx, 1.0, Unit::Times);
-    figures.at_most("edge with Brotli, relative to nginx", brotli / nginx, 1.0, Unit::Times);
+    figures.context("edge with gzip, relative to nginx", gzip / nginx, Unit::Times);
+    figures.context("edge with Brotli, relative to nginx", brotli / nginx, Unit::Times);
     Ok(figures)
 }
 

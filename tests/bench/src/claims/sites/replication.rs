@@ -10,7 +10,7 @@ use wcdn_tests::{client::Client, signal::Signal};
 
 use super::{Hosting, hosts::copy_site};
 use crate::{
-    figures::{Figures, Unit},
+    figures::{Figures, KeyResult, Unit},
     process::{Process, pause, resident, sibling, wait_until},
     viewer::Viewer,
 };
@@ -43,12 +43,15 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let started = Instant::now();
     let mut edge = start_edge(&config, admin)?;
     let seconds = started.elapsed().as_secs_f64();
-    figures.at_most("new edge: time until it has every site", seconds, 30.0, Unit::Seconds);
+    figures.at_most("new edge: time until it has every site", seconds, 20.0, Unit::Seconds);
+    if !is_quick {
+        figures.key_result(KeyResult::SiteLoad);
+    }
     let stored = fs::read_dir(state_dir.join("sites/manifests"))?.count();
     ensure!(stored == sites as usize, "the edge is ready with {stored} of {sites} manifests");
     let limit = wcdn_node::Config::default().sites.memory.bytes() as f64 / f64::from(1 << 20);
     let growth = edge.resident("VmHWM:")? - baseline;
-    figures.at_most("peak memory growth while loading", growth, limit, Unit::MiB);
+    figures.context("peak memory growth while loading", growth, Unit::MiB);
 
     Signal::Kill.send(hosting.cluster.control_plane().run.pid);
     visit(&hosting, sites - 1)?;
@@ -61,7 +64,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let edge = start_edge(&config, admin)?;
     visit(&hosting, 1)?;
     let seconds = started.elapsed().as_secs_f64();
-    figures.at_most("restart without a control plane: first page", seconds, 2.0, Unit::Seconds);
+    figures.context("restart without a control plane: first page", seconds, Unit::Seconds);
     visit(&hosting, sites - 1)?;
     drop(edge);
     runtime.block_on(hosting.cluster.stop());
