@@ -82,6 +82,13 @@ impl Fills {
         if is_from_keeper { Source::Peer } else { self.source() }
     }
 
+    /// Returns the source that a fill of the blob would try first, among those outside this edge.
+    pub(crate) fn likely_source(&self, id: &BlobId) -> Source {
+        let has_keeper = self.log().warm.contains(id)
+            && self.shared.peers.as_ref().is_some_and(|peers| !peers.keepers(id).is_empty());
+        if has_keeper { Source::Peer } else { self.source() }
+    }
+
     /// Whether a slice of any blob can be had by itself, and proved.
     pub(crate) fn proves_slices(&self) -> bool {
         match &self.way {

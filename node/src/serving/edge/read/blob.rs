@@ -265,6 +265,8 @@ impl BlobMiss<'_> {
         // The headers precede the fills of the other slices, so the first bytes predict their source.
         let source = match first_source {
             Some(source @ (ServedFrom::Peer | ServedFrom::Region)) => source,
+            // Cached first bytes do not show where the other slices are.
+            Some(ServedFrom::Memory) => self.fills.likely_source(&self.id).into(),
             _ => self.fills.source().into(),
         };
         let mut facts = Facts::of_id(about, result, source);
