@@ -86,11 +86,12 @@ struct CensusTaker {
 
 impl Renewer {
     async fn run_round(&mut self) -> Result<Next, JobError> {
+        // A round that started on a timer must not absorb an improvement without retrying the failed blobs.
+        self.have_conditions_improved();
         let leader = &*self.leader;
         let started_ms = now_ms();
         let pass_started_ms = self.unfinished_since_ms.take().unwrap_or(started_ms);
         let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
-        self.conditions = leader.conditions();
         let has_failed = match leader.plan_renewals().await {
             Some(outlook) => Box::pin(Round::new(leader, &outlook, retries).run()).await,
             None => false,

@@ -258,8 +258,9 @@ async fn the_cached_files_of_a_large_expired_quilt_are_stored_in_a_new_one() {
         problem.contains("no edge returned all") || file["status"] == "certified"
     })
     .await;
-    // The vault has `repack` off, so a second search is needed. New funds start it at once.
-    simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(2 * FUNDS));
+    // The vault has `repack` off, so a second search is needed. New funds start it at once. They exceed the
+    // simulator's initial balance, because the control plane may not have read the two balances since.
+    simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(10_000 * FUNDS));
     let current = network.wait_for_repack(cached, cached.patch).await;
     assert!(network.is_on_walrus(current));
     assert_eq!(network.operator.rest.file(&cached.id).await["status"], "certified");
