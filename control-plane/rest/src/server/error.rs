@@ -332,8 +332,8 @@ mod tests {
     use super::*;
 
     /// Fields that REST does not have: the list of operators comes from a URL only, and events without an end
-    /// have a path of their own. JSON turns a vault default off with `false`.
-    const NOT_SENT: [&str; 4] = ["document", "follow", "no_batch", "no_renew"];
+    /// have a path of their own. JSON turns a vault default off with `false`. Only the CLI recognizes fingerprinted files.
+    const NOT_SENT: [&str; 5] = ["document", "follow", "no_batch", "no_renew", "immutable"];
 
     /// The fields of every request of an operator, as calls name them.
     fn named_by_calls() -> BTreeSet<String> {
