@@ -67,6 +67,8 @@ struct FakeState {
     /// The number of messages after which a stream of manifests ends.
     max_messages: Option<usize>,
     sent_bytes: usize,
+    /// Whether requests for manifests get no response.
+    is_stalled: bool,
     /// The manifest that peers return for any ID. Without it, there are no peers.
     peer_copy: Option<Bytes>,
 }
@@ -138,6 +140,9 @@ impl HostingApi for FakeControlPlane {
                 return None;
             }
             self.respond("manifest", ()).await.ok()?;
+            if self.0.lock().is_stalled {
+                return std::future::pending().await;
+            }
             let mut state = self.0.lock();
             let default = || Bytes::from(wire_manifest(&["index.html"], "").encode_to_vec());
             let manifest = ChunkedManifest::new(state.manifest.clone().unwrap_or_else(default));

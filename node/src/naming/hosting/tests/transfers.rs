@@ -2,6 +2,8 @@
 
 use std::sync::atomic::AtomicU64;
 
+use futures_util::future::join_all;
+
 use super::*;
 use crate::hosting::manifests::Prefetch;
 
@@ -89,4 +91,29 @@ async fn a_copy_from_a_peer_must_match_the_digest_unless_no_control_plane_respon
     assert_eq!(scene.transfer("b-1", &other).await, Some(other.len()));
     scene.api.0.lock().failing = Some(("manifest", CallError::NotConnected));
     assert!(scene.transfer("c-1", &shared).await.is_some());
+}
+
+#[tokio::test]
+async fn stalled_loads_of_one_owner_leave_a_slot_for_another() {
+    let scene = Scene::new();
+    let stalled = FakeControlPlane::default();
+    stalled.0.lock().is_stalled = true;
+    let clients = Clients::new(&Config::default().limits);
+    let load = async |id: &str, owner: &str, api: &FakeControlPlane| {
+        let pay = || Ok::<_, Infallible>(clients.own_account().charge().unwrap());
+        scene.hosting.manifests.load(id, OwnerKey::new(owner), false, Ok(api), pay).await.unwrap()
+    };
+    let ids = ids(10);
+    let greedy = join_all(ids.iter().map(|id| load(id, "greedy", &stalled)));
+    let other = Box::pin(async {
+        // Two slots are shared, and the rest are reserved.
+        while stalled.0.lock().calls.len() < 2 {
+            tokio::task::yield_now().await;
+        }
+        load("other-tag", "other", &scene.api).await
+    });
+    tokio::select! {
+        _ = greedy => panic!("the stalled loads ended"),
+        loaded = other => loaded.unwrap(),
+    };
 }
