@@ -26,7 +26,7 @@ use crate::{
     target::certificate::Certificate,
 };
 
-/// Directives that keep nginx's temporary files under its prefix. The folders that conda-forge's build defaults to do not exist there.
+/// Directives that keep nginx's temporary files under its prefix. A build's default folders may be elsewhere.
 pub(crate) const NGINX_TEMP_PATHS: &str = "client_body_temp_path tmp; proxy_temp_path tmp; \
     fastcgi_temp_path tmp; scgi_temp_path tmp; uwsgi_temp_path tmp;";
 
@@ -186,6 +186,11 @@ impl Target {
                 command.arg("--config").arg(config);
             }
             Self::Nginx => {
+                ensure!(
+                    !is_nginx_a_debug_build(),
+                    "{} was built with --with-debug; run `scripts/install bench` for a release build",
+                    program("nginx")?.display()
+                );
                 let config = file("nginx.conf", config::nginx(home, ports, around))?;
                 command.arg(program("nginx")?).arg("-p").arg(home).arg("-c").arg(config);
             }
@@ -220,13 +225,25 @@ pub(crate) fn peer_versions() -> String {
         (Target::TrafficServer.name(), "traffic_server", "-V"),
         ("Caddy", "caddy", "version"),
     ];
-    peers.map(|(name, file, flag)| format!("{name} {}", version_of(file, flag))).join(", ")
+    let mut versions = peers.map(|(name, file, flag)| format!("{name} {}", version_of(file, flag)));
+    if is_nginx_a_debug_build() {
+        versions[0] += " (debug build)";
+    }
+    versions.join(", ")
+}
+
+/// Detects Debian's and conda-forge's builds, whose debug checks cost CPU time even while debug logging is off.
+fn is_nginx_a_debug_build() -> bool {
+    output_of("nginx", "-V").is_some_and(|text| text.contains("--with-debug"))
 }
 
 fn version_of(name: &str, flag: &str) -> String {
-    let output = program(name).ok().and_then(|path| Command::new(path).arg(flag).output().ok());
-    let Some(output) = output else { return "missing".to_owned() };
-    version_in(&String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))
+    output_of(name, flag).map_or_else(|| "missing".to_owned(), |text| version_in(&text))
+}
+
+fn output_of(name: &str, flag: &str) -> Option<String> {
+    let output = Command::new(program(name).ok()?).arg(flag).output().ok()?;
+    Some(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
 /// The first word with numbers and points in it, without what a distribution adds.
