@@ -1,5 +1,6 @@
 //! Browser traffic over TLS and HTTP/2, for a working set of four times the server's memory.
 
+mod cgroup;
 mod client;
 mod outcome;
 mod seed;
@@ -8,11 +9,12 @@ mod workload;
 
 use std::sync::Arc;
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use tokio::runtime::{Builder, Runtime};
 
 use self::{
-    client::{Browsers, Pace},
+    cgroup::OwnCgroup,
+    client::Browsers,
     outcome::{Outcome, Sample},
     servers::Server,
     workload::{Library, REQUESTS_PER_VISIT, Visit},
@@ -31,19 +33,27 @@ const SERVERS: [Target; 3] = [Target::Edge, Target::Nginx, Target::TrafficServer
 const OBJECTS: usize = 100_000;
 const QUICK_OBJECTS: usize = 10_000;
 
-/// Visits in a round at half load, per second of `--seconds`. A round at full load has twice as many.
-const VISITS_PER_SECOND: u128 = 400;
+/// Added to the memory limit of a quick run, whose budget an idle process nearly fills.
+const QUICK_HEADROOM_MIB: usize = 96;
 
-/// Length of Traffic Server's additional warm-up, relative to the common one.
-const PRELOAD_FACTOR: usize = 3;
+/// Visits in a round, per second of `--seconds`.
+const VISITS_PER_SECOND: u128 = 800;
+
+/// Requests per object that bring every memory cache to its steady state. Traffic Server's is the slowest to fill.
+const MEMORY_FILL_REQUESTS_PER_OBJECT: usize = 4;
+
+/// Sets the length of the browsers' warm-up, and of the round that counts disk reads.
+const OBJECTS_PER_UNTIMED_VISIT: usize = 100;
 
 pub(crate) fn measure(plan: &Plan, is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     ensure!(
         SERVERS.iter().any(|target| plan.targets.contains(target)),
         "--targets must include edge, nginx or traffic-server"
     );
+    let cgroup = OwnCgroup::open()?;
     eprintln!("browsers: computing blob IDs");
     let library = Arc::new(Library::new(if is_quick { QUICK_OBJECTS } else { OBJECTS })?);
+    let limit_mib = library.memory_budget_mib() + if is_quick { QUICK_HEADROOM_MIB } else { 0 };
     // The client, the origin and the control plane stay off the servers' core.
     let outcomes = cpu::pinned_to(1, || {
         let bench = Bench {
@@ -52,9 +62,10 @@ pub(crate) fn measure(plan: &Plan, is_quick: bool) -> anyhow::Result<Vec<Figures
             certificate: Certificate::new()?,
             library: &library,
         };
-        bench.run(plan)
+        let entrants = bench.start_entrants(plan, &cgroup, limit_mib)?;
+        bench.run(plan, entrants)
     })?;
-    Ok(outcome::figures(&outcomes, &library, is_quick))
+    Ok(outcome::figures(&outcomes, &library, limit_mib, is_quick))
 }
 
 /// The parts that all servers share.
@@ -65,114 +76,111 @@ struct Bench<'a> {
     library: &'a Library,
 }
 
-/// One configuration of a server, with its client and its results.
+/// A server, with its client and its timed rounds.
 struct Entrant<'a> {
-    server: &'a Server,
+    server: Server,
     browsers: Browsers<'a>,
-    outcome: Outcome,
+    samples: Vec<Sample>,
 }
 
 impl Bench<'_> {
-    fn run(&self, plan: &Plan) -> anyhow::Result<Vec<Outcome>> {
+    fn start_entrants(
+        &self,
+        plan: &Plan,
+        cgroup: &OwnCgroup,
+        limit_mib: usize,
+    ) -> anyhow::Result<Vec<Entrant<'_>>> {
+        let around =
+            Surroundings { origin: self.origin.port, sizes: &[], certificate: &self.certificate };
+        let mut entrants = Vec::new();
+        for target in SERVERS.into_iter().filter(|target| plan.targets.contains(target)) {
+            let group = cgroup.create(&format!("{target:?}"), limit_mib)?;
+            let server = Server::start(target, group, &around, self.library, &self.runtime)?;
+            let tls = TlsClient::new(server.tls_port(), &self.certificate)?;
+            let browsers = Browsers::new(tls, self.library);
+            entrants.push(Entrant { server, browsers, samples: Vec::new() });
+        }
+        Ok(entrants)
+    }
+
+    fn run(&self, plan: &Plan, mut entrants: Vec<Entrant<'_>>) -> anyhow::Result<Vec<Outcome>> {
         // An even number, so that each round resumes half of its sessions.
         let per_round = usize::try_from(plan.time.as_millis() * VISITS_PER_SECOND / 1_000)?;
         let per_round = per_round.max(1).next_multiple_of(2);
         let objects = self.library.objects.len();
-        let warm_up_visits = objects / REQUESTS_PER_VISIT;
-        let common_visits = warm_up_visits + 3 * per_round * plan.rounds;
-        let visits = workload::visits(objects, common_visits + PRELOAD_FACTOR * warm_up_visits);
-        let (common, preload) = visits.split_at(common_visits);
-        let (warm_up, measured) = common.split_at(warm_up_visits);
-        let (full_load, half_load) = measured.split_at(2 * per_round * plan.rounds);
+        let fill_visits = objects * MEMORY_FILL_REQUESTS_PER_OBJECT / REQUESTS_PER_VISIT;
+        let untimed_visits = objects / OBJECTS_PER_UNTIMED_VISIT;
+        let timed_visits = per_round * plan.rounds;
+        let visits = workload::visits(objects, fill_visits + 2 * untimed_visits + timed_visits);
+        let (fill, rest) = visits.split_at(fill_visits);
+        let (warm_up, rest) = rest.split_at(untimed_visits);
+        let (timed, counted) = rest.split_at(timed_visits);
 
-        let servers = self.start_servers(plan, preload)?;
-        let mut entrants = Vec::new();
-        for server in &servers {
-            for (name, port) in server.listeners() {
-                eprintln!("browsers: warming up {name}");
-                let browsers =
-                    Browsers::new(TlsClient::new(port, &self.certificate)?, self.library);
-                self.runtime.block_on(browsers.warm_up(warm_up)).context(name)?;
-                entrants.push(Entrant {
-                    server,
-                    browsers,
-                    outcome: Outcome::new(server.target(), name, self.library.memory_budget_mib()),
-                });
-            }
-        }
-        self.run_rounds(&mut entrants, full_load, 2 * per_round, Pace::Closed)?;
-        let peaks = entrants.iter().map(|entrant| entrant.outcome.peak_rate());
-        let per_second = peaks.fold(f64::INFINITY, f64::min) / 2.0;
-        self.run_rounds(&mut entrants, half_load, per_round, Pace::Open { per_second })?;
-        for entrant in &mut entrants {
-            entrant.outcome.logged_tiers =
-                entrant.server.logged_tiers(measured.len() * REQUESTS_PER_VISIT)?;
-        }
-        Ok(entrants.into_iter().map(|entrant| entrant.outcome).collect())
-    }
-
-    fn start_servers(&self, plan: &Plan, preload: &[Visit]) -> anyhow::Result<Vec<Server>> {
-        let around =
-            Surroundings { origin: self.origin.port, sizes: &[], certificate: &self.certificate };
-        let mut servers = Vec::new();
-        for target in SERVERS.into_iter().filter(|target| plan.targets.contains(target)) {
-            servers.push(Server::start(target, &around, self.library, &self.runtime)?);
-        }
-        for server in &servers {
-            let name = server.target().name();
-            eprintln!("browsers: filling the disk cache of {name}, process {}", server.pid());
-            server
-                .fill(self.library)
-                .with_context(|| format!("cannot fill the cache of {name}"))?;
-            server.preload_memory(self.library, preload).context(name)?;
-        }
-        Ok(servers)
-    }
-
-    fn run_rounds(
-        &self,
-        entrants: &mut [Entrant<'_>],
-        visits: &[Visit],
-        per_round: usize,
-        pace: Pace,
-    ) -> anyhow::Result<()> {
-        let rounds = visits.len() / per_round;
-        for (round, visits) in visits.chunks(per_round).enumerate() {
-            eprintln!("browsers: {pace}, round {} of {rounds}", round + 1);
-            for entrant in &mut *entrants {
-                let sample = self.sample(entrant, visits, pace).context(entrant.outcome.name)?;
-                match pace {
-                    Pace::Closed => entrant.outcome.full_load.push(sample),
-                    Pace::Open { .. } => entrant.outcome.half_load.push(sample),
-                }
+        self.prepare(&entrants, fill, warm_up)?;
+        for (round, visits) in timed.chunks(per_round).enumerate() {
+            eprintln!("browsers: round {} of {}", round + 1, plan.rounds);
+            for entrant in &mut entrants {
+                let sample = entrant.server.check(self.sample(entrant, visits))?;
+                entrant.samples.push(sample);
             }
             entrants.reverse();
+        }
+        if plan.rounds % 2 == 1 {
+            entrants.reverse();
+        }
+        entrants.into_iter().map(|entrant| self.finish(entrant, counted)).collect()
+    }
+
+    /// Takes all servers through each stage together, so that none is idle for long before its first round.
+    fn prepare(
+        &self,
+        entrants: &[Entrant<'_>],
+        fill: &[Visit],
+        warm_up: &[Visit],
+    ) -> anyhow::Result<()> {
+        for Entrant { server, .. } in entrants {
+            let name = server.target().name();
+            eprintln!("browsers: filling the disk cache of {name}, process {}", server.pid());
+            server.check(server.fill_disk(self.library))?;
+        }
+        eprintln!("browsers: filling the memory caches");
+        for visits in fill.chunks(warm_up.len()) {
+            for Entrant { server, .. } in entrants {
+                server.check(server.fill_memory(self.library, visits))?;
+            }
+        }
+        eprintln!("browsers: warming up");
+        for Entrant { server, browsers, .. } in entrants {
+            server.check(self.runtime.block_on(browsers.warm_up(warm_up)))?;
         }
         Ok(())
     }
 
-    fn sample(
-        &self,
-        entrant: &Entrant<'_>,
-        visits: &[Visit],
-        pace: Pace,
-    ) -> anyhow::Result<Sample> {
-        let server = entrant.server;
-        let page_cache = server.limit_page_cache(self.library, visits)?;
+    fn sample(&self, entrant: &Entrant<'_>, visits: &[Visit]) -> anyhow::Result<Sample> {
+        let server = &entrant.server;
         let origin_requests = self.origin.requests();
-        let before = server.counters();
+        let before = server.counters()?;
         let stopwatch = Stopwatch::start(server.pid());
         let busy = cpu::busy(0)?;
-        let load = self.runtime.block_on(entrant.browsers.run(visits, pace))?;
+        let load = self.runtime.block_on(entrant.browsers.run(visits))?;
         let cpu_seconds = stopwatch.seconds()?;
         Ok(Sample {
             cpu_seconds,
             foreign: (cpu::busy(0)? - busy - cpu_seconds) / load.seconds,
-            counters: server.counters().since(&before),
+            counters: server.counters()?.since(&before),
             origin_requests: self.origin.requests() - origin_requests,
-            process_mib: server.process_mib(),
-            page_cache,
+            memory: server.memory()?,
             load,
         })
+    }
+
+    /// Counts the requests of `visits` that read the disk, and stops the server.
+    fn finish(&self, entrant: Entrant<'_>, visits: &[Visit]) -> anyhow::Result<Outcome> {
+        let Entrant { server, browsers, samples } = entrant;
+        let target = server.target();
+        eprintln!("browsers: counting the disk reads of {}", target.name());
+        let counting = browsers.share_that_raises(visits, || server.device_read_bytes());
+        let device_read_share = server.check(self.runtime.block_on(counting))?;
+        Ok(Outcome { target, samples, device_read_share })
     }
 }

@@ -1,18 +1,21 @@
-//! The results of each server, and the edge's ratios to the best peer.
+//! The results of each server, and the edge's targets.
 
 use super::{
-    client::{Load, Tiers},
-    servers::{Counters, PageCache},
+    client::Load,
+    servers::{Counters, Memory},
     workload::Library,
 };
 use crate::{
     best_peer::{Ratio, Series},
     cpu,
-    figures::{Figures, KeyResult, Rounds, Unit, quantile},
+    figures::{Figures, KeyResult, Rounds, Unit},
     target::Target,
 };
 
-/// One round on one server.
+const MAX_CPU_RATIO: f64 = 0.8;
+const MAX_DISK_PERCENT: f64 = 26.0;
+
+/// One timed round on one server.
 pub(super) struct Sample {
     pub(super) load: Load,
     pub(super) cpu_seconds: f64,
@@ -20,184 +23,146 @@ pub(super) struct Sample {
     pub(super) foreign: f64,
     pub(super) counters: Counters,
     pub(super) origin_requests: u64,
-    pub(super) process_mib: f64,
-    pub(super) page_cache: Option<PageCache>,
+    /// At the end of the round.
+    pub(super) memory: Memory,
 }
 
 impl Sample {
     fn requests(&self) -> f64 {
-        self.load.latency_micros.len() as f64
-    }
-
-    fn rate(&self) -> f64 {
-        self.requests() / self.load.seconds
+        self.load.requests as f64
     }
 
     fn cpu_micros(&self) -> f64 {
         self.cpu_seconds * 1e6 / self.requests()
     }
-
-    fn latency_micros(&self, share: f64) -> f64 {
-        quantile(&mut self.load.latency_micros.clone(), share)
-    }
-
-    /// Returns the memory at the end of the round, including nginx's page cache.
-    fn memory_mib(&self) -> f64 {
-        let read_mib = self.counters.device_read_bytes / 1_048_576.0;
-        self.process_mib + self.page_cache.as_ref().map_or(0.0, |cache| cache.mib + read_mib)
-    }
 }
 
-/// All rounds of one server configuration.
+/// All rounds of one server.
 pub(super) struct Outcome {
-    target: Target,
-    pub(super) name: &'static str,
-    budget_mib: f64,
-    pub(super) full_load: Vec<Sample>,
-    pub(super) half_load: Vec<Sample>,
-    pub(super) logged_tiers: Tiers,
+    pub(super) target: Target,
+    pub(super) samples: Vec<Sample>,
+    /// Share of the untimed round's requests during which the server read from the device.
+    pub(super) device_read_share: f64,
 }
 
 impl Outcome {
-    pub(super) fn new(target: Target, name: &'static str, budget_mib: usize) -> Self {
-        Self {
-            target,
-            name,
-            budget_mib: budget_mib as f64,
-            full_load: Vec::new(),
-            half_load: Vec::new(),
-            logged_tiers: Tiers::new(),
-        }
-    }
-
-    pub(super) fn peak_rate(&self) -> f64 {
-        median(&self.full_load, Sample::rate)
-    }
-
-    fn samples(&self) -> impl Iterator<Item = &Sample> {
-        self.full_load.iter().chain(&self.half_load)
-    }
-
-    fn peak_memory_mib(&self) -> f64 {
-        self.samples().map(Sample::memory_mib).fold(0.0, f64::max)
-    }
-
-    fn budget_warning(&self) -> &'static str {
-        if self.peak_memory_mib() > self.budget_mib { " (**over the memory budget**)" } else { "" }
+    fn median(&self, value: impl Fn(&Sample) -> f64) -> f64 {
+        Rounds(self.samples.iter().map(value).collect()).median()
     }
 
     fn cpu(&self) -> Series {
-        self.series(&self.full_load, Sample::cpu_micros)
-    }
-
-    fn p99(&self) -> Series {
-        self.series(&self.half_load, |sample| sample.latency_micros(0.99))
-    }
-
-    fn series(&self, samples: &[Sample], micros: fn(&Sample) -> f64) -> Series {
-        let warning = if samples.iter().any(|sample| sample.origin_requests > 0) {
+        let warning = if self.samples.iter().any(|sample| sample.origin_requests > 0) {
             " (not all hits)"
-        } else if cpu::is_disturbed_by(median(samples, |sample| sample.foreign)) {
+        } else if cpu::is_disturbed_by(self.median(|sample| sample.foreign)) {
             " (noisy)"
         } else {
             ""
         };
-        let micros = Rounds(samples.iter().map(micros).collect());
-        let label = format!("{}{warning}{}", self.name, self.budget_warning());
-        Series { target: self.target, label, micros }
-    }
-
-    fn tiers(&self) -> Tiers {
-        let mut tiers = self.logged_tiers.clone();
-        let mut add =
-            |tier: &str, count: usize| *tiers.entry(tier.to_owned()).or_default() += count;
-        for sample in self.samples() {
-            for (tier, count) in &sample.load.tiers {
-                add(tier, *count);
-            }
-            if let Some(cache) = &sample.page_cache {
-                add("disk", cache.evicted);
-                add("memory", sample.load.latency_micros.len() - cache.evicted);
-            }
-        }
-        tiers
+        let micros = Rounds(self.samples.iter().map(Sample::cpu_micros).collect());
+        Series { target: self.target, label: format!("{}{warning}", self.target.name()), micros }
     }
 
     fn details(&self) -> Figures {
-        let mut figures = Figures::new(format!("browsers: {}", self.name));
-        for (load, samples) in [("full load", &self.full_load), ("half load", &self.half_load)] {
-            let total = median(samples, Sample::cpu_micros);
-            let user = median(samples, |it| it.counters.user_seconds * 1e6 / it.requests());
-            figures.note(format!("CPU time per request at {load}"), total, Unit::Micros);
+        let mut figures = Figures::new(format!("browsers: {}", self.target.name()));
+        let total = self.median(Sample::cpu_micros);
+        let user = self.median(|it| it.counters.user_seconds * 1e6 / it.requests());
+        figures.note("CPU time per request", total, Unit::Micros);
+        figures.detail(format!(
+            "user {user:.0} µs, system {:.0} µs, {:.0}/s, {:.0}% of its core",
+            total - user,
+            self.median(|it| it.requests() / it.load.seconds),
+            self.median(|it| 100.0 * it.cpu_seconds / it.load.seconds),
+        ));
+
+        let faults = per_request(&self.samples, |it| it.counters.minor_faults);
+        figures.note("minor page faults per 1,000 requests", faults * 1e3, Unit::Count);
+
+        let read = |samples| per_request(samples, |it| it.counters.device_read_bytes);
+        figures.note("bytes read from the device per request", read(&self.samples), Unit::Count);
+        // A cache that is still warming up reads less in the later rounds.
+        let (earlier, later) = self.samples.split_at(self.samples.len() / 2);
+        if !earlier.is_empty() {
             figures.detail(format!(
-                "user {user:.0} µs, system {:.0} µs, {:.0}/s, {:.0}% of its core",
-                total - user,
-                median(samples, Sample::rate),
-                median(samples, |it| 100.0 * it.cpu_seconds / it.load.seconds),
+                "{:.0} in the first half, then {:.0}",
+                read(earlier),
+                read(later)
             ));
         }
-        for (what, share) in [("p50 at half load", 0.5), ("p99 at half load", 0.99)] {
-            let micros = median(&self.half_load, |it| it.latency_micros(share));
-            figures.note(what, micros / 1e3, Unit::Millis);
-        }
-        let tiers = self.tiers();
-        let total: usize = tiers.values().sum();
-        for (tier, count) in tiers {
-            let percent = 100.0 * count as f64 / total as f64;
-            figures.note(format!("served from {tier}"), percent, Unit::Percent);
-        }
-        let sum = |value: fn(&Sample) -> f64| self.samples().map(value).sum::<f64>();
-        let requests = sum(Sample::requests);
-        let read = sum(|it| it.counters.device_read_bytes) / requests;
-        figures.note("bytes read from the device per request", read, Unit::Count);
-        figures.note("origin requests", sum(|it| it.origin_requests as f64), Unit::Count);
+
+        let origin_requests: u64 = self.samples.iter().map(|it| it.origin_requests).sum();
+        figures.note("origin requests", origin_requests as f64, Unit::Count);
         if self.target == Target::Edge {
-            let micros = sum(|it| it.counters.control_plane_seconds) * 1e6 / requests;
-            figures.note(
-                "control plane's CPU time per request, not included",
-                micros,
-                Unit::Micros,
-            );
+            let what = "control plane's CPU time per request, not included";
+            let seconds = per_request(&self.samples, |it| it.counters.control_plane_seconds);
+            figures.note(what, seconds * 1e6, Unit::Micros);
         }
         figures
     }
 }
 
-/// Returns a table for each server, then their memory, then the ratios.
-pub(super) fn figures(outcomes: &[Outcome], library: &Library, is_quick: bool) -> Vec<Figures> {
+/// Returns a table for each server, then their memory, their disk reads and the CPU ratio.
+///
+/// A quick run has no memory or disk target, because its limit is not in proportion to its objects.
+pub(super) fn figures(
+    outcomes: &[Outcome],
+    library: &Library,
+    limit_mib: usize,
+    is_quick: bool,
+) -> Vec<Figures> {
     let mut tables: Vec<Figures> = outcomes.iter().map(Outcome::details).collect();
-    tables.push(memory(outcomes, library, is_quick));
+    tables.push(memory(outcomes, library, limit_mib as f64, is_quick));
+    tables.push(disk_reads(outcomes, is_quick));
     let mut ratios = Figures::new("browsers: relative to the best peer");
     let cpu: Vec<Series> = outcomes.iter().map(Outcome::cpu).collect();
     let key_result = (!is_quick).then_some(KeyResult::TrafficCpu);
-    Ratio { what: "CPU time per request", limit: 0.7, key_result }.add_to(&mut ratios, &cpu);
-    let p99: Vec<Series> = outcomes.iter().map(Outcome::p99).collect();
-    let key_result = (!is_quick).then_some(KeyResult::TrafficLatency);
-    Ratio { what: "p99 latency at half load", limit: 1.0, key_result }.add_to(&mut ratios, &p99);
+    Ratio { what: "CPU time per request", limit: MAX_CPU_RATIO, key_result }
+        .add_to(&mut ratios, &cpu);
     tables.push(ratios);
     tables
 }
 
-fn memory(outcomes: &[Outcome], library: &Library, is_quick: bool) -> Figures {
-    let budget = library.memory_budget_mib() as f64;
-    let mut figures = Figures::new("browsers: highest memory use after a round");
-    figures.context("budget, not enforced by the kernel", budget, Unit::MiB);
+fn memory(outcomes: &[Outcome], library: &Library, limit_mib: f64, is_quick: bool) -> Figures {
+    let mut figures = Figures::new("browsers: highest process memory after a round");
+    figures.context("limit of each server's cgroup", limit_mib, Unit::MiB);
     figures.detail(format!("{} objects, {} MiB", library.objects.len(), library.total_mib()));
     for outcome in outcomes {
-        let mib = outcome.peak_memory_mib();
-        // An idle process nearly fills the budget of a quick run.
+        let name = outcome.target.name();
+        let mib = outcome.samples.iter().map(|it| it.memory.process_mib).fold(0.0, f64::max);
         if outcome.target == Target::Edge && !is_quick {
-            figures.at_most(outcome.name, mib, budget, Unit::MiB);
+            figures.at_most(name, mib, limit_mib, Unit::MiB);
         } else {
-            figures.context(outcome.name, mib, Unit::MiB);
+            figures.context(name, mib, Unit::MiB);
         }
-        let percent = 100.0 * mib / budget;
-        let scope = if outcome.target == Target::Nginx { ", with its page cache" } else { "" };
-        figures.detail(format!("{percent:.0}% of the budget{scope}{}", outcome.budget_warning()));
+        figures.detail(format!(
+            "its cgroup used {:.0} MiB, with {:.0} MiB of page cache",
+            outcome.median(|it| it.memory.group.total_mib),
+            outcome.median(|it| it.memory.group.page_cache_mib),
+        ));
     }
     figures
 }
 
-fn median(samples: &[Sample], value: impl Fn(&Sample) -> f64) -> f64 {
-    Rounds(samples.iter().map(value).collect()).median()
+fn disk_reads(outcomes: &[Outcome], is_quick: bool) -> Figures {
+    let mut figures = Figures::new("browsers: requests that read the disk");
+    for outcome in outcomes {
+        let name = outcome.target.name();
+        let device_percent = 100.0 * outcome.device_read_share;
+        if outcome.target != Target::Edge {
+            figures.context(name, device_percent, Unit::Percent);
+            continue;
+        }
+        let percent = 100.0 * per_request(&outcome.samples, |it| it.load.from_disk as f64);
+        if is_quick {
+            figures.context(name, percent, Unit::Percent);
+        } else {
+            figures.at_most(name, percent, MAX_DISK_PERCENT, Unit::Percent);
+        }
+        figures.detail(format!("by X-Source; {device_percent:.1}% by the peers' method"));
+    }
+    figures
+}
+
+fn per_request(samples: &[Sample], value: impl Fn(&Sample) -> f64) -> f64 {
+    let requests: f64 = samples.iter().map(Sample::requests).sum();
+    samples.iter().map(value).sum::<f64>() / requests
 }

@@ -34,9 +34,8 @@ const SIZE_SIGMA: f64 = 1.4;
 const MIN_SIZE: usize = 128;
 const MAX_SIZE: usize = 1 << 20;
 
-/// Offsets that give each random choice its own sequence.
+/// An offset that gives the kinds of requests their own random sequence.
 const KIND_SEED: u64 = 1 << 40;
-const ARRIVAL_SEED: u64 = 2 << 40;
 
 /// A file with its own blob.
 pub(super) struct Object {
@@ -135,8 +134,6 @@ pub(super) struct Fetch {
 #[derive(Debug)]
 pub(super) struct Visit {
     pub(super) handshake: Handshake,
-    /// The relative time until the next visit, exponentially distributed.
-    pub(super) gap: f64,
     pub(super) fetches: Vec<Fetch>,
 }
 
@@ -153,7 +150,6 @@ pub(super) fn visits(objects: usize, count: usize) -> Vec<Visit> {
     });
     let visits = (0..count as u64).map(|number| Visit {
         handshake: if number.is_multiple_of(2) { Handshake::Full } else { Handshake::Resumed },
-        gap: -(1.0 - share(ARRIVAL_SEED + number)).ln(),
         fetches: fetches.by_ref().take(REQUESTS_PER_VISIT).collect(),
     });
     visits.collect()

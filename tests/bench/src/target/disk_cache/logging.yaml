@@ -1,8 +1,7 @@
 logging:
   formats:
-    # The combined log format, and the cache tier.
     - name: combined
-      format: '%<chi> - - [%<cqtn>] "%<cqhm> /%<cqup> %<cqpv>" %<pssc> %<pscl> "%<{Referer}cqh>" "%<{User-Agent}cqh>" %<crc>'
+      format: '%<chi> - - [%<cqtn>] "%<cqhm> /%<cqup> %<cqpv>" %<pssc> %<pscl> "%<{Referer}cqh>" "%<{User-Agent}cqh>"'
   logs:
     - filename: access
       format: combined
