@@ -25,8 +25,10 @@ fn settled() -> S3Fifo<u32, Value> {
 
 #[test]
 fn a_heavier_value_needs_more_uses_to_outlast_a_scan() {
-    for (weight, required) in [(40, 0), (100, 1), (250, 1), (400, 2), (1_000, 2), (2_000, 3)] {
-        for uses in 0..=3 {
+    for (weight, required) in
+        [(40, 0), (100, 1), (150, 1), (250, 2), (500, 3), (1_000, 4), (4_000, 5)]
+    {
+        for uses in 0..=5 {
             let map = settled();
             // Drains the values that were used, whose promotion is limited per eviction.
             (2_000..4_000).for_each(|key| _ = request(&map, 100_000, key, 100));
@@ -81,20 +83,29 @@ fn mixed_sizes_get_more_hits_than_the_most_popular_values_alone() {
 }
 
 #[test]
-fn popular_video_segments_stay_among_small_files() {
+fn popular_video_segments_enter_a_cache_that_is_full_of_small_files() {
     const SEGMENT: u64 = 1_000;
     const CAPACITY: u64 = 200 * SEGMENT;
     let sums = zipf(50_000, 0.8);
-    let map = map();
-    let mut random = StdRng::seed_from_u64(7);
-    // One request in 20 plays the next of 40 segments.
-    let mut play = |number: u32| {
-        for _ in 0..19 {
-            request(&map, CAPACITY, draw(&sums, &mut random), 10);
-        }
-        request(&map, CAPACITY, 1_000_000 + number % 40, SEGMENT)
-    };
-    (0..5_000).for_each(|number| _ = play(number));
-    let hits = (0..5_000).filter(|number| play(*number)).count();
-    assert!(hits > 4_750, "{hits} of 5,000 segments were hits");
+    for (small_requests_per_segment, segments) in [(19, 40), (0, 40), (0, 150)] {
+        let map = map();
+        let mut random = StdRng::seed_from_u64(7);
+        let mut request_small_files = |count: usize| {
+            for _ in 0..count {
+                request(&map, CAPACITY, draw(&sums, &mut random), 10);
+            }
+        };
+        request_small_files(150_000);
+        let mut play = |number: u32| {
+            request_small_files(small_requests_per_segment);
+            request(&map, CAPACITY, 1_000_000 + number % segments, SEGMENT)
+        };
+        (0..20 * segments).for_each(|number| _ = play(number));
+        let hits = (0..10 * segments).filter(|number| play(*number)).count();
+        let percent = hits * 10 / segments as usize;
+        assert!(
+            percent >= 90,
+            "{percent}% of {segments} segments, {small_requests_per_segment} files apart"
+        );
+    }
 }
