@@ -85,13 +85,16 @@ class Table:
         detail = f"WCDN {median(wcdn):.2f} s, plain HTTP {median(plain):.2f} s"
         self.add(f"{what}, relative to plain HTTP", ratios, "Times", limit, detail)
 
-    def count_failures(self, what: str, successes: list[bool]) -> None:
-        self.add(what, [successes.count(False)], "Count", detail=f"of {len(successes)}")
-
     def __str__(self) -> str:
         if self.error is not None:
             return f"{self.title}: not measured: {self.error}"
         return "\n".join([self.title, *map(str, self.rows)])
+
+
+def require_all(successes: list[bool], what: str) -> None:
+    """Fails the case unless every operation succeeded."""
+    if not all(successes):
+        raise BenchError(f"{successes.count(False)} of {len(successes)} {what}")
 
 
 def show(table: Table, as_json: bool) -> None:

@@ -5,30 +5,20 @@ import secrets
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from functools import partial
 from itertools import cycle
 from threading import Event
 
 from deployment import Deployment, Edge
-from measurement import MIB, BenchError, Settings, Table, median, quantile, wait_until
+from measurement import MIB, BenchError, Settings, Table, median, quantile, require_all, wait_until
 from topology import REGIONS
 
 VAULT = "files"
 VIEWERS = 8
 
 
-@dataclass(frozen=True)
-class PendingRound:
-    """The time until all downloads completed, and whether each other request succeeded."""
-
-    seconds: float
-    lookups: list[bool]
-    receipts: list[bool]
-
-
 def pending(deployment: Deployment, settings: Settings) -> Iterator[Table]:
-    """Measures concurrent downloads of pending files, and their effect on other requests."""
+    """Measures concurrent downloads of pending files, during which other requests must succeed."""
     network = deployment.network
     size = settings.size(6 * MIB)
     start_without_publisher(deployment)
@@ -46,14 +36,12 @@ def pending(deployment: Deployment, settings: Settings) -> Iterator[Table]:
             with ThreadPoolExecutor(VIEWERS) as pool:
                 plain.append(max(pool.map(network.plain_download, [size] * VIEWERS)))
             sent_before = network.bytes_sent_far()
-            result = download_all(deployment, edges, files)
+            seconds = download_all(deployment, edges, files)
             if network.bytes_sent_far() - sent_before < size * VIEWERS:
                 raise BenchError("the files reached the far region before the measurement")
-            rounds.append(result)
+            rounds.append(seconds)
         table = Table(f"{VIEWERS} pending files of {size / MIB:.2g} MiB at once, {link}")
-        table.compare("time", [it.seconds for it in rounds], plain, 1.3)
-        table.count_failures("failed name lookups", [ok for it in rounds for ok in it.lookups])
-        table.count_failures("incomplete receipts", [ok for it in rounds for ok in it.receipts])
+        table.compare("time", rounds, plain, 1.3)
         yield table
 
 
@@ -119,10 +107,8 @@ def serves(deployment: Deployment, edge: Edge, name: str, content: bytes) -> boo
     return deployment.get(edge, f"/cdn/n/{VAULT}/{name}").body == content
 
 
-def download_all(
-    deployment: Deployment, edges: list[Edge], files: dict[str, bytes]
-) -> PendingRound:
-    """Downloads all files at once, while probing lookups and receipts."""
+def download_all(deployment: Deployment, edges: list[Edge], files: dict[str, bytes]) -> float:
+    """Returns the seconds to download all files at once, while probing lookups and receipts."""
     finished = Event()
     lookup_edges = cycle(edges)
 
@@ -153,6 +139,7 @@ def download_all(
         finally:
             finished.set()
         seconds = time.monotonic() - started
-        if not all(downloads):
-            raise BenchError(f"{downloads.count(False)} of {len(files)} downloads were incomplete")
-        return PendingRound(seconds, lookups.result(), receipts.result())
+        require_all(downloads, "downloads were incomplete")
+        require_all(lookups.result(), "name lookups failed")
+        require_all(receipts.result(), "receipts were incomplete")
+        return seconds

@@ -50,10 +50,12 @@ def keep_warm(deployment: Deployment, settings: Settings) -> Iterator[Table]:
         1000 * timed_read(deployment, edge, f"/cdn/n/{VAULT}/{name}", files[name])
         for name, edge in zip(names, cycle(deployment.edges))
     ]
+    outgoing = outgoing_requests(deployment) - before
+    if outgoing != 0:
+        raise BenchError(f"{outgoing:.0f} requests left a region while reading warm files")
     table = Table(f"{len(files)} warm files of 10 KiB on nine restarted edges, {links}")
     spread = f"p50 {median(millis):.2f} ms, max {max(millis):.2f} ms"
     table.add("first read, p99", [quantile(millis, 0.99)], "Millis", 20, spread)
-    table.add("requests that left a region", [outgoing_requests(deployment) - before], "Count")
     yield table
 
 

@@ -179,13 +179,14 @@ impl Stage<'_> {
         let (written, delivered) = tokio::try_join!(writing, receiving)?;
         let lost = count - arrived.ids.len() as u64;
         ensure!(lost == 0, "{lost} of {count} {what} were not delivered");
+        let disordered = arrived.disordered;
+        ensure!(disordered == 0, "{disordered} of {count} {what} were delivered out of order");
         let per_second = |took: Duration| count as f64 / took.as_secs_f64();
         let mut figures = Figures::new(format!("events: {count} {what}, on {}", self.store));
         figures.at_least("written", per_second(written), PER_SECOND, Unit::PerSecond);
         figures.at_least("delivered", per_second(delivered), PER_SECOND, Unit::PerSecond);
         let behind = delivered.saturating_sub(written).as_secs_f64();
         figures.note("time from the last write to the last delivery", behind, Unit::Seconds);
-        figures.note("delivered out of order", arrived.disordered as f64, Unit::Count);
         figures.note("delivered twice", arrived.twice as f64, Unit::Count);
         // With whoever writes and whoever receives: all of it is one process.
         let most = resident(this, "VmHWM:")?;
