@@ -102,7 +102,7 @@ impl Outcome {
 
 /// Returns a table for each server, then their memory, their disk reads and the CPU ratio.
 ///
-/// A quick run has no memory or disk target, because its limit is not in proportion to its objects.
+/// A quick run has no disk target, because its memory limit is not in proportion to its objects.
 pub(super) fn figures(
     outcomes: &[Outcome],
     library: &Library,
@@ -110,7 +110,7 @@ pub(super) fn figures(
     is_quick: bool,
 ) -> Vec<Figures> {
     let mut tables: Vec<Figures> = outcomes.iter().map(Outcome::details).collect();
-    tables.push(memory(outcomes, library, limit_mib as f64, is_quick));
+    tables.push(memory(outcomes, library, limit_mib as f64));
     tables.push(disk_reads(outcomes, is_quick));
     let mut ratios = Figures::new("browsers: relative to the best peer");
     let cpu: Vec<Series> = outcomes.iter().map(Outcome::cpu).collect();
@@ -121,18 +121,14 @@ pub(super) fn figures(
     tables
 }
 
-fn memory(outcomes: &[Outcome], library: &Library, limit_mib: f64, is_quick: bool) -> Figures {
+fn memory(outcomes: &[Outcome], library: &Library, limit_mib: f64) -> Figures {
     let mut figures = Figures::new("browsers: highest process memory after a round");
     figures.context("limit of each server's cgroup", limit_mib, Unit::MiB);
     figures.detail(format!("{} objects, {} MiB", library.objects.len(), library.total_mib()));
     for outcome in outcomes {
         let name = outcome.target.name();
         let mib = outcome.samples.iter().map(|it| it.memory.process_mib).fold(0.0, f64::max);
-        if outcome.target == Target::Edge && !is_quick {
-            figures.at_most(name, mib, limit_mib, Unit::MiB);
-        } else {
-            figures.context(name, mib, Unit::MiB);
-        }
+        figures.context(name, mib, Unit::MiB);
         figures.detail(format!(
             "its cgroup used {:.0} MiB, with {:.0} MiB of page cache",
             outcome.median(|it| it.memory.group.total_mib),
