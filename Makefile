@@ -23,6 +23,11 @@ BUILD_CLI := $(COMPILE) $(TEST_BUILD) --bin wcdn
 # Optimized builds keep the entropy source that .cargo/config.toml disables.
 RELEASE_COMPILE := AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(COMPILE)
 
+# With cgroup v2, the `browsers` benchmark must be the only process in a delegated cgroup, so it cannot share make's.
+HAS_SYSTEMD_CGROUP_V2 := $(and $(wildcard /sys/fs/cgroup/cgroup.controllers),$(wildcard /run/systemd/system))
+SYSTEMD_SCOPE = systemd-run $(if $(filter 0,$(shell id -u)),,--user )--scope --quiet -p Delegate=yes
+BENCH = $(if $(HAS_SYSTEMD_CGROUP_V2),$(SYSTEMD_SCOPE) )"$(TARGET)/release/wcdn-bench"
+
 .DEFAULT_GOAL := help
 .PHONY: help dashboard run build test test-all test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench bench-all fuzz release require-cargo
 
@@ -99,7 +104,7 @@ references: require-cargo ## regenerate the CLI, configuration and Helm values r
 bench: require-cargo ## compare WCDN with other servers and check its performance targets; takes up to 40 minutes
 	@scripts/install bench
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %) -p wcdn-bench
-	"$(TARGET)/release/wcdn-bench" $(ARGS)
+	$(BENCH) $(ARGS)
 
 bench-all: require-cargo ## run the microbenchmarks, every benchmark scenario and the timed tests; takes about five hours
 	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
