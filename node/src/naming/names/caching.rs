@@ -99,14 +99,20 @@ impl NameCache {
 
     /// Caches a lookup result, except where newer entries exist.
     pub(crate) fn cache_response(&self, response: &LookupResponse) {
-        let LookupResponse { request, at, vault, .. } = response;
+        let LookupResponse { request, at, .. } = response;
         if !request.former_patch.is_empty() {
             return self.cache_current_patch(response);
         }
         if let Some(problem) = response.problem {
             return self.cache_problem(&request.vault, problem, *at);
         }
+        self.cache_entries(response);
+        // Last, because a save that ran in between would clear the flag without the new entries.
         self.is_dirty.store(true, Relaxed);
+    }
+
+    fn cache_entries(&self, response: &LookupResponse) {
+        let LookupResponse { request, at, vault, .. } = response;
         self.cache_content_keys(response);
         // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&request.file, request.version);
