@@ -128,9 +128,7 @@ async fn an_urgent_response_overtakes_earlier_ones_over_http2() {
     const INITIAL_WINDOW_SIZE: u16 = 4;
     const WINDOW: u32 = 1 << 30;
     const URGENT_STREAM: u32 = 13;
-    // A body competes only while its task is polled. With several threads on a busy host, loopback can carry all other
-    // responses while the kernel has suspended the urgent one's thread.
-    let fleet = Fleet::on_test_clock(|_| {}).await;
+    let fleet = Fleet::single(|_| {}).await;
     let path = format!("/cdn/{}", fleet.store(bytes(3, LENGTH)).await);
     fleet.get(&path).await;
     let mut line = Line::open(fleet.address(), &[(INITIAL_WINDOW_SIZE, WINDOW)]).await;
