@@ -13,7 +13,7 @@ use crate::{
     process,
 };
 
-/// What can be measured, in the order of `--all`: headline results first, and the slowest scenarios last.
+/// A benchmark scenario. They are listed in the order of `--all`: headline results first, and the slowest scenarios last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Scenario {
     /// Page loads in Chromium over mobile and broadband links, compared with nginx and Caddy.

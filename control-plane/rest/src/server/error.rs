@@ -332,7 +332,7 @@ mod tests {
     use super::*;
 
     /// Fields that REST does not have: the list of operators comes from a URL only, and events without an end
-    /// have a path of their own. JSON turns a vault default off with `false`. Only the CLI recognizes fingerprinted files.
+    /// have a path of their own. JSON turns a vault default off with `false`. Only gRPC deploys have `immutable`.
     const NOT_SENT: [&str; 5] = ["document", "follow", "no_batch", "no_renew", "immutable"];
 
     /// The fields of every request of an operator, as calls name them.

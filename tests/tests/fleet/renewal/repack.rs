@@ -258,8 +258,8 @@ async fn the_cached_files_of_a_large_expired_quilt_are_stored_in_a_new_one() {
         problem.contains("no edge returned all") || file["status"] == "certified"
     })
     .await;
-    // The vault has `repack` off, so a second search is needed. New funds start it at once. They exceed the
-    // simulator's initial balance, because the control plane may not have read the two balances since.
+    // The vault has `repack` off, so a second search is needed. A higher balance starts it immediately.
+    // The control plane may have last read the simulator's initial balance, so the new one must exceed that too.
     simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(10_000 * FUNDS));
     let current = network.wait_for_repack(cached, cached.patch).await;
     assert!(network.is_on_walrus(current));
