@@ -63,7 +63,7 @@ pub struct Endpoint<S> {
     pub transport: Transport,
     /// Tracks one task per connection.
     pub connections: TaskTracker,
-    /// Tracks the tasks of multiplexed requests.
+    /// Tracks the tasks that discard the bodies of multiplexed requests.
     pub requests: TaskTracker,
     /// Limits the work spent on rejected connections.
     pub rejections: RejectionLimit,

@@ -1,15 +1,16 @@
 //! HTTP/2 on top of hyper, with limits on the memory and work that a client can cause.
 
+mod driver;
 mod flood;
 mod pace;
+mod requests;
 mod write_buffer;
 
 use std::{
     convert::Infallible,
-    future::{Future, Ready, pending, ready},
+    future::{Ready, pending, ready},
     pin::Pin,
     sync::Arc,
-    task::{Context, Poll, Waker},
     time::Duration,
 };
 
@@ -18,19 +19,20 @@ use futures_util::future::{BoxFuture, Either};
 use http::{HeaderName, Method, header::CONTENT_TYPE};
 use http_body::Body as _;
 use http_body_util::BodyExt as _;
-use hyper::{Request, body::Incoming, rt::Executor, server::conn::http2};
+use hyper::{Request, body::Incoming, server::conn::http2};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    task::coop,
     time::{Instant, timeout},
 };
 use tokio_util::task::TaskTracker;
 
 use self::{
+    driver::Driver,
     flood::FloodGuard,
     pace::Pace,
-    write_buffer::{Flushing, WriteBuffer},
+    requests::{InlineExecutor, Requests},
+    write_buffer::WriteBuffer,
 };
 use crate::{
     handler::{Answer, Handler, Response as _, Server},
@@ -82,32 +84,34 @@ pub(crate) async fn serve<S: Server>(
         true => WriteBuffer::over_buffered(tracked, Arc::clone(&streams)),
         false => WriteBuffer::new(tracked, Arc::clone(&streams)),
     };
-    let mut pace = Pace::new();
+    let pace = Pace::new();
     let scheduler = Arc::new(Scheduler::new(pace.round_bytes()));
     let service = Service {
         handler: Arc::clone(&handler),
         scheduler: Arc::clone(&scheduler),
         tasks: session.requests.clone(),
     };
-    let executor = InlineExecutor(session.requests.clone());
-    let serving = builder(&session.limits, executor).serve_connection(io.clone(), service);
+    let requests = Requests::default();
+    let builder = builder(&session.limits, requests.executor());
+    let connection = builder.serve_connection(io.clone(), service);
     let mut timeouts = StreamTimeouts::new(Instant::now());
     let check = |limits: &Limits, now| match timeouts.check(progress, &streams, limits, now) {
         Action::Continue if handler.is_draining(Protocol::Http2) => Action::Close,
         action => action,
     };
-    let close = |serving: Pin<&mut Flushing<http2::Connection<_, _, _>, _, _, _>>| {
+    let close = |serving: Pin<&mut Driver<'_, http2::Connection<_, _, _>, _, _>>| {
         Pin::new(&mut serving.get_mut().connection).graceful_shutdown();
     };
     session.socket.limit_unsent(pace.unsent_limit());
-    let serving = io.clone().flush_after(serving, |flush: Poll<()>, cx: &Context<'_>| {
-        if flush.is_pending() {
-            return pace.record_full();
-        }
-        pace.record_drained(progress.written());
-        session.socket.limit_unsent(pace.unsent_limit());
-        scheduler.start_round(pace.round_bytes(), cx);
-    });
+    let serving = Driver {
+        connection,
+        requests,
+        buffer: io.clone(),
+        scheduler: &scheduler,
+        pace,
+        progress,
+        socket: session.socket,
+    };
     let closed_cleanly = session.supervise(&handler, serving, close, check).await;
     if closed_cleanly && !progress.is_flooding() {
         linger::close(TokioIo::new(io)).await;
@@ -204,30 +208,10 @@ async fn discard(mut body: Incoming) {
     let _has_ended = timeout(DISCARD_TIMEOUT, reading).await.is_ok();
 }
 
-/// An executor that polls each request once, and only spawns a task if it is still pending.
-///
-/// Ready responses therefore complete in sequence and share a write. Once the connection has used its tokio budget,
-/// the remaining requests are spawned without being polled.
-#[derive(Debug, Clone)]
-struct InlineExecutor(TaskTracker);
-
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for InlineExecutor {
-    fn execute(&self, request: F) {
-        let mut request = Box::pin(request);
-        // A pending request registers a real waker when its task first polls it.
-        let mut cx = Context::from_waker(Waker::noop());
-        if let Poll::Ready(turn) = coop::poll_proceed(&mut cx) {
-            turn.made_progress();
-            if request.as_mut().poll(&mut cx).is_ready() {
-                return;
-            }
-        }
-        self.0.spawn(request);
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::future::{Future, poll_fn};
+
     use http_body_util::Full;
     use hyper::{Response, service::service_fn};
     use tokio::{
@@ -248,6 +232,18 @@ mod tests {
     /// A POST whose body has not been sent yet.
     const UPLOAD: &[u8] = b"\0\0\x06\x01\x04\0\0\0\x01\x83\x84\x86\x41\x01a";
 
+    async fn with_requests<C: Future + Unpin>(
+        mut connection: C,
+        mut requests: Requests,
+    ) -> C::Output {
+        poll_fn(|cx| {
+            let ended = Pin::new(&mut connection).poll(cx);
+            let _has_polled_all = requests.poll_woken(cx).is_ready();
+            ended
+        })
+        .await
+    }
+
     #[tokio::test(start_paused = true)]
     async fn response_arrives_before_the_upload_is_reset() {
         let (mut client, server) = duplex(256 << 10);
@@ -256,8 +252,10 @@ mod tests {
             tasks.spawn(discard(request.into_body()));
             ready(Ok::<_, Infallible>(Response::new(Full::new(Bytes::from_static(b"no")))))
         });
-        let serving = builder(&Limits::default(), InlineExecutor(TaskTracker::new()))
+        let requests = Requests::default();
+        let connection = builder(&Limits::default(), requests.executor())
             .serve_connection(TokioIo::new(server), service);
+        let serving = with_requests(connection, requests);
         let reading = async {
             client.write_all(&[&PREFACE[..], HELLO[0], UPLOAD].concat()).await.unwrap();
             let begun = Instant::now();
@@ -290,8 +288,10 @@ mod tests {
         let (mut client, server) = duplex(256 << 10);
         let body = || Response::new(Full::new(Bytes::from(vec![7; 1 << 20])));
         let service = service_fn(|_: Request<Incoming>| async move { Ok::<_, Infallible>(body()) });
-        let serving = builder(&Limits::default(), InlineExecutor(TaskTracker::new()))
+        let requests = Requests::default();
+        let connection = builder(&Limits::default(), requests.executor())
             .serve_connection(TokioIo::new(server), service);
+        let serving = with_requests(connection, requests);
         let reading = async {
             client.write_all(&[PREFACE, &HELLO.concat()[..]].concat()).await.unwrap();
             // At 16 KiB/s, a ping would wait 16 seconds behind the buffered data.

@@ -147,8 +147,8 @@ async fn an_urgent_response_overtakes_earlier_ones_over_http2() {
         let received = if data.stream == URGENT_STREAM { &mut urgent } else { &mut others };
         *received += data.payload.len();
     }
-    // Equal shares would give the others six times as much.
-    assert!(others < 2 * LENGTH, "{others} bytes of other responses came first");
+    // The others get the first round and one in 16. Equal shares would give them six times `LENGTH`.
+    assert!(others < LENGTH / 4, "{others} bytes of other responses came first");
     while others < 6 * LENGTH {
         others += line.next_of(kind::DATA).await.unwrap().payload.len();
     }

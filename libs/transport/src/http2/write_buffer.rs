@@ -5,7 +5,6 @@
 //! pass through and only the flush is deferred.
 
 use std::{
-    future::Future,
     io::{self, IoSlice},
     pin::Pin,
     sync::Arc,
@@ -39,14 +38,6 @@ struct Buffered<S, T> {
     streams: Arc<Streams<T>>,
 }
 
-/// A connection future that flushes its [`WriteBuffer`] after each poll.
-#[derive(Debug)]
-pub(crate) struct Flushing<C, S, T, F> {
-    pub(crate) connection: C,
-    stream: WriteBuffer<S, T>,
-    on_flush: F,
-}
-
 impl<S, T> Clone for WriteBuffer<S, T> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
@@ -73,13 +64,20 @@ impl<S, T> WriteBuffer<S, T> {
         buffer.0.lock().passes_through = true;
         buffer
     }
+}
 
-    /// Wraps the connection that writes to this buffer. After each poll, `on_flush` learns whether the socket has accepted all data.
-    pub(crate) fn flush_after<C, F>(self, connection: C, on_flush: F) -> Flushing<C, S, T, F>
-    where
-        F: FnMut(Poll<()>, &Context<'_>),
-    {
-        Flushing { connection, stream: self, on_flush }
+impl<S: Write + Unpin, T> WriteBuffer<S, T> {
+    /// Sends all buffered data. After an error, it wakes the task, and the connection's next flush reports the error.
+    pub(crate) fn poll_send(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let mut buffered = self.0.lock();
+        if buffered.has_unsent
+            && let Err(error) = ready!(buffered.send(cx))
+        {
+            buffered.failure = Some(error);
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        Poll::Ready(())
     }
 }
 
@@ -110,32 +108,6 @@ impl<S: Write + Unpin, T> Buffered<S, T> {
         let taken = bytes.len().min(WRITE_BATCH - self.bytes.len());
         self.bytes.extend_from_slice(&bytes[..taken]);
         taken
-    }
-}
-
-impl<C, S, T, F> Future for Flushing<C, S, T, F>
-where
-    C: Future + Unpin,
-    S: Write + Unpin,
-    F: FnMut(Poll<()>, &Context<'_>) + Unpin,
-{
-    type Output = C::Output;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let ended = Pin::new(&mut self.connection).poll(cx);
-        if ended.is_pending() {
-            let mut buffered = self.stream.0.lock();
-            if buffered.has_unsent
-                && let Poll::Ready(Err(error)) = buffered.send(cx)
-            {
-                buffered.failure = Some(error);
-                cx.waker().wake_by_ref();
-            }
-            let flush = if buffered.has_unsent { Poll::Pending } else { Poll::Ready(()) };
-            drop(buffered);
-            (self.on_flush)(flush, cx);
-        }
-        ended
     }
 }
 
@@ -178,7 +150,7 @@ impl<S: Write + Unpin, T> Write for WriteBuffer<S, T> {
         true
     }
 
-    /// Only reports an earlier write error. [`Flushing`] does the real flush.
+    /// Only reports an earlier write error. [`WriteBuffer::poll_send`] does the real flush.
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(self.0.lock().failure.take().map_or(Ok(()), Err))
     }
@@ -193,7 +165,7 @@ impl<S: Write + Unpin, T> Write for WriteBuffer<S, T> {
 #[cfg(test)]
 mod tests {
     use std::{
-        future::{pending, poll_fn},
+        future::{Future, pending, poll_fn},
         task::Waker,
     };
 
@@ -231,6 +203,21 @@ mod tests {
         }
     }
 
+    /// Sends the buffer after each poll of `connection`.
+    fn send_after<S: Write + Unpin, C: Future>(
+        stream: WriteBuffer<S, ()>,
+        connection: C,
+    ) -> impl Future<Output = C::Output> + Unpin {
+        let mut connection = Box::pin(connection);
+        poll_fn(move |cx| {
+            let ended = connection.as_mut().poll(cx);
+            if ended.is_pending() {
+                let _is_drained = stream.poll_send(cx).is_ready();
+            }
+            ended
+        })
+    }
+
     /// Writes three frames, flushes after each, and then waits forever.
     async fn three_frames(mut stream: WriteBuffer<Socket, ()>) -> io::Result<()> {
         for frame in [b"one", b"two", b"six"] {
@@ -245,8 +232,7 @@ mod tests {
     #[test]
     fn separately_flushed_frames_share_one_write() {
         let stream = WriteBuffer::new(Socket::default(), Arc::default());
-        let mut sending =
-            stream.clone().flush_after(Box::pin(three_frames(stream.clone())), |_, _| {});
+        let mut sending = send_after(stream.clone(), three_frames(stream.clone()));
         let polled = Pin::new(&mut sending).poll(&mut Context::from_waker(Waker::noop()));
         assert!(polled.is_pending());
         assert_eq!(stream.0.lock().stream.writes, [b"onetwosix"]);
@@ -256,8 +242,7 @@ mod tests {
     fn connection_is_notified_when_its_client_disconnects() {
         let mut stream =
             WriteBuffer::new(Socket { is_closed: true, ..Socket::default() }, Arc::default());
-        let mut sending =
-            stream.clone().flush_after(Box::pin(three_frames(stream.clone())), |_, _| {});
+        let mut sending = send_after(stream.clone(), three_frames(stream.clone()));
         let mut cx = Context::from_waker(Waker::noop());
         assert!(Pin::new(&mut sending).poll(&mut cx).is_pending());
         let Poll::Ready(result) = Pin::new(&mut stream).poll_flush(&mut cx) else { panic!() };
@@ -279,10 +264,8 @@ mod tests {
             writer.shutdown().await
         };
         let mut read = Vec::new();
-        let (written, ended) = tokio::join!(
-            stream.flush_after(Box::pin(writing), |_, _| {}),
-            client.read_to_end(&mut read)
-        );
+        let (written, ended) =
+            tokio::join!(send_after(stream, writing), client.read_to_end(&mut read));
         written.and(ended).unwrap();
         assert_eq!(read, sent);
     }

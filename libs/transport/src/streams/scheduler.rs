@@ -5,6 +5,8 @@
 //!
 //! Only a body that is being polled competes for a turn. One that waits for its source or for a flow-control window therefore holds
 //! back no other. A body that waits for a turn has no queued data, so it does not count as stalled.
+//!
+//! The connection must therefore poll its bodies in its own task, and poll all that were woken before it starts a round.
 
 #[cfg(test)]
 mod tests;
@@ -60,16 +62,15 @@ struct Round {
     budget: usize,
     /// In order of arrival. The stream limit bounds its length.
     waiters: Vec<Waiter>,
-    /// The connection's task, while it has nothing to write.
-    connection: Option<Waker>,
+    /// Whether a body has yielded data since the connection last wrote everything.
+    has_unwritten: bool,
 }
 
 #[derive(Debug)]
 struct Waiter {
     rank: Rank,
     remaining: usize,
-    /// `None` once the body was woken for its turn.
-    waker: Option<Waker>,
+    waker: Waker,
 }
 
 /// An urgency and a ticket. The lowest rank goes first, and no two responses have the same.
@@ -78,7 +79,7 @@ type Rank = (u8, Ticket);
 impl Scheduler {
     /// Creates a scheduler whose first round has `budget` bytes.
     pub(crate) fn new(budget: usize) -> Self {
-        let round = Round { contested: 0, budget, waiters: Vec::new(), connection: None };
+        let round = Round { contested: 0, budget, waiters: Vec::new(), has_unwritten: false };
         Self { next_ticket: AtomicU64::new(0), round: Mutex::new(round) }
     }
 
@@ -87,17 +88,20 @@ impl Scheduler {
         Ticket(self.next_ticket.fetch_add(1, Relaxed))
     }
 
-    /// Starts a round, unless a body has yet to take its turn in the current one.
-    ///
-    /// The connection must call this whenever it has written everything that it can. Its task is woken when a body needs
-    /// another round.
+    /// Records that the connection has written everything that it can.
+    pub(crate) fn record_drained(&self) {
+        self.round.lock().has_unwritten = false;
+    }
+
+    /// Starts a round. If a body has yielded data since [`Self::record_drained`], wakes the connection to write it first.
     pub(crate) fn start_round(&self, budget: usize, cx: &Context<'_>) {
         let mut round = self.round.lock();
-        round.connection.get_or_insert_with(|| cx.waker().clone()).clone_from(cx.waker());
-        if round.waiters.iter().all(|waiter| waiter.waker.is_some()) {
-            round.budget = budget;
-            round.grant_turns();
+        if round.has_unwritten {
+            cx.waker().wake_by_ref();
+            return;
         }
+        round.budget = budget;
+        round.grant_turns();
     }
 }
 
@@ -108,40 +112,20 @@ impl Round {
         }
         self.contested += 1;
         if self.contested.is_multiple_of(FAIR_ROUND_INTERVAL) {
-            self.waiters[0].grant();
+            self.waiters.remove(0).waker.wake();
             return;
         }
         // Small responses share a round, and therefore a write.
         let mut granted = 0_usize;
         loop {
-            let ungranted = self.waiters.iter_mut().filter(|waiter| waiter.waker.is_some());
-            let Some(best) = ungranted.min_by_key(|waiter| waiter.rank) else { return };
+            let best = self.waiters.iter().enumerate().min_by_key(|(_, waiter)| waiter.rank);
+            let Some((index, best)) = best else { return };
             let total = granted.saturating_add(best.remaining);
             if granted > 0 && total > self.budget {
                 return;
             }
             granted = total;
-            best.grant();
-        }
-    }
-
-    fn remove(&mut self, rank: Rank) {
-        self.waiters.retain(|waiter| waiter.rank != rank);
-        // The body may yield nothing, and then only this starts the next round.
-        self.wake_connection();
-    }
-
-    fn wake_connection(&mut self) {
-        if let Some(connection) = self.connection.take() {
-            connection.wake();
-        }
-    }
-}
-
-impl Waiter {
-    fn grant(&mut self) {
-        if let Some(waker) = self.waker.take() {
-            waker.wake();
+            self.waiters.remove(index).waker.wake();
         }
     }
 }
@@ -152,22 +136,18 @@ impl Turns {
     }
 
     /// Waits for a turn, and returns how many of the body's `remaining` bytes it may yield. Call [`Self::end`] next.
-    ///
-    /// After `Pending`, the body must be polled again when it is woken, or be dropped. Others wait for it until then.
     pub(crate) fn poll_begin(&mut self, cx: &Context<'_>, remaining: usize) -> Poll<usize> {
         let rank = self.rank();
         let mut round = self.scheduler.round.lock();
         if self.is_waiting {
-            let own = round.waiters.iter_mut().find(|waiter| waiter.rank == rank);
-            if let Some(waker) = own.and_then(|waiter| waiter.waker.as_mut()) {
-                waker.clone_from(cx.waker());
+            // A body leaves the list when it is granted a turn.
+            if let Some(own) = round.waiters.iter_mut().find(|waiter| waiter.rank == rank) {
+                own.waker.clone_from(cx.waker());
                 return Poll::Pending;
             }
-            round.remove(rank);
             self.is_waiting = false;
         } else if round.budget == 0 || round.waiters.iter().any(|waiter| waiter.rank < rank) {
-            round.waiters.push(Waiter { rank, remaining, waker: Some(cx.waker().clone()) });
-            round.wake_connection();
+            round.waiters.push(Waiter { rank, remaining, waker: cx.waker().clone() });
             self.is_waiting = true;
             return Poll::Pending;
         }
@@ -178,9 +158,10 @@ impl Turns {
 
     /// Ends a turn in which the body yielded `used` of the `allowed` bytes.
     pub(crate) fn end(&mut self, allowed: usize, used: usize) {
-        if used < allowed {
-            self.scheduler.round.lock().budget += allowed - used;
-        }
+        let mut round = self.scheduler.round.lock();
+        round.budget += allowed.saturating_sub(used);
+        round.has_unwritten |= used > 0;
+        drop(round);
         self.bytes_on_ticket = self.bytes_on_ticket.saturating_add(used);
         if self.priority.is_incremental && self.bytes_on_ticket >= INCREMENTAL_SHARE {
             self.ticket = self.scheduler.ticket();
@@ -196,7 +177,8 @@ impl Turns {
 impl Drop for Turns {
     fn drop(&mut self) {
         if self.is_waiting {
-            self.scheduler.round.lock().remove(self.rank());
+            let rank = self.rank();
+            self.scheduler.round.lock().waiters.retain(|waiter| waiter.rank != rank);
         }
     }
 }

@@ -37,7 +37,6 @@ struct Body {
 struct Connection {
     scheduler: Arc<Scheduler>,
     budget: usize,
-    task: Arc<Task>,
     bodies: Vec<Body>,
     /// The name of the body of each chunk.
     sent: String,
@@ -46,7 +45,7 @@ struct Connection {
 impl Connection {
     fn new(budget: usize) -> Self {
         let scheduler = Arc::new(Scheduler::new(0));
-        Self { scheduler, budget, task: Task::woken(), bodies: Vec::new(), sent: String::new() }
+        Self { scheduler, budget, bodies: Vec::new(), sent: String::new() }
     }
 
     fn request(&mut self, name: char, priority: &str, remaining: usize) -> &mut Body {
@@ -56,9 +55,12 @@ impl Connection {
         self.bodies.last_mut().unwrap()
     }
 
-    fn poll_bodies(&mut self) {
+    /// Polls the bodies that were woken, and returns whether there were any.
+    fn poll_bodies(&mut self) -> bool {
+        let mut has_polled = false;
         for body in &mut self.bodies {
             let Some(waker) = body.task.take_wake() else { continue };
+            has_polled = true;
             while body.remaining > 0
                 && let Poll::Ready(allowed) =
                     body.turns.poll_begin(&Context::from_waker(&waker), body.remaining)
@@ -72,15 +74,18 @@ impl Connection {
                 self.sent.push(body.name);
             }
         }
+        has_polled
     }
 
     /// Runs up to `rounds` rounds, and returns the chunks that were sent in them.
     fn run(&mut self, rounds: usize) -> String {
         self.poll_bodies();
         for _ in 0..rounds {
-            let Some(waker) = self.task.take_wake() else { break };
-            self.scheduler.start_round(self.budget, &Context::from_waker(&waker));
-            self.poll_bodies();
+            self.scheduler.record_drained();
+            self.scheduler.start_round(self.budget, &Context::from_waker(Waker::noop()));
+            if !self.poll_bodies() {
+                break;
+            }
         }
         std::mem::take(&mut self.sent)
     }
@@ -132,10 +137,21 @@ fn a_body_that_is_dropped_during_its_turn_holds_back_no_other() {
     connection.request('a', "u=0", MIN_TURN);
     connection.request('b', "u=7", MIN_TURN);
     connection.poll_bodies();
-    let waker = connection.task.take_wake().unwrap();
-    connection.scheduler.start_round(MIN_TURN, &Context::from_waker(&waker));
+    connection.scheduler.start_round(MIN_TURN, &Context::from_waker(Waker::noop()));
     connection.bodies.remove(0);
     assert_eq!(connection.run(100), "b");
+}
+
+#[test]
+fn a_round_does_not_start_before_the_last_one_is_written() {
+    let mut connection = Connection::new(MIN_TURN);
+    connection.request('a', "", 2 * MIN_TURN);
+    assert_eq!(connection.run(1), "a");
+    let task = Arc::new(Task(AtomicBool::new(false)));
+    connection.scheduler.start_round(MIN_TURN, &Context::from_waker(&Arc::clone(&task).into()));
+    assert!(!connection.poll_bodies());
+    assert!(task.take_wake().is_some(), "the connection is woken to write");
+    assert_eq!(connection.run(1), "a");
 }
 
 #[test]

@@ -1,0 +1,67 @@
+//! Runs the requests of an HTTP/2 connection in the connection's own task.
+//!
+//! The scheduler sees a response only while it is polled. In a task of its own, an urgent response could wait for a CPU
+//! while the connection sends the others.
+
+use std::{
+    future::Future,
+    sync::Arc,
+    task::{Context, Poll, Waker, ready},
+};
+
+use futures_util::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use hyper::rt::Executor;
+use parking_lot::Mutex;
+use tokio::task::coop;
+
+type Request = BoxFuture<'static, ()>;
+
+/// The unfinished requests of one connection.
+#[derive(Default)]
+pub(super) struct Requests {
+    executor: InlineExecutor,
+    running: FuturesUnordered<Request>,
+}
+
+/// An executor that polls each request once, and leaves it to [`Requests`] if it is still pending.
+///
+/// A cache hit therefore costs no more than that poll. Once the connection has used its tokio budget, the remaining
+/// requests are left without being polled.
+#[derive(Clone, Default)]
+pub(super) struct InlineExecutor {
+    pending: Arc<Mutex<Vec<Request>>>,
+}
+
+impl Requests {
+    pub(super) fn executor(&self) -> InlineExecutor {
+        self.executor.clone()
+    }
+
+    /// Polls the requests that are new or were woken. Returns `Pending` if the task must yield before all were polled.
+    pub(super) fn poll_woken(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        self.running.extend(self.executor.pending.lock().drain(..));
+        while !self.running.is_empty() {
+            let budget = ready!(coop::poll_proceed(cx));
+            if self.running.poll_next_unpin(cx).is_pending() {
+                break;
+            }
+            budget.made_progress();
+        }
+        Poll::Ready(())
+    }
+}
+
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for InlineExecutor {
+    fn execute(&self, request: F) {
+        let mut request = Box::pin(request);
+        // A pending request registers a real waker when `Requests` first polls it.
+        let mut cx = Context::from_waker(Waker::noop());
+        if let Poll::Ready(budget) = coop::poll_proceed(&mut cx) {
+            budget.made_progress();
+            if request.as_mut().poll(&mut cx).is_ready() {
+                return;
+            }
+        }
+        self.pending.lock().push(request);
+    }
+}
