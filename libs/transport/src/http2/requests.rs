@@ -5,6 +5,7 @@
 
 use std::{
     future::Future,
+    mem,
     sync::Arc,
     task::{Context, Poll, Waker, ready},
 };
@@ -51,6 +52,14 @@ impl Requests {
     }
 }
 
+impl Drop for Requests {
+    fn drop(&mut self) {
+        // hyper gives each request a clone of the executor, so a request that stays in the list would keep itself alive.
+        let pending = mem::take(&mut *self.executor.pending.lock());
+        drop(pending);
+    }
+}
+
 impl<F: Future<Output = ()> + Send + 'static> Executor<F> for InlineExecutor {
     fn execute(&self, request: F) {
         let mut request = Box::pin(request);
@@ -63,5 +72,33 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for InlineExecutor {
             }
         }
         self.pending.lock().push(request);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, poll_fn};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn unfinished_requests_are_dropped_with_their_connection() {
+        let resource = Arc::new(());
+        let mut requests = Requests::default();
+        let executor = requests.executor();
+        let start_request = || {
+            let held = (Arc::clone(&resource), executor.clone());
+            executor.execute(async move {
+                pending::<()>().await;
+                drop(held);
+            });
+        };
+        start_request();
+        poll_fn(|cx| requests.poll_woken(cx)).await;
+        // The connection accepts this one in its last poll.
+        start_request();
+        assert_eq!(Arc::strong_count(&resource), 3);
+        drop(requests);
+        assert_eq!(Arc::strong_count(&resource), 1);
     }
 }

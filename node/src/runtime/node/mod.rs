@@ -448,7 +448,6 @@ impl Node {
         if connections.cut > 0 {
             tracing::warn!(
                 connections = connections.cut,
-                http2_requests = requests.len(),
                 after = ?deadline,
                 "drain timed out; closing remaining connections"
             );
