@@ -2,11 +2,11 @@
 //!
 //! The blocks are verified as always, but nothing is cached.
 
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc};
 
 use futures_util::{StreamExt as _, stream};
 use http::HeaderValue;
-use tokio::time::timeout;
+use tokio::{sync::mpsc, time::timeout};
 use wcdn_ipfs::Cid;
 use wcdn_types::ContentId;
 
@@ -78,6 +78,20 @@ async fn read_requested_range(
     let mut facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Ipfs);
     // The first bytes were not seen, so a later response may have another type.
     facts.name_is_immutable = false;
+    // A body is not polled while its viewer is slow or it waits for its turn. A task keeps the gateway's response moving.
+    let (sender, mut receiver) = mpsc::channel(1);
+    edge.fills.spawn(async move {
+        let mut chunks = pin!(chunks);
+        while let Ok(slot) = sender.reserve().await {
+            let next = tokio::select! {
+                next = chunks.next() => next,
+                () = sender.closed() => None,
+            };
+            let Some(chunk) = next else { return };
+            slot.send(chunk);
+        }
+    });
+    let chunks = stream::poll_fn(move |cx| receiver.poll_recv(cx));
     let payload = Some(PayloadSource::from_payload_stream(chunks));
     let source =
         ByteSource::stream(Started { range, payload, source: ByteSource::stream(NoBytes) });
