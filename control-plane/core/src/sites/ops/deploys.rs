@@ -179,6 +179,7 @@ pub async fn publish(
             let DeployProgress { missing, storing, failed, .. } = progress;
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
+        Box::pin(immutable::revise_rules(records, &site, &deploy)).await?;
         let switch = Switch { replaces: &deploy.base, make_public: false };
         let switch = (!deploy.is_preview).then_some(switch);
         let counted = site;

@@ -43,7 +43,7 @@ pub(super) async fn add_rules(
     Ok((new, summary))
 }
 
-/// Removes the rules of names that were reused since `target` was created, before a rollback or a promotion makes it live.
+/// Removes the rules of names that were reused since `target` was created, before it is published or goes live again.
 pub(super) async fn revise_rules(
     records: &Records,
     site: &Site,

@@ -87,3 +87,22 @@ async fn fingerprinted_files_are_immutable_on_request_until_their_name_is_reused
     let protected = cache_control(&fleet, STYLE).await;
     assert!(protected.starts_with("private") && !protected.contains("immutable"), "{protected}");
 }
+
+#[tokio::test]
+async fn a_name_that_is_reused_while_a_deploy_uploads_is_not_immutable() {
+    let (fleet, deployer) = sites::fleet(|it| it.regions = 1).await;
+    deployer.create_site("app").await;
+    let files = [("index.html", "home"), (SCRIPT, "first"), (STYLE, "style")];
+    let mut request = sites::manifest("app", &files);
+    request.immutable = true;
+    let staged = deployer.stage(request, &files).await;
+
+    let other_files = [("index.html", "home"), (SCRIPT, "second")];
+    let mut other = sites::manifest("app", &other_files);
+    other.preview = true;
+    deployer.publish(&deployer.stage(other, &other_files).await).await;
+
+    deployer.publish(&staged).await;
+    assert_eq!(cache_control(&fleet, SCRIPT).await, DEFAULT);
+    assert_eq!(cache_control(&fleet, STYLE).await, IMMUTABLE);
+}
