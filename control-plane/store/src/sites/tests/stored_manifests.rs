@@ -25,6 +25,7 @@ on_both!(
     pending_files_are_not_stored,
     copies_are_deleted_with_their_deploy_and_site,
     a_corrupt_copy_is_rejected,
+    the_same_rows_give_the_same_files_in_one_format,
     reading_a_copy_scans_no_table,
 );
 
@@ -205,4 +206,22 @@ async fn reading_a_copy_scans_no_table(on: Backend) {
     if !scene.store.is_shared() {
         assert!(plan.steps.iter().any(|step| step.contains("deploys_instant")), "{plan:#?}");
     }
+}
+
+/// If the digest changes, raise the format number in `revision!`. Otherwise an upgraded control plane would serve the old copies.
+async fn the_same_rows_give_the_same_files_in_one_format(on: Backend) {
+    let scene = Scene::new(on).await;
+    let files = [("index.html", 1), ("app.js", 2), ("site.css", 3), ("logo.svg", 4), ("data", 5)];
+    scene.publish(&scene.upload(&files).await.0).await;
+    let id = scene.site().await.live_route().unwrap().manifest;
+    let mut manifest = scene.store.manifest(&id).await.unwrap().unwrap();
+    for entry in &mut manifest.files {
+        // A file's ID is random.
+        entry.file.as_mut().unwrap().file.clear();
+    }
+    let format = manifest.revision.split(['/', ' ']).nth(1).unwrap();
+    let encoded: Vec<u8> = manifest.files.iter().flat_map(|file| file.encode_to_vec()).collect();
+    let digest = blake3::hash(&encoded).to_hex();
+    let expected = "c1d7178fe8aee3ee60d65a63c39e52f1925928c7d0a07d22248225b856d6e3e5";
+    assert_eq!((format, digest.as_str()), ("1", expected), "{:?}", manifest.files);
 }
