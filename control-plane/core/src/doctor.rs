@@ -32,6 +32,7 @@ use std::path::PathBuf;
 
 use tokio::{sync::Semaphore, time::Instant};
 use wcdn_config::Config;
+use wcdn_daemon::congestion::{Rejection, Selection};
 use wcdn_daemon::tls::Certificates;
 use wcdn_proto::{BlobId, NodeId, pb::admin::v1::Check};
 use wcdn_store::Store;
@@ -60,6 +61,8 @@ pub struct Doctor {
     is_public_network: bool,
     /// `None` if Walrus Sites are disabled.
     full_nodes: Option<FullNodePool>,
+    /// Present if this host rejected `listen.congestion_control`.
+    congestion_rejection: Option<Rejection>,
 }
 
 /// The parts of the control plane that the checks inspect.
@@ -87,7 +90,14 @@ impl Doctor {
             certificates: tls.map(|tls| tls.certificates.clone()),
             is_public_network: config.walrus.network.public().is_some(),
             full_nodes,
+            congestion_rejection: None,
         }
+    }
+
+    /// Makes the checks warn if this host rejected the congestion control algorithm.
+    #[must_use]
+    pub fn with_congestion_control(self, selection: Selection) -> Self {
+        Self { congestion_rejection: selection.rejection, ..self }
     }
 
     /// Runs every check, reading `blob` or else the configured known blob.
@@ -163,6 +173,8 @@ impl Doctor {
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
         checks.extend(edges.tested.iter().flat_map(storage::check));
         checks.extend(edges.tested.iter().filter_map(congestion::check));
+        let rejection = self.congestion_rejection.as_ref();
+        checks.extend(rejection.map(|it| congestion::warn_control_plane(&self.node, it)));
         checks.extend(warm_vaults);
         checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(global_check);

@@ -130,7 +130,7 @@ async fn start_components(
 ) -> Result<ControlPlane, StartError> {
     config.check().map_err(StartError::Config)?;
     let secrets = Secrets::open(&config).map_err(StartError::Config)?;
-    config.listen.congestion_control.apply([&listeners.grpc]);
+    let congestion_control = config.listen.congestion_control.apply([&listeners.grpc]);
     let s3_listener = bind_s3(config.listen.s3).await?;
     let addresses = Addresses::from_listeners(&listeners, s3_listener.as_ref())?;
     let location = Location::of(&config.store)?;
@@ -326,7 +326,8 @@ async fn start_components(
         alerting,
         committees,
         planner,
-        doctor: Doctor::new(&config, secrets.tls.as_ref(), walrus_sites.pool().cloned()),
+        doctor: Doctor::new(&config, secrets.tls.as_ref(), walrus_sites.pool().cloned())
+            .with_congestion_control(congestion_control),
         status_sources,
         streams,
         file_view: view,

@@ -1,6 +1,10 @@
-//! Reports the TCP congestion control algorithm of each edge.
+//! Reports the TCP congestion control algorithm of each edge, and a rejected one of this control plane.
 
-use wcdn_proto::pb::{admin::v1::Check, edge::v1::CongestionControlStatus};
+use wcdn_daemon::congestion::Rejection;
+use wcdn_proto::{
+    NodeId,
+    pb::{admin::v1::Check, edge::v1::CongestionControlStatus},
+};
 
 use super::{check::CheckBuilder, self_tests::TestedEdge};
 
@@ -15,4 +19,13 @@ pub(super) fn check(edge: &TestedEdge) -> Option<Check> {
     } else {
         subject.warn(format!("{problem}, so connections from viewers use {active}"), next_step)
     })
+}
+
+/// Warns that this control plane's kernel rejected the configured algorithm.
+pub(super) fn warn_control_plane(
+    node: &NodeId,
+    Rejection { cause, next_step }: &Rejection,
+) -> Check {
+    let message = format!("{cause}, so connections from edges use the host's default algorithm");
+    CheckBuilder::new("congestion", node).warn(message, next_step)
 }

@@ -37,3 +37,14 @@ async fn an_edge_uses_the_configured_algorithm_or_serves_with_a_warning() {
     report.assert("pass", "congestion", "us-west-1", "use reno");
     report.assert("warn", "congestion", "eu-west-1", "missing is not available");
 }
+
+#[tokio::test]
+async fn a_control_plane_without_the_algorithm_is_reported() {
+    let (fleet, _) = start(|topology| {
+        topology.regions = 1;
+        topology.control.listen.congestion_control = "missing".parse().unwrap();
+    })
+    .await;
+    let report = doctor(&fleet, &[]).await;
+    report.assert("warn", "congestion", "control-plane-1", "connections from edges use");
+}
