@@ -1,8 +1,10 @@
 //! A map that knows which of its values is worth the least.
 //!
-//! The order is that of S3-FIFO (Yang et al., SOSP 2023). What is new stands in a small queue; what was asked for
-//! again by the time it reaches the front moves on to the large one, and everything else leaves. So a crowd of
-//! things that are asked for once takes a tenth of the room, however large it is.
+//! The order is that of S3-FIFO (Yang et al., SOSP 2023). A new value enters a small queue. At its front, the value moves
+//! to the large queue if it was used often enough, and is evicted otherwise. A scan therefore takes a tenth of the
+//! capacity, or up to about half if its values are unusually light.
+//!
+//! Unlike in the paper, the number of uses that a value needs depends on its weight: see [`Queues::required_uses`].
 
 mod queues;
 
@@ -20,7 +22,7 @@ use foldhash::fast::RandomState;
 use hashbrown::{HashTable, hash_table::Entry};
 use parking_lot::{Mutex, RwLock};
 
-use self::queues::{Queue, Queues, Slot};
+use self::queues::{Admission, MAX_USES, Queue, Queues, Slot};
 
 /// Values by key, in the order in which they are to go.
 ///
@@ -43,7 +45,7 @@ struct Place<K, V> {
     value: V,
     queue: Queue,
     slot: Slot,
-    /// Up to [`MOST_USES`], since it came to the front of its queue.
+    /// Up to [`MAX_USES`], since it came to the front of its queue.
     uses: AtomicU8,
     /// Whether it was used since the last [`S3Fifo::take_used`].
     was_used: AtomicBool,
@@ -51,9 +53,8 @@ struct Place<K, V> {
 
 const SHARDS: usize = 64;
 
-/// More uses than this count no more, so that what was loved once goes in the end. What is hot is at this mark nearly
-/// always, and being read writes nothing there.
-const MOST_USES: u8 = 3;
+/// The most passes through the large queue that a value survives without a use.
+const MAX_IDLE_PASSES: u8 = 3;
 
 /// Values that whoever needs room may spare for their uses, beside one for each that is evicted. Where all are loved it
 /// would else look at all of them, several times, while somebody waits. On our traces 32 find what any number would, and
@@ -77,9 +78,12 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
         let table = self.shard(hash).read();
         let place = table.find(hash, |place| place.key == *key)?;
         let uses = place.uses.load(Relaxed);
-        if uses < MOST_USES {
+        // Reading a hot value writes nothing, so that readers do not contend for its cache line.
+        if uses < MAX_USES {
             // Not added: of two uses at once one may be lost, but the mark is never passed.
             place.uses.store(uses + 1, Relaxed);
+        }
+        if !place.was_used.load(Relaxed) {
             place.was_used.store(true, Relaxed);
         }
         Some(place.value.clone())
@@ -106,13 +110,13 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
                 Some(mem::replace(&mut place.value, value))
             }
             Entry::Vacant(vacant) => {
-                let (queue, slot) = order.join(hash, weight);
+                let Admission { queue, slot, uses } = order.join(hash, weight);
                 vacant.insert(Place {
                     key,
                     value,
                     queue,
                     slot,
-                    uses: AtomicU8::new(0),
+                    uses: AtomicU8::new(uses),
                     was_used: AtomicBool::new(false),
                 });
                 None
@@ -175,14 +179,18 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
             let place = found.get_mut();
             let weight = (self.weigh)(&place.value);
             let uses = place.uses.get_mut();
+            let required = match queue {
+                Queue::Small => order.required_uses(weight).max(1),
+                Queue::Large => 1,
+            };
             if !may_go(&place.value) {
                 // The small queue ends by itself: whoever is passed leaves it.
                 passed += usize::from(queue == Queue::Large);
-            } else if *uses > 0 && *spares > 0 {
-                *uses = if queue == Queue::Small { 0 } else { *uses - 1 };
+            } else if *uses >= required && *spares > 0 {
+                *uses = if queue == Queue::Small { 0 } else { MAX_IDLE_PASSES.min(*uses) - 1 };
                 (passed, *spares) = (0, *spares - 1);
             } else {
-                order.evict(queue, slot, weight);
+                order.evict(queue, slot, weight, *uses);
                 return Some(found.remove().0.value);
             }
             place.queue = Queue::Large;
@@ -239,8 +247,6 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
             let mut keys = Vec::new();
             for place in shard.0.write().iter_mut() {
                 if mem::take(place.was_used.get_mut()) {
-                    // A read at the maximum writes nothing, so it would not set the flag again.
-                    place.uses.fetch_min(MOST_USES - 1, Relaxed);
                     keys.push(place.key);
                 }
             }

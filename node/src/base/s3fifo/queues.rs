@@ -1,6 +1,6 @@
 //! The queues of S3-FIFO: who is next to go, and who went lately.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::RandomState;
 
@@ -26,6 +26,14 @@ pub(super) enum Queue {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Slot(u32);
 
+/// The position of a new value, and the number of uses that it starts with.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Admission {
+    pub(super) queue: Queue,
+    pub(super) slot: Slot,
+    pub(super) uses: u8,
+}
+
 #[derive(Debug, Clone, Copy)]
 struct Link {
     hash: u64,
@@ -38,6 +46,9 @@ struct Total {
     count: usize,
     weight: u64,
 }
+
+/// The most uses that a value needs to enter the large queue, and therefore the most that are counted.
+pub(super) const MAX_USES: u8 = 5;
 
 /// The ring of links that nobody has.
 const FREE: u32 = 2;
@@ -63,9 +74,28 @@ impl Queue {
 }
 
 impl Queues {
-    /// Lets somebody in, at the end of the queue that they belong to.
-    pub(super) fn join(&mut self, hash: u64, weight: u64) -> (Queue, Slot) {
-        let queue = if self.ghosts.take(hash) { Queue::Large } else { Queue::Small };
+    /// Returns how many uses a value needs to enter the large queue.
+    ///
+    /// A heavy value displaces many light ones, so each doubling of its weight requires one more use. Weights are
+    /// relative to the mean, so a cache of similar values, such as video segments, is a plain S3-FIFO. That also limits
+    /// a scan of light values: it lowers the mean, and stops entering the large queue at about half of the weight.
+    pub(super) fn required_uses(&self, weight: u64) -> u8 {
+        let count = (self.small.count + self.large.count) as u64;
+        let mean = self.weight().checked_div(count).unwrap_or(weight).max(1);
+        if weight < mean / 2 {
+            return 0;
+        }
+        let doublings = (weight / mean).checked_ilog2().unwrap_or(0);
+        u8::try_from(doublings + 1).map_or(MAX_USES, |uses| uses.min(MAX_USES))
+    }
+
+    /// Adds a value at the end of the large queue if it needs no more uses, and of the small queue otherwise.
+    pub(super) fn join(&mut self, hash: u64, weight: u64) -> Admission {
+        // Uses add up across evictions. Otherwise a heavy value whose requests are further apart than the small queue
+        // is long would never replace light values, however stale they are.
+        let earned = self.ghosts.take(hash).map_or(0, |uses| uses + 1);
+        let is_proven = earned >= self.required_uses(weight);
+        let (queue, uses) = if is_proven { (Queue::Large, 0) } else { (Queue::Small, earned) };
         let mut slot = self.links[FREE as usize].behind;
         if slot == FREE {
             slot = u32::try_from(self.links.len()).expect("memory ends before four billion values");
@@ -74,7 +104,7 @@ impl Queues {
         self.links[slot as usize].hash = hash;
         self.put(slot, queue.ring());
         self.total(queue).add(weight);
-        (queue, Slot(slot))
+        Admission { queue, slot: Slot(slot), uses }
     }
 
     /// Lets somebody out.
@@ -83,11 +113,11 @@ impl Queues {
         self.total(queue).take(weight);
     }
 
-    /// The same, because there is no room. Who had no time to prove their worth is remembered for a while.
-    pub(super) fn evict(&mut self, queue: Queue, slot: Slot, weight: u64) {
+    /// Removes a value to make room. One from the small queue is remembered for a while, with its `uses`.
+    pub(super) fn evict(&mut self, queue: Queue, slot: Slot, weight: u64, uses: u8) {
         if queue == Queue::Small {
             let most = (self.small.count + self.large.count) / GHOST_SHARE;
-            self.ghosts.add(self.links[slot.0 as usize].hash, most);
+            self.ghosts.add(self.links[slot.0 as usize].hash, uses, most);
         }
         self.leave(queue, slot, weight);
     }
@@ -160,28 +190,27 @@ impl Total {
     }
 }
 
-/// Hashes of those that went from the small queue, the oldest first.
+/// The hashes and uses of values that were evicted from the small queue, the oldest first.
 ///
-/// Who is asked for again while it is here joins the large queue at once. Two that share 32 bits are taken for one:
-/// then one too many does.
+/// Only 32 bits are kept, so a collision can give a value the uses of another.
 #[derive(Debug, Default)]
 struct Ghosts {
     queue: VecDeque<u32>,
-    all: HashSet<u32, RandomState>,
+    all: HashMap<u32, u8, RandomState>,
 }
 
 /// One is remembered for so many that are there.
 const GHOST_SHARE: usize = 2;
 
 impl Ghosts {
-    /// Whether somebody was remembered, who is not any more. Their hash stays in the queue until it is the oldest: who
-    /// goes again before that is forgotten a little early.
-    fn take(&mut self, hash: u64) -> bool {
+    /// Removes a value and returns its uses. Its hash stays in the queue until it is the oldest, so a value that is
+    /// evicted again before then is forgotten a little early.
+    fn take(&mut self, hash: u64) -> Option<u8> {
         self.all.remove(&print(hash))
     }
 
-    fn add(&mut self, hash: u64, most: usize) {
-        if self.all.insert(print(hash)) {
+    fn add(&mut self, hash: u64, uses: u8, most: usize) {
+        if self.all.insert(print(hash), uses).is_none() {
             self.queue.push_back(print(hash));
         }
         while self.queue.len() > most {

@@ -5,6 +5,8 @@ use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::*;
 
+mod sizes;
+
 /// A value that weighs as much as it says, and a number to know it by.
 type Value = (u64, u32);
 
@@ -136,11 +138,11 @@ fn what_must_stay_is_not_looked_at_by_every_eviction() {
 fn who_returned_is_not_remembered_any_more() {
     let mut lines = Queues::default();
     let joined: Vec<_> = (0..4).map(|hash| lines.join(hash, 1)).collect();
-    lines.evict(joined[0].0, joined[0].1, 1);
-    let (queue, slot) = lines.join(0, 1);
+    lines.evict(joined[0].queue, joined[0].slot, 1, 0);
+    let Admission { queue, slot, .. } = lines.join(0, 1);
     assert_eq!(queue, Queue::Large, "it was asked for again");
-    lines.evict(queue, slot, 1);
-    assert_eq!(lines.join(0, 1).0, Queue::Small);
+    lines.evict(queue, slot, 1, 0);
+    assert_eq!(lines.join(0, 1).queue, Queue::Small);
 }
 
 #[test]

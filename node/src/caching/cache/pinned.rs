@@ -15,7 +15,7 @@ use std::{
 use parking_lot::RwLock;
 use wcdn_types::BlobId;
 
-use crate::entry::{Entry, Key, Part, budget::Budget, cost};
+use crate::entry::{Entry, Key, Part, budget::Budget, pinned_cost};
 
 /// Places for blobs, and what lies in them.
 #[derive(Debug)]
@@ -90,7 +90,7 @@ impl Pinned {
             return Offered::Taken;
         }
         self.held.fetch_sub(usize::from(place.take().is_some()), Relaxed);
-        let Some(room) = self.budget.reserve(cost(entry.record().length)) else {
+        let Some(room) = self.budget.reserve(pinned_cost(entry.record().length)) else {
             return Offered::Full;
         };
         *place = Some(Arc::new(entry.held_by(room)));
@@ -196,14 +196,14 @@ mod tests {
             token: Position::ORIGIN,
             inserted: SystemTime::now(),
         };
-        let held = budget.reserve(cost(length as u64)).unwrap();
+        let held = budget.reserve(pinned_cost(length as u64)).unwrap();
         Entry::new(record, etag::etag(&id(n)), vec![Bytes::from(body)], held)
     }
 
     #[test]
     fn what_is_not_wanted_or_finds_no_room_stays_out_and_nothing_is_evicted() {
         let others = Budget::new(1 << 20);
-        let pinned = Pinned::new(2 * cost(1_000));
+        let pinned = Pinned::new(2 * pinned_cost(1_000));
         let entry = |n| entry(&others, n, 1_000, Level::Full);
         assert_eq!(pinned.offer(&id(1), &entry(1)), Offered::Unwanted);
         (1..=3).for_each(|n| pinned.want(id(n)));
@@ -221,14 +221,14 @@ mod tests {
     #[test]
     fn more_that_becomes_known_of_the_same_bytes_takes_no_more_room() {
         let others = Budget::new(1 << 20);
-        let pinned = Pinned::new(cost(1_000));
+        let pinned = Pinned::new(pinned_cost(1_000));
         pinned.want(id(1));
         pinned.offer(&id(1), &entry(&others, 1, 1_000, Level::Attested));
         assert_eq!(pinned.offer(&id(1), &entry(&others, 1, 1_000, Level::Full)), Offered::Taken);
         assert_eq!(pinned.get(&key(1)).unwrap().record().level, Level::Full);
         pinned.offer(&id(1), &entry(&others, 1, 1_000, Level::Attested));
         assert_eq!(pinned.get(&key(1)).unwrap().record().level, Level::Full, "and no less");
-        assert_eq!(pinned.budget().used(), cost(1_000));
+        assert_eq!(pinned.budget().used(), pinned_cost(1_000));
     }
 
     proptest! {
@@ -237,7 +237,7 @@ mod tests {
             steps in prop::collection::vec((0u8..5, 0u8..6), 0..80),
         ) {
             let others = Budget::new(1 << 24);
-            let pinned = Pinned::new(3 * cost(100));
+            let pinned = Pinned::new(3 * pinned_cost(100));
             for (step, n) in steps {
                 match step {
                     0 => pinned.want(id(n)),
@@ -248,7 +248,7 @@ mod tests {
                 }
                 let there: Vec<_> = pinned.snapshot().collect();
                 prop_assert_eq!(there.len(), pinned.entries());
-                prop_assert_eq!(there.len() as u64 * cost(100), pinned.budget().used());
+                prop_assert_eq!(there.len() as u64 * pinned_cost(100), pinned.budget().used());
                 prop_assert!((0..6).all(|n| pinned.get(&key(n)).is_none() || pinned.wants(&id(n))));
             }
             (0..6).for_each(|n| pinned.release(&id(n)));

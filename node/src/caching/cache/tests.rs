@@ -99,7 +99,7 @@ fn entries_being_sent_still_count_toward_the_limit() {
     let cache = cache();
     let sending: Vec<_> = (0..=255).filter_map(|n| admit(&cache, n)).collect();
     assert!(cache.budget().used() <= 16 << 20);
-    assert!(sending.len() > 150 && sending.len() < 256, "{} were admitted", sending.len());
+    assert_eq!(sending.len() as u64, (16 << 20) / cost(ENTRY));
     assert!(cache.reserve(8 << 20).is_none(), "nothing can be evicted that is being sent");
     drop(sending);
     assert!(cache.reserve(8 << 20).is_some());

@@ -1,5 +1,6 @@
 //! What is kept of a blob: a record of facts, and the bytes as slices.
 
+mod block_size;
 pub mod budget;
 pub(crate) mod item;
 pub mod quilt_index;
@@ -18,6 +19,7 @@ use http::HeaderValue;
 use wcdn_types::{BlobId, Position};
 
 use self::{
+    block_size::block_size,
     budget::{Budget, Reservation},
     sendfile::{Charges, SendFile},
     variants::Variants,
@@ -219,7 +221,7 @@ impl Entry {
 
     /// The same entry, charged to `held` instead, and to nothing else: it never lies in a file.
     pub fn held_by(&self, mut held: Reservation) -> Self {
-        held.shrink_to(cost(self.record.length));
+        held.shrink_to(pinned_cost(self.record.length));
         Self {
             record: self.record.clone(),
             etag: self.etag.clone(),
@@ -356,8 +358,13 @@ impl Entry {
     }
 }
 
-/// What a body of `length` bytes costs in memory.
+/// Returns the memory that a cached body of `length` bytes costs, including the allocator's rounding.
 pub fn cost(length: u64) -> u64 {
+    block_size(length).saturating_add(OVERHEAD)
+}
+
+/// Returns the part of `cache.pinned_memory` that a body uses. Operators plan pins by their length, so it is not rounded.
+pub(crate) fn pinned_cost(length: u64) -> u64 {
     length.saturating_add(OVERHEAD)
 }
 

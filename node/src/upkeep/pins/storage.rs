@@ -22,7 +22,7 @@ use crate::{
         disk::{DiskTier, Object},
         fill::prefetch::{Fetched, Prefetcher},
     },
-    entry::{Entry, Key, Part, cost},
+    entry::{Entry, Key, Part, pinned_cost},
 };
 
 /// The memory and the disk in which this edge keeps its pins.
@@ -150,7 +150,7 @@ impl PinStorage {
         match length {
             Some(total) if total > self.prefetcher.whole() => self.store_slice(id, total).await,
             // The blob cannot go into memory, so fetch it only if the disk needs it.
-            Some(length) if cost(length) > self.free_memory() && !self.needs_write(&id) => {
+            Some(length) if pinned_cost(length) > self.free_memory() && !self.needs_write(&id) => {
                 self.held_or_over_budget(&id, length)
             }
             _ => self.store_whole(id).await,
@@ -258,7 +258,7 @@ impl PinStorage {
             return Step::Finished(Attempt::Held);
         }
         let is_large = length > self.prefetcher.whole();
-        let memory = if is_large { u64::MAX } else { cost(length) };
+        let memory = if is_large { u64::MAX } else { pinned_cost(length) };
         let reason = match self.disk_for(id) {
             Some(disk) => format!(
                 "the blob needs {}, but not enough of the {} that pins may use of cache.disk.size is free; \
@@ -268,7 +268,7 @@ impl PinStorage {
             ),
             None => format!(
                 "the blob needs {}, but not enough of cache.pinned_memory ({}) is free{}",
-                ByteSize::new(cost(length)),
+                ByteSize::new(pinned_cost(length)),
                 ByteSize::new(self.cache.pinned().budget().limit()),
                 self.why_not_on_disk(id),
             ),
