@@ -1,6 +1,9 @@
 //! `wcdn-node`: the edge as a program.
 
-use std::process::ExitCode;
+use std::{
+    ffi::{c_int, c_long},
+    process::ExitCode,
+};
 
 use clap::Parser;
 use wcdn_daemon::{
@@ -61,6 +64,7 @@ impl HasCommon for Args {
 }
 
 fn main() -> ExitCode {
+    configure_allocator();
     wcdn_daemon::run("wcdn-node", |args: Args, signals| async move {
         let config = read(&args)?;
         config.check()?;
@@ -84,6 +88,21 @@ fn main() -> ExitCode {
         supervisor.join().await;
         Ok(())
     })
+}
+
+/// Keeps freed memory for a second, unless `MIMALLOC_PURGE_DELAY` is set. Call this before other threads start.
+///
+/// With mimalloc's default of 10 ms, a full cache returns the memory of evicted entries to the kernel, and then takes page faults
+/// for the entries that replace them.
+#[expect(unsafe_code, reason = "the mimalloc crate does not wrap its options")]
+fn configure_allocator() {
+    /// `mi_option_purge_delay` in `mimalloc.h`, in milliseconds.
+    const PURGE_DELAY: c_int = 15;
+    unsafe extern "C" {
+        fn mi_option_set_default(option: c_int, value: c_long);
+    }
+    // SAFETY: the function checks the option's number, and takes no pointers.
+    unsafe { mi_option_set_default(PURGE_DELAY, 1_000) };
 }
 
 fn read(args: &Args) -> Result<Config, ConfigError> {
