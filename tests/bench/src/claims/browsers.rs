@@ -7,7 +7,7 @@ mod seed;
 mod servers;
 mod workload;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use anyhow::ensure;
 use tokio::runtime::{Builder, Runtime};
@@ -44,6 +44,9 @@ const MEMORY_FILL_REQUESTS_PER_OBJECT: usize = 4;
 
 /// Sets the length of the browsers' warm-up, and of the round that counts disk reads.
 const OBJECTS_PER_UNTIMED_VISIT: usize = 100;
+
+/// Time for the client to close its last connection.
+const CLOSE_DELAY: Duration = Duration::from_millis(100);
 
 pub(crate) fn measure(plan: &Plan, is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     ensure!(
@@ -181,6 +184,8 @@ impl Bench<'_> {
         eprintln!("browsers: counting the disk reads of {}", target.name());
         let counting = browsers.share_that_raises(visits, || server.device_read_bytes());
         let device_read_share = server.check(self.runtime.block_on(counting))?;
+        // A connection closes only while the runtime runs, and an open one delays the server's shutdown.
+        self.runtime.block_on(async { tokio::time::sleep(CLOSE_DELAY).await });
         Ok(Outcome { target, samples, device_read_share })
     }
 }
