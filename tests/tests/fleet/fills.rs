@@ -148,13 +148,14 @@ async fn a_client_that_asks_for_much_and_leaves_does_not_empty_the_cache() {
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
     .await;
-    let known = join_all((0..40).map(|n| fleet.store(bytes(2_000 + n, 300_000)))).await;
+    let known = join_all((0..46).map(|n| fleet.store(bytes(2_000 + n, 256 << 10)))).await;
     let known: Vec<String> = known.iter().map(|id| format!("/cdn/{id}")).collect();
     for path in &known {
         assert_eq!(fleet.get(path).await.status, StatusCode::OK);
     }
     let large = join_all((0..8).map(|n| fleet.store(bytes(3_000 + n, 1_900_000)))).await;
-    fleet.fault_all(json!({"stall_at": 100_000})).await;
+    // Slow instead of stalled: a stalled fill ends after a second, and a waiting request would take its share.
+    fleet.fault_all(json!({"connection_mib_s": 0.2})).await;
     let urls: Vec<String> = large.iter().map(|id| fleet.edge(0, &format!("/cdn/{id}"))).collect();
     let opened = urls.iter().map(|url| fleet.client.request(Method::GET, url).open());
     let opened = join_all(opened).await;
@@ -166,7 +167,7 @@ async fn a_client_that_asks_for_much_and_leaves_does_not_empty_the_cache() {
     for path in &known {
         hits += usize::from(fleet.get(path).await.header("x-cache") == "HIT");
     }
-    assert!(hits >= 30, "{hits} of 40 are still there");
+    assert!(hits >= 35, "{hits} of 46 are still there");
 }
 
 #[tokio::test]
@@ -178,7 +179,7 @@ async fn a_client_that_reads_a_little_of_many_blobs_does_not_empty_the_cache() {
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
     .await;
-    let known = join_all((0..40).map(|n| fleet.store(bytes(4_000 + n, 300_000)))).await;
+    let known = join_all((0..46).map(|n| fleet.store(bytes(4_000 + n, 256 << 10)))).await;
     let known: Vec<String> = known.iter().map(|id| format!("/cdn/{id}")).collect();
     for path in &known {
         assert_eq!(fleet.get(path).await.status, StatusCode::OK);
@@ -193,7 +194,7 @@ async fn a_client_that_reads_a_little_of_many_blobs_does_not_empty_the_cache() {
     for path in &known {
         hits += usize::from(fleet.get(path).await.header("x-cache") == "HIT");
     }
-    assert!(hits >= 30, "{hits} of 40 are still there");
+    assert!(hits >= 35, "{hits} of 46 are still there");
 }
 
 #[tokio::test]
