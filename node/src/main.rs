@@ -98,11 +98,16 @@ fn main() -> ExitCode {
 fn configure_allocator() {
     /// `mi_option_purge_delay` in `mimalloc.h`, in milliseconds.
     const PURGE_DELAY: c_int = 15;
+    /// `mi_option_arena_purge_mult`, which multiplies that delay for whole segments. Its default is 10.
+    const ARENA_PURGE_FACTOR: c_int = 24;
     unsafe extern "C" {
         fn mi_option_set_default(option: c_int, value: c_long);
     }
     // SAFETY: the function checks the option's number, and takes no pointers.
-    unsafe { mi_option_set_default(PURGE_DELAY, 1_000) };
+    unsafe {
+        mi_option_set_default(PURGE_DELAY, 1_000);
+        mi_option_set_default(ARENA_PURGE_FACTOR, 1);
+    }
 }
 
 fn read(args: &Args) -> Result<Config, ConfigError> {

@@ -2,7 +2,7 @@
 
 use super::SLICE;
 
-/// The largest block with a size class. Larger blocks are multiples of this size.
+/// The largest block with a size class. Larger bodies occupy multiples of this size.
 const LARGEST_CLASS: u64 = 64 << 10;
 
 /// Size classes between one power of two and the next.
