@@ -93,14 +93,14 @@ def measure(bench: Bench, arguments: argparse.Namespace) -> Iterator[Table]:
         if "mobile" in arguments.cases:
             visits = page_loads.measure(bench, page_loads.MOBILE)
             yield from page_loads.tables(bench, page_loads.MOBILE, visits)
-            if arguments.filmstrip:
-                filmstrip.save(bench, visits.first, arguments.filmstrip.resolve())
+        for table in pending:
+            yield table.result()
+    if "mobile" in arguments.cases and arguments.filmstrip:
+        filmstrip.save(bench, visits.first, arguments.filmstrip.resolve())
     # Chromium's CPU time is much of a broadband load, so nothing else runs beside it.
     if "broadband" in arguments.cases:
         visits = page_loads.measure(bench, page_loads.BROADBAND)
         yield from page_loads.tables(bench, page_loads.BROADBAND, visits)
-    for table in pending:
-        yield table.result()
 
 
 def main() -> int:

@@ -75,10 +75,10 @@ impl Outcome {
         ));
 
         let faults = per_request(&self.samples, |it| it.counters.minor_faults);
-        figures.note("minor page faults per 1,000 requests", faults * 1e3, Unit::Count);
+        figures.context("minor page faults per 1,000 requests", faults * 1e3, Unit::Count);
 
         let read = |samples| per_request(samples, |it| it.counters.device_read_bytes);
-        figures.note("bytes read from the device per request", read(&self.samples), Unit::Count);
+        figures.context("bytes read from the device per request", read(&self.samples), Unit::Count);
         // A cache that is still warming up reads less in the later rounds.
         let (earlier, later) = self.samples.split_at(self.samples.len() / 2);
         if !earlier.is_empty() {
