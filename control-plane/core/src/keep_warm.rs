@@ -23,6 +23,9 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The minimum pause of a vault whose step failed, as a multiple of that step's duration. A step that times out holds the log head.
 const FAILURE_PAUSE_FACTOR: u32 = 10;
 
+/// Upper limit of that pause, because a step can span a database outage.
+const MAX_FAILURE_PAUSE: Duration = Duration::from_secs(600);
+
 /// The times at which vaults whose last step failed are tried again.
 type RetryTimes = HashMap<String, Instant>;
 
@@ -56,7 +59,8 @@ async fn run_step(
         return result.map(|()| Next::more_if(retry_times.is_empty()));
     };
     if record_item(format!("vault {vault}"), result).is_none() {
-        let pause = IDLE_INTERVAL.max(started.elapsed() * FAILURE_PAUSE_FACTOR);
+        let pause =
+            (started.elapsed() * FAILURE_PAUSE_FACTOR).clamp(IDLE_INTERVAL, MAX_FAILURE_PAUSE);
         retry_times.insert(vault, Instant::now() + pause);
     }
     Ok(Next::More)

@@ -92,6 +92,9 @@ const MAX_TICK: Duration = Duration::from_secs(1);
 /// The pause after a scan of the store is at least this many times its duration, which limits the load on a large store.
 const PAUSE_TO_SCAN_TIME_RATIO: u32 = 20;
 
+/// Upper limit of that pause. A scan that spans a database outage or a suspended host must not delay the next one for weeks.
+const MAX_PAUSE_AFTER_SCAN: Duration = Duration::from_secs(6 * 3_600);
+
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Publishing(Arc<PublishingContext>);

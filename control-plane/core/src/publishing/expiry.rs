@@ -16,7 +16,7 @@ use wcdn_store::{
     purge::bulk::model::BulkJob,
 };
 
-use super::{AUDIT_AUTHOR, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
+use super::{AUDIT_AUTHOR, MAX_PAUSE_AFTER_SCAN, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _};
 
 /// Interval between checks. A new epoch triggers one earlier.
@@ -82,7 +82,8 @@ impl PublishingLeader {
         let save = || self.store().set_files_expiring(self.fence, files);
         self.store().retry_forever("count expiring files", save).await;
         self.shared.metrics.files_expiring.set(i64::try_from(files).unwrap_or(i64::MAX));
-        Next::After(EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO))
+        let pause = started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO;
+        Next::After(pause.clamp(EXPIRY_CHECK_INTERVAL, MAX_PAUSE_AFTER_SCAN))
     }
 
     /// Warns the vaults whose files expire soon. Returns the number of those files that do not renew.

@@ -26,7 +26,7 @@ use self::{
     retry::RetryGate,
     round::{MAX_ROUND_MS, Round},
 };
-use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
+use super::{MAX_PAUSE_AFTER_SCAN, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::{
     fleet::tracker::State,
     jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _, record_item},
@@ -144,7 +144,7 @@ impl PublishingLeader {
             .every(INTERVAL)
             .due_when(tick, |taker| taker.may_have_changed())
             .min_pause(tick)
-            .pause_factor(PAUSE_TO_SCAN_TIME_RATIO, Duration::MAX);
+            .pause_factor(PAUSE_TO_SCAN_TIME_RATIO, MAX_PAUSE_AFTER_SCAN);
         leased.add(census);
 
         let renewer = Renewer {

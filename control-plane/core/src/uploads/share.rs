@@ -27,6 +27,9 @@ const MIN_SUM_TTL: Duration = Duration::from_secs(1);
 /// A sum is also used for this multiple of the time that its query took, because a large backlog is slow to read.
 const SUM_TTL_FACTOR: u32 = 20;
 
+/// Upper limit of that time, because a query can span a suspended host.
+const MAX_SUM_TTL: Duration = Duration::from_secs(600);
+
 /// Time after its last reservation at which an owner's state is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(86_400);
 
@@ -120,7 +123,7 @@ impl UploadPipeline {
                     store.spool_usage(owner, upload, self.idle_cutoff_ms(), self.assumed_length(0));
                 let (stored, own) = store.in_turn(OwnerKey::new(owner), store.in_time(sum)).await?;
                 let held = stored.saturating_add(reserved);
-                let ttl = MIN_SUM_TTL.max(started.elapsed() * SUM_TTL_FACTOR);
+                let ttl = (started.elapsed() * SUM_TTL_FACTOR).clamp(MIN_SUM_TTL, MAX_SUM_TTL);
                 let fresh = *estimate.insert(Estimate {
                     bytes: held,
                     read_at: started,
