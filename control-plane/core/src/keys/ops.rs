@@ -129,7 +129,7 @@ pub async fn update_if(
             // Whichever is there is to be replaced.
             Err(Refusal::KeyChanged { .. }) => {}
             done => {
-                let (change, key) = (Some(done?), Some(as_it_is(records, access, known).await));
+                let (change, key) = (Some(done?), Some(as_written(records, access, known).await));
                 return Ok(admin::UpdateKeyResponse { key, change });
             }
         }
@@ -171,7 +171,7 @@ pub async fn rotate_if(
             // By now it may do more than the caller.
             Err(Refusal::KeyChanged { .. }) => {}
             done => {
-                let (change, key) = (Some(done?), Some(as_it_is(records, access, known).await));
+                let (change, key) = (Some(done?), Some(as_written(records, access, known).await));
                 let text = made.expose().to_owned();
                 return Ok(admin::RotateKeyResponse { key, text, change });
             }
@@ -275,6 +275,15 @@ fn seen(key: &Key, replaces: &RevisionPrecondition) -> Result<RevisionPreconditi
 /// done, and a text is told once.
 async fn as_it_is(records: &Records, access: &AccessControl, known: Key) -> admin::ApiKey {
     let key = named(records, known.id.as_str()).await.unwrap_or(known);
+    shown(records, access, key).await
+}
+
+/// Returns the revision of a key that this request wrote.
+///
+/// The store may already have a later one. With that revision, the caller could overwrite a change that it has not read.
+async fn as_written(records: &Records, access: &AccessControl, written: Key) -> admin::ApiKey {
+    let stored = named(records, written.id.as_str()).await.ok();
+    let key = stored.filter(|key| key.revision == written.revision).unwrap_or(written);
     shown(records, access, key).await
 }
 
