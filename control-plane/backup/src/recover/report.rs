@@ -25,7 +25,7 @@ pub struct Report {
     pub(super) key_files: Vec<PathBuf>,
     pub(super) replaced_keys: Vec<PathBuf>,
     pub(super) replaced: Option<PathBuf>,
-    /// The protections and files that only the existing database has.
+    /// The changes that only the existing database has.
     pub(super) differences: Vec<String>,
     /// Faults of the backup or of the recovery file.
     pub(super) problems: Vec<String>,

@@ -1,4 +1,6 @@
-//! The report of a restore: the protections and files that only the existing database has.
+//! The report of a restore: the changes that only the existing database has.
+//!
+//! The catalog names a lost change only once a segment has saved its notice, so each kind of notice also needs a check here.
 
 use std::path::Path;
 
@@ -59,12 +61,33 @@ const CHECKS: &[Check] = &[
         },
     },
     Check {
+        select: "SELECT o.name, '' FROM main.sites o LEFT JOIN copy.sites n USING (name) \
+                 WHERE o.live <> '' AND n.live IS NOT o.live",
+        describe: |site, _| format!("The last deploy or rollback of the site {site:?} is lost."),
+    },
+    Check {
+        select: "SELECT o.name, '' FROM main.sites o JOIN copy.sites n USING (name) WHERE n.force_https < o.force_https",
+        describe: |site, _| format!("The site {site:?} accepts HTTP again."),
+    },
+    Check {
+        select: "SELECT host, '' FROM main.domains WHERE (host, vault) NOT IN (SELECT host, vault FROM copy.domains)",
+        describe: |host, _| format!("The domain {host:?} is lost."),
+    },
+    Check {
+        select: "SELECT host, '' FROM copy.domains WHERE (host, vault) NOT IN (SELECT host, vault FROM main.domains)",
+        describe: |host, _| format!("The removed domain {host:?} may serve its site again."),
+    },
+    Check {
         select: "SELECT s.name, CAST(COUNT(*) AS TEXT) FROM copy.deploys n JOIN copy.sites s USING (vault) \
                  LEFT JOIN main.deploys o ON o.id = n.id WHERE n.published_at_ms > 0 AND n.remove_at_ms <> 1 \
                  AND COALESCE(o.remove_at_ms, 1) = 1 GROUP BY s.name",
         describe: |site, count| {
             format!("Deleted deploys that the site {site:?} serves again: {count}.")
         },
+    },
+    Check {
+        select: "SELECT name, '' FROM main.api_keys WHERE revoked_at_ms = 0 AND id NOT IN (SELECT id FROM copy.api_keys)",
+        describe: |key, _| format!("The API key {key:?} is lost."),
     },
     Check {
         select: "SELECT n.name, '' FROM copy.api_keys n LEFT JOIN main.api_keys o USING (id) \
@@ -89,11 +112,51 @@ const CHECKS: &[Check] = &[
         describe: |hook, _| format!("The deleted purge hook {hook:?} is valid again."),
     },
     Check {
+        select: "SELECT n.name, '' FROM main.hooks o JOIN copy.hooks n USING (id) \
+                 WHERE (n.created_by, n.expires_at_ms, n.everything, n.networks, n.per_minute) \
+                 <> (o.created_by, o.expires_at_ms, o.everything, o.networks, o.per_minute)",
+        describe: |hook, _| {
+            format!("The purge hook {hook:?} has its earlier owner and permissions again.")
+        },
+    },
+    Check {
         select: "SELECT n.name, CASE WHEN o.id IS NULL THEN 'deleted' ELSE 'disabled' END \
                  FROM copy.webhooks n LEFT JOIN main.webhooks o USING (id) WHERE n.enabled = 1 AND o.enabled IS NOT 1",
         describe: |webhook, state| {
             format!("The {state} webhook {webhook:?} receives events again.")
         },
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.webhooks o JOIN copy.webhooks n USING (id) \
+                 WHERE (n.url, n.events, n.vaults) <> (o.url, o.events, o.vaults) OR n.secret IS NOT o.secret",
+        describe: |webhook, _| format!("The webhook {webhook:?} has its earlier settings again."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM copy.alert_channels n LEFT JOIN main.alert_channels o USING (name) \
+                 WHERE n.enabled = 1 AND (o.enabled IS NOT 1 OR (n.kind, n.settings, n.least) <> (o.kind, o.settings, o.least))",
+        describe: |channel, _| {
+            format!("The alert channel {channel:?} receives alerts with its earlier settings.")
+        },
+    },
+    Check {
+        select: with_states!(
+            "SELECT node, '' FROM main.cordons WHERE cause = {cordon.manual} \
+             AND (node, cause) NOT IN (SELECT node, cause FROM copy.cordons)"
+        ),
+        describe: |node, _| format!("The cordoned edge {node:?} may receive traffic again."),
+    },
+    Check {
+        select: "SELECT o.region, CASE o.drained_at_ms WHEN 0 THEN 'drained again' ELSE 'no longer drained' END \
+                 FROM main.region_drains o LEFT JOIN copy.region_drains n USING (region) \
+                 WHERE (o.drained_at_ms > 0) <> (COALESCE(n.drained_at_ms, 0) > 0)",
+        describe: |region, state| format!("The region {region:?} is {state}."),
+    },
+    Check {
+        select: with_states!(
+            "SELECT o.publisher, '' FROM main.imports o JOIN copy.imports n USING (id) \
+             WHERE o.is_dry = 0 AND o.state = {import.stopped} AND n.state <> o.state"
+        ),
+        describe: |publisher, _| format!("The stopped import from {publisher:?} may resume."),
     },
     Check {
         select: "SELECT hex(content), cid FROM main.blocks WHERE content NOT IN (SELECT content FROM copy.blocks)",

@@ -82,7 +82,7 @@ impl Restoration {
         create_private(&entry_path(self.spool.staging_directory(), name)?)
     }
 
-    /// Describes the protections and files that the existing database has, but the committed state of `restored` lacks.
+    /// Describes the changes that the existing database has, but the committed state of `restored` lacks.
     ///
     /// The result is empty if the existing database is missing, unreadable or of another lineage.
     pub async fn compare(&self, restored: &Store) -> Result<Vec<String>, StoreError> {

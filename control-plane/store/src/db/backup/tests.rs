@@ -14,6 +14,7 @@ use crate::{
     db::{
         disk::beside,
         spool_files::{IDENTITY_FILE, list_entries, new_identity, spool_directory},
+        states::with_states,
     },
     fixtures::{begin, upload},
     keys::api_key::ApiKey,
@@ -216,6 +217,57 @@ async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
     assert!(matches!(drill.commit(restored, 0).await, Err(StoreError::File { .. })));
     assert_eq!(names(fresh.folder.path()), before);
     assert_eq!(list_entries(&spool_directory(&fresh.path())).unwrap(), [ENTRY]);
+}
+
+#[tokio::test]
+async fn a_restore_lists_changes_that_no_catalog_segment_has_named_yet() {
+    let (fresh, store) = Backend::Sqlite.store().await;
+    for setup in [
+        "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms) \
+         VALUES ('blog', 'v', '', 'first', '', '', 1, 1, 1), ('kept', 'w', '', 'only', '', '', 1, 1, 1)",
+        "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status) \
+         VALUES ('old.example', 'v', '', 1, 1, ''), ('kept.example', 'w', '', 1, 1, '')",
+        "INSERT INTO hooks (id, name, token_hash, everything, force, created_at_ms, created_by, used_at_ms) \
+         VALUES ('h', 'cms', x'00', 1, 0, 1, '', 0)",
+        "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, created_at_ms, created_by) \
+         VALUES ('a', 'moved', '', '', '', 1, 1, 1, ''), ('b', 'kept', '', '', '', 1, 1, 1, '')",
+        "INSERT INTO alert_channels (name, kind, settings, least, enabled, failing_since_ms, problem) \
+         VALUES ('pager', 1, x'', 1, 1, 0, ''), ('kept', 1, x'', 1, 1, 0, '')",
+        "INSERT INTO region_drains VALUES ('eu', 1, '', '', 1), ('kept', 1, '', '', 1)",
+    ] {
+        store.run(setup).await;
+    }
+    let copy = back_up(&fresh).await;
+    store.add_key("ci", &ApiKey::generate(), Scopes::ALL, &author("test")).await.unwrap();
+    for change in [
+        "UPDATE sites SET live = 'second', force_https = 1 WHERE name = 'blog'",
+        "UPDATE domains SET host = 'new.example' WHERE vault = 'v'",
+        "UPDATE hooks SET everything = 0",
+        "UPDATE webhooks SET url = 'https://new.example' WHERE name = 'moved'",
+        "DELETE FROM alert_channels WHERE name = 'pager'",
+        with_states!("INSERT INTO cordons VALUES ('edge-1', {cordon.manual}, '', '', 1)"),
+        "UPDATE region_drains SET drained_at_ms = 0 WHERE region = 'eu'",
+        "INSERT INTO region_drains VALUES ('us', 1, '', '', 1)",
+    ] {
+        store.run(change).await;
+    }
+    store.close().await;
+
+    let restored = restore(&copy, &fresh.path(), None).await.unwrap();
+    let expected = [
+        r#"The last deploy or rollback of the site "blog" is lost."#,
+        r#"The site "blog" accepts HTTP again."#,
+        r#"The domain "new.example" is lost."#,
+        r#"The removed domain "old.example" may serve its site again."#,
+        r#"The API key "ci" is lost."#,
+        r#"The purge hook "cms" has its earlier owner and permissions again."#,
+        r#"The webhook "moved" has its earlier settings again."#,
+        r#"The alert channel "pager" receives alerts with its earlier settings."#,
+        r#"The cordoned edge "edge-1" may receive traffic again."#,
+        r#"The region "eu" is drained again."#,
+        r#"The region "us" is no longer drained."#,
+    ];
+    assert_eq!(restored.dropped, expected);
 }
 
 #[tokio::test]
