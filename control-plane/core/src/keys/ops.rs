@@ -58,7 +58,7 @@ pub async fn create(
     let change = change(records, caller, KeyChange::Create(new.into())).await?;
     // Otherwise many new keys that are first used at once would exhaust the limit for invalid keys.
     access.keyring.recognise([access.keyring.hashes(made.expose()).hash]);
-    let key = Some(as_it_is(records, access, known).await);
+    let key = Some(as_written(records, access, known).await);
     Ok(admin::CreateKeyResponse { key, text: made.expose().to_owned(), change: Some(change) })
 }
 
