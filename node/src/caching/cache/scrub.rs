@@ -17,6 +17,9 @@ const BATCH: usize = 16;
 /// How many times as long as it works it rests: it takes a twentieth of one core at most.
 const REST: u32 = 19;
 
+/// Upper limit of a rest, because a batch can span a frozen process.
+const MAX_REST: Duration = Duration::from_secs(60);
+
 /// Runs for ever: every `after`, checks the entries that are at least as old.
 pub async fn run(cache: Arc<Cache>, metrics: Arc<CacheMetrics>, after: Duration) {
     loop {
@@ -40,7 +43,7 @@ async fn pass(cache: &Cache, metrics: &CacheMetrics, after: Duration) {
         for (key, sound) in checked {
             note(cache, metrics, &key, sound);
         }
-        sleep(began.elapsed() * REST).await;
+        sleep(MAX_REST.min(began.elapsed() * REST)).await;
     }
 }
 

@@ -4,6 +4,7 @@ use std::{
     io,
     sync::{Arc, Weak},
     thread,
+    time::Duration,
 };
 
 use tokio::time::Instant;
@@ -18,6 +19,9 @@ use crate::{
     cache::Cache,
     entry::{Entry, budget::Budget, cost},
 };
+
+/// Upper limit of the pause after a job, because a job can span a frozen process.
+const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 /// Scheduling of one worker thread.
 #[derive(Debug, Clone, Copy)]
@@ -73,7 +77,7 @@ impl Worker {
             while let Some(job) = jobs.recv() {
                 let started = Instant::now();
                 self.run(&job);
-                thread::park_timeout(started.elapsed() * settings.pause_factor);
+                thread::park_timeout(MAX_PAUSE.min(started.elapsed() * settings.pause_factor));
             }
         })?;
         Ok(queue)
