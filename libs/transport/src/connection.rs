@@ -63,7 +63,7 @@ pub struct Endpoint<S> {
     pub transport: Transport,
     /// Tracks one task per connection.
     pub connections: TaskTracker,
-    /// Tracks the tasks that discard the bodies of multiplexed requests.
+    /// Tracks unfinished HTTP/2 requests, and the tasks that discard their bodies.
     pub requests: TaskTracker,
     /// Limits the work spent on rejected connections.
     pub rejections: RejectionLimit,

@@ -91,7 +91,7 @@ pub(crate) async fn serve<S: Server>(
         scheduler: Arc::clone(&scheduler),
         tasks: session.requests.clone(),
     };
-    let requests = Requests::default();
+    let requests = Requests::new(session.requests.clone());
     let builder = builder(&session.limits, requests.executor());
     let connection = builder.serve_connection(io.clone(), service);
     let mut timeouts = StreamTimeouts::new(Instant::now());
@@ -252,7 +252,7 @@ mod tests {
             tasks.spawn(discard(request.into_body()));
             ready(Ok::<_, Infallible>(Response::new(Full::new(Bytes::from_static(b"no")))))
         });
-        let requests = Requests::default();
+        let requests = Requests::new(TaskTracker::new());
         let connection = builder(&Limits::default(), requests.executor())
             .serve_connection(TokioIo::new(server), service);
         let serving = with_requests(connection, requests);
@@ -288,7 +288,7 @@ mod tests {
         let (mut client, server) = duplex(256 << 10);
         let body = || Response::new(Full::new(Bytes::from(vec![7; 1 << 20])));
         let service = service_fn(|_: Request<Incoming>| async move { Ok::<_, Infallible>(body()) });
-        let requests = Requests::default();
+        let requests = Requests::new(TaskTracker::new());
         let connection = builder(&Limits::default(), requests.executor())
             .serve_connection(TokioIo::new(server), service);
         let serving = with_requests(connection, requests);

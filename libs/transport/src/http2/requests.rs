@@ -14,14 +14,16 @@ use futures_util::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use hyper::rt::Executor;
 use parking_lot::Mutex;
 use tokio::task::coop;
+use tokio_util::task::{TaskTracker, task_tracker::TrackedFuture};
 
 type Request = BoxFuture<'static, ()>;
 
 /// The unfinished requests of one connection.
-#[derive(Default)]
 pub(super) struct Requests {
     executor: InlineExecutor,
-    running: FuturesUnordered<Request>,
+    running: FuturesUnordered<TrackedFuture<Request>>,
+    /// Counts the running requests of all connections, for the drain.
+    tracker: TaskTracker,
 }
 
 /// An executor that polls each request once, and leaves it to [`Requests`] if it is still pending.
@@ -34,13 +36,19 @@ pub(super) struct InlineExecutor {
 }
 
 impl Requests {
+    pub(super) fn new(tracker: TaskTracker) -> Self {
+        Self { executor: InlineExecutor::default(), running: FuturesUnordered::new(), tracker }
+    }
+
     pub(super) fn executor(&self) -> InlineExecutor {
         self.executor.clone()
     }
 
     /// Polls the requests that are new or were woken. Returns `Pending` if the task must yield before all were polled.
     pub(super) fn poll_woken(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.running.extend(self.executor.pending.lock().drain(..));
+        for request in self.executor.pending.lock().drain(..) {
+            self.running.push(self.tracker.track_future(request));
+        }
         while !self.running.is_empty() {
             let budget = ready!(coop::poll_proceed(cx));
             if self.running.poll_next_unpin(cx).is_pending() {
@@ -84,7 +92,8 @@ mod tests {
     #[tokio::test]
     async fn unfinished_requests_are_dropped_with_their_connection() {
         let resource = Arc::new(());
-        let mut requests = Requests::default();
+        let tracker = TaskTracker::new();
+        let mut requests = Requests::new(tracker.clone());
         let executor = requests.executor();
         let start_request = || {
             let held = (Arc::clone(&resource), executor.clone());
@@ -95,10 +104,12 @@ mod tests {
         };
         start_request();
         poll_fn(|cx| requests.poll_woken(cx)).await;
+        assert_eq!(tracker.len(), 1);
         // The connection accepts this one in its last poll.
         start_request();
         assert_eq!(Arc::strong_count(&resource), 3);
         drop(requests);
         assert_eq!(Arc::strong_count(&resource), 1);
+        assert!(tracker.is_empty());
     }
 }

@@ -448,6 +448,7 @@ impl Node {
         if connections.cut > 0 {
             tracing::warn!(
                 connections = connections.cut,
+                http2_requests = requests.len(),
                 after = ?deadline,
                 "drain timed out; closing remaining connections"
             );
