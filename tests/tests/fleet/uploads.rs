@@ -15,6 +15,7 @@ mod stalled_transfers;
 mod wait;
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::{ProcessCluster, Topology};
@@ -189,7 +190,6 @@ async fn file_rejected_by_all_publishers_fails_and_is_retried_on_reupload() {
 async fn daily_spending_stays_within_the_budget() {
     let (fleet, uploader) = fleet(|topology| {
         topology.regions = 1;
-        // One file, and not two, at what they may cost.
         topology.control.storing.epochs = 1;
         topology.control.storing.max_frost_per_day = 2 * PRICE;
     })
@@ -197,14 +197,18 @@ async fn daily_spending_stays_within_the_budget() {
     uploader.has_vault(json!({"name": "photos"})).await;
     let first = uploader.upload("first", &bytes(1, 5_000)).await;
     uploader.sees(&first, "certified", 1).await;
-    let others = [2, 3].map(|seed| (seed, bytes(seed, 5_000)));
-    for (seed, content) in &others {
-        uploader.upload(&format!("{seed}"), content).await;
-    }
-    let last = uploader.upload("last", &bytes(4, 5_000)).await;
-    uploader.is_told(&last, "storing.max_frost_per_day").await;
-    let stats = fleet.client.get(&format!("{}/_stats", fleet.publisher())).await.json();
-    assert!(stats["paid_frost"].as_u64().unwrap() <= 2 * PRICE, "{stats}");
+    // These are published concurrently, so any one of them may get the rest of the budget.
+    let upload = async |seed| uploader.upload(&format!("{seed}"), &bytes(seed, 5_000)).await;
+    let others = join_all([2, 3, 4].map(upload)).await;
+    eventually("one file is stored, and two wait for the budget", async || {
+        let files = join_all(others.iter().map(|id| uploader.file(id))).await;
+        let stored = files.iter().filter(|file| file["status"] == "certified");
+        let problems = files.iter().filter_map(|file| file["problem"].as_str());
+        let waiting = problems.filter(|problem| problem.contains("storing.max_frost_per_day"));
+        (stored.count(), waiting.count()) == (1, 2)
+    })
+    .await;
+    assert_eq!(paid_frost(&fleet.publisher()).await, 2 * PRICE);
 }
 
 #[tokio::test]
