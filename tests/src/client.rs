@@ -1,6 +1,6 @@
 //! Requests as a viewer sends them, and what came back.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, Method, Request, Response, StatusCode, Version};
@@ -111,6 +111,8 @@ impl Client {
         };
         let pool = Pool::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
+            // Below the servers' 75 seconds, so that no request meets a closing connection.
+            .pool_idle_timeout(Duration::from_secs(60))
             .http2_only(protocol == Protocol::Http2)
             .build(connector);
         Self { pool }

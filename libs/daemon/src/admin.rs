@@ -10,7 +10,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use prometheus_client::{encoding::text::encode, registry::Registry};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::Semaphore,
+    sync::{Notify, Semaphore},
     time::{sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -46,8 +46,8 @@ const MAX_CONNECTIONS: usize = 64;
 /// To the first byte of a connection, and from that of a request to the end of its head.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a connection is kept, so that a client which does not read its answers does not hold
-/// one of the few for ever. Balancers keep theirs for a minute.
+/// Time after its last request at which a connection is closed, even if the client has not read the response.
+/// Load balancers keep idle connections for a minute.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// For answers in flight when a connection or the process ends.
@@ -269,7 +269,9 @@ async fn converse(stream: TcpStream, admin: Arc<Admin>, shutdown: CancellationTo
     if !speaks(&stream, &shutdown).await {
         return;
     }
+    let requested = Notify::new();
     let service = service_fn(|request: Request<Incoming>| {
+        requested.notify_one();
         let response = admin.answer(request.method(), request.uri().path());
         async move { Ok::<_, Infallible>(response) }
     });
@@ -279,7 +281,9 @@ async fn converse(stream: TcpStream, admin: Arc<Admin>, shutdown: CancellationTo
         .max_buf_size(MAX_HEAD)
         .serve_connection(TokioIo::new(LineEnds::new(stream).in_time(HEAD_TIMEOUT)), service);
     tokio::pin!(connection);
-    let limit = timeout(CONNECTION_TIMEOUT, shutdown.cancelled());
+    // Closing a connection that is in use would fail a probe that is already on its way.
+    let idle = async { while timeout(CONNECTION_TIMEOUT, requested.notified()).await.is_ok() {} };
+    let limit = shutdown.run_until_cancelled(idle);
     let ended = tokio::select! {
         biased;
         ended = connection.as_mut() => Ok(ended),

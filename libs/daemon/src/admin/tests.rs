@@ -173,6 +173,22 @@ async fn a_client_that_never_reads_is_cut() {
     assert!(start.elapsed() <= CONNECTION_TIMEOUT + 2 * DRAIN_TIMEOUT);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_connection_stays_open_while_it_is_probed() {
+    let (mut client, server) = connected().await;
+    let probes = async move {
+        for probe in 0..10 {
+            client.write_all(b"GET /livez HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
+            let mut response = [0; 1024];
+            let length = client.read(&mut response).await.unwrap();
+            assert!(response[..length].starts_with(b"HTTP/1.1 200"), "probe {probe}");
+            sleep(CONNECTION_TIMEOUT / 3).await;
+        }
+    };
+    let admin = Arc::new(admin(&Health::new()));
+    tokio::join!(converse(server, admin, CancellationToken::new()), probes);
+}
+
 #[tokio::test]
 async fn connections_beyond_the_limit_are_closed_until_one_ends() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
