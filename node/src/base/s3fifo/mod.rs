@@ -6,6 +6,7 @@
 //!
 //! Unlike in the paper, the number of uses that a value needs depends on its weight: see [`Queues::required_uses`].
 
+mod ghosts;
 mod queues;
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! The queues of S3-FIFO: who is next to go, and who went lately.
 
-use std::collections::{HashMap, VecDeque};
-
-use foldhash::fast::RandomState;
+use super::ghosts::Ghosts;
 
 /// A small queue of those that are new, and a large one of those that were asked for again.
 ///
@@ -116,8 +114,8 @@ impl Queues {
     /// Removes a value to make room. One from the small queue is remembered for a while, with its `uses`.
     pub(super) fn evict(&mut self, queue: Queue, slot: Slot, weight: u64, uses: u8) {
         if queue == Queue::Small {
-            let most = (self.small.count + self.large.count) / GHOST_SHARE;
-            self.ghosts.add(self.links[slot.0 as usize].hash, uses, most);
+            self.ghosts.add(self.links[slot.0 as usize].hash, weight, uses);
+            self.ghosts.trim(self.small.count + self.large.count, self.weight());
         }
         self.leave(queue, slot, weight);
     }
@@ -188,39 +186,4 @@ impl Total {
         self.count -= 1;
         self.weight -= weight;
     }
-}
-
-/// The hashes and uses of values that were evicted from the small queue, the oldest first.
-///
-/// Only 32 bits are kept, so a collision can give a value the uses of another.
-#[derive(Debug, Default)]
-struct Ghosts {
-    queue: VecDeque<u32>,
-    all: HashMap<u32, u8, RandomState>,
-}
-
-/// One is remembered for so many that are there.
-const GHOST_SHARE: usize = 2;
-
-impl Ghosts {
-    /// Removes a value and returns its uses. Its hash stays in the queue until it is the oldest, so a value that is
-    /// evicted again before then is forgotten a little early.
-    fn take(&mut self, hash: u64) -> Option<u8> {
-        self.all.remove(&print(hash))
-    }
-
-    fn add(&mut self, hash: u64, uses: u8, most: usize) {
-        if self.all.insert(print(hash), uses).is_none() {
-            self.queue.push_back(print(hash));
-        }
-        while self.queue.len() > most {
-            let oldest = self.queue.pop_front();
-            oldest.map(|print| self.all.remove(&print));
-        }
-    }
-}
-
-#[allow(clippy::cast_possible_truncation, reason = "the lower half is meant")]
-fn print(hash: u64) -> u32 {
-    hash as u32
 }
