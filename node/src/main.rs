@@ -90,7 +90,7 @@ fn main() -> ExitCode {
     })
 }
 
-/// Keeps freed memory for a second, unless `MIMALLOC_PURGE_DELAY` is set. Call this before other threads start.
+/// Keeps freed memory for ten seconds, unless `MIMALLOC_PURGE_DELAY` is set. Call this before other threads start.
 ///
 /// With mimalloc's default of 10 ms, a full cache returns the memory of evicted entries to the kernel, and then takes page faults
 /// for the entries that replace them.
@@ -105,7 +105,7 @@ fn configure_allocator() {
     }
     // SAFETY: the function checks the option's number, and takes no pointers.
     unsafe {
-        mi_option_set_default(PURGE_DELAY, 1_000);
+        mi_option_set_default(PURGE_DELAY, 10_000);
         mi_option_set_default(ARENA_PURGE_FACTOR, 1);
     }
 }
