@@ -10,6 +10,11 @@ use tokio::time::Instant;
 use crate::streams::scheduler::MIN_TURN;
 
 const INITIAL_ROUND: usize = 64 << 10;
+
+/// A connection sends this many bytes in the smallest rounds, because its link may be slow. A browser's first requests arrive
+/// one by one, so a larger round would queue scripts ahead of the urgent image that is requested after them.
+const CAUTIOUS_BYTES: u64 = 64 << 10;
+
 const MAX_ROUND: usize = 512 << 10;
 
 /// A round doubles if the link carries it in less than this time.
@@ -25,6 +30,7 @@ const SAMPLE_ROUNDS: u8 = 8;
 #[derive(Debug)]
 pub(super) struct Pace {
     round_bytes: usize,
+    is_cautious: bool,
     full_since: Option<Instant>,
     sample_started: Instant,
     written_before_sample: u64,
@@ -34,6 +40,7 @@ impl Pace {
     pub(super) fn new() -> Self {
         Self {
             round_bytes: INITIAL_ROUND,
+            is_cautious: true,
             full_since: None,
             sample_started: Instant::now(),
             written_before_sample: 0,
@@ -42,7 +49,7 @@ impl Pace {
 
     /// Returns the budget of the next round.
     pub(super) fn round_bytes(&self) -> usize {
-        self.round_bytes
+        if self.is_cautious { MIN_TURN } else { self.round_bytes }
     }
 
     /// Returns how many unsent bytes the kernel may hold.
@@ -57,6 +64,7 @@ impl Pace {
 
     /// Records that the socket has accepted all data, which is `written` bytes since the connection opened.
     pub(super) fn record_drained(&mut self, written: u64) {
+        self.is_cautious = written < CAUTIOUS_BYTES;
         let sample_bytes = self.round_bytes as u64 * u64::from(SAMPLE_ROUNDS);
         if self.full_since.take().is_some_and(|since| since.elapsed() > LONG_ROUND) {
             self.round_bytes = (self.round_bytes / 4).max(MIN_TURN);
@@ -97,6 +105,17 @@ mod tests {
             send(&mut pace, &mut written, megabits).await;
             assert_eq!(pace.round_bytes() >> 10, round_kib, "{megabits} Mbit/s");
             assert_eq!(pace.unsent_limit() >> 10, unsent_kib, "{megabits} Mbit/s");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_connection_starts_with_the_smallest_rounds() {
+        let mut pace = Pace::new();
+        let mut written = 0;
+        for round_kib in [16, 16, 16, 16, 64] {
+            assert_eq!(pace.round_bytes() >> 10, round_kib, "after {written} bytes");
+            written += pace.round_bytes() as u64;
+            pace.record_drained(written);
         }
     }
 
