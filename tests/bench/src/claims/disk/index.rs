@@ -12,7 +12,7 @@ use wcdn_disk::{Config, Key, Policy, State, Store, Write};
 use wcdn_proto::Position;
 use wcdn_walrus::BlobId;
 
-use super::{CLIENTS, Library, MIB, directory, evict, paths};
+use super::{CLIENTS, Library, MIB, directory, evict, paths, wait_for_disk};
 use crate::{
     body, cpu,
     edge::Edge,
@@ -35,7 +35,10 @@ const DISK_MIB: usize = 2_048;
 /// Interval between requests while waiting for the first disk hit.
 const POLL: Duration = Duration::from_millis(10);
 
-/// Time for the allocator to release the memory that loading the index used.
+/// Makes the allocator release the memory that loading the index used, which would otherwise count as part of the index.
+const RELEASE_AT_ONCE: &str = "MIMALLOC_PURGE_DELAY=0";
+
+/// Time for the work that follows a start to finish.
 const SETTLE: Duration = Duration::from_secs(2);
 
 pub(super) fn measure(figures: &mut Figures, is_quick: bool) -> anyhow::Result<()> {
@@ -86,19 +89,25 @@ fn start_padded(
     directory: &Path,
     objects: usize,
 ) -> anyhow::Result<(Edge, f64)> {
+    let start = || {
+        let edge = Edge::launch(&[RELEASE_AT_ONCE.into()], &library.setup(tables, false), None)?;
+        wait_for_disk(&edge)?;
+        anyhow::Ok(edge)
+    };
     let settled_bytes = |edge: &Edge| {
         pause(SETTLE);
         anyhow::Ok(edge.process().resident("RssAnon:")? * MIB as f64)
     };
     library.fill(tables)?;
-    let baseline = settled_bytes(&library.edge(tables, false)?)?;
+    let baseline = settled_bytes(&start()?)?;
     let padding = objects - REAL_OBJECTS;
     Builder::new_current_thread().enable_all().build()?.block_on(pad(directory, padding))?;
 
-    let edge = library.edge(tables, false)?;
+    let edge = start()?;
     let records = edge.metric("wcdn_disk_records", "")?;
     ensure!(records >= objects as f64, "the edge loaded {records} of {objects} objects");
     let per_object = (settled_bytes(&edge)? - baseline) / padding as f64;
+    ensure!(per_object > 0.0, "the edge's memory did not grow with its index");
     Ok((edge, per_object))
 }
 
