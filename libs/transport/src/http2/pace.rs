@@ -9,11 +9,12 @@ use tokio::time::Instant;
 
 use crate::streams::scheduler::MIN_TURN;
 
-const INITIAL_ROUND: usize = 64 << 10;
+/// The size of a round after the startup, unless the link has already proved slow.
+const DEFAULT_ROUND: usize = 64 << 10;
 
 /// A connection sends this many bytes in the smallest rounds, because its link may be slow. A browser's first requests arrive
 /// one by one, so a larger round would queue scripts ahead of the urgent image that is requested after them.
-const CAUTIOUS_BYTES: u64 = 64 << 10;
+const STARTUP_BYTES: u64 = 64 << 10;
 
 const MAX_ROUND: usize = 512 << 10;
 
@@ -30,7 +31,7 @@ const SAMPLE_ROUNDS: u8 = 8;
 #[derive(Debug)]
 pub(super) struct Pace {
     round_bytes: usize,
-    is_cautious: bool,
+    is_starting: bool,
     full_since: Option<Instant>,
     sample_started: Instant,
     written_before_sample: u64,
@@ -39,8 +40,8 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn new() -> Self {
         Self {
-            round_bytes: INITIAL_ROUND,
-            is_cautious: true,
+            round_bytes: DEFAULT_ROUND,
+            is_starting: true,
             full_since: None,
             sample_started: Instant::now(),
             written_before_sample: 0,
@@ -49,7 +50,7 @@ impl Pace {
 
     /// Returns the budget of the next round.
     pub(super) fn round_bytes(&self) -> usize {
-        if self.is_cautious { MIN_TURN } else { self.round_bytes }
+        if self.is_starting { MIN_TURN } else { self.round_bytes }
     }
 
     /// Returns how many unsent bytes the kernel may hold.
@@ -64,9 +65,12 @@ impl Pace {
 
     /// Records that the socket has accepted all data, which is `written` bytes since the connection opened.
     pub(super) fn record_drained(&mut self, written: u64) {
-        self.is_cautious = written < CAUTIOUS_BYTES;
+        // During the startup, a round is smaller than the size that is being judged.
+        let scale = u32::try_from(self.round_bytes / self.round_bytes()).unwrap_or(1);
+        let long_round = LONG_ROUND / scale;
+        self.is_starting = written < STARTUP_BYTES;
         let sample_bytes = self.round_bytes as u64 * u64::from(SAMPLE_ROUNDS);
-        if self.full_since.take().is_some_and(|since| since.elapsed() > LONG_ROUND) {
+        if self.full_since.take().is_some_and(|since| since.elapsed() > long_round) {
             self.round_bytes = (self.round_bytes / 4).max(MIN_TURN);
         } else if written - self.written_before_sample < sample_bytes {
             return;
@@ -84,9 +88,9 @@ mod tests {
 
     use super::*;
 
-    /// Sends 200 rounds over a link with the given rate.
-    async fn send(pace: &mut Pace, written: &mut u64, megabits: u64) {
-        for _ in 0..200 {
+    /// Sends rounds over a link with the given rate.
+    async fn send(pace: &mut Pace, written: &mut u64, megabits: u64, rounds: usize) {
+        for _ in 0..rounds {
             let bytes = pace.round_bytes() as u64;
             pace.record_full();
             advance(Duration::from_micros(bytes * 8 / megabits)).await;
@@ -102,7 +106,7 @@ mod tests {
         for (megabits, round_kib, unsent_kib) in
             [(5, 16, 16), (100, 128, 32), (1_000, 512, 128), (2, 16, 16)]
         {
-            send(&mut pace, &mut written, megabits).await;
+            send(&mut pace, &mut written, megabits, 200).await;
             assert_eq!(pace.round_bytes() >> 10, round_kib, "{megabits} Mbit/s");
             assert_eq!(pace.unsent_limit() >> 10, unsent_kib, "{megabits} Mbit/s");
         }
@@ -110,12 +114,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_new_connection_starts_with_the_smallest_rounds() {
-        let mut pace = Pace::new();
-        let mut written = 0;
-        for round_kib in [16, 16, 16, 16, 64] {
-            assert_eq!(pace.round_bytes() >> 10, round_kib, "after {written} bytes");
-            written += pace.round_bytes() as u64;
-            pace.record_drained(written);
+        for (megabits, rounds_kib) in [(100, [16, 16, 16, 16, 64]), (5, [16, 16, 16, 16, 16])] {
+            let mut pace = Pace::new();
+            let mut written = 0;
+            for round_kib in rounds_kib {
+                assert_eq!(pace.round_bytes() >> 10, round_kib, "{megabits} Mbit/s, {written} B");
+                send(&mut pace, &mut written, megabits, 1).await;
+            }
         }
     }
 
@@ -126,6 +131,6 @@ mod tests {
             advance(Duration::from_millis(100)).await;
             pace.record_drained(response * 20_000);
         }
-        assert_eq!(pace.round_bytes(), INITIAL_ROUND);
+        assert_eq!(pace.round_bytes(), DEFAULT_ROUND);
     }
 }
