@@ -49,7 +49,7 @@ impl Ghosts {
         self.by_fingerprint.remove(&fingerprint(hash)).map(|ghost| ghost.uses)
     }
 
-    /// Keeps at most half of the cache's count, and three quarters of its weight.
+    /// Keeps at most half as many ghosts as cached values, with at most three quarters of their total weight.
     ///
     /// The limit on weight matters for mixed sizes, where most ghosts are heavier than the mean. They would otherwise
     /// cover several times the cache, and admit heavy values that are requested too rarely to stay.

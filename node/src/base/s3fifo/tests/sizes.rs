@@ -87,7 +87,7 @@ fn popular_video_segments_enter_a_cache_that_is_full_of_small_files() {
     const SEGMENT: u64 = 1_000;
     const CAPACITY: u64 = 200 * SEGMENT;
     let sums = zipf(50_000, 0.8);
-    for (small_requests_per_segment, segments) in [(19, 40), (0, 40), (0, 150)] {
+    for (small_requests_per_segment, segments) in [(19, 40), (0, 40), (0, 150), (0, 165)] {
         let map = map();
         let mut random = StdRng::seed_from_u64(7);
         let mut request_small_files = |count: usize| {
