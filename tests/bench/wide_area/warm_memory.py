@@ -16,8 +16,8 @@ TARGET_MIB = 64
 # The control plane paces its scan of a vault, so a slow CPU can exceed the default timeout.
 LOAD_TIMEOUT = 3600
 
-# Time for the allocator to release the memory that loading used.
-SETTLE_SECONDS = 5
+# Exceeds the ten seconds for which the edge keeps freed memory. Any that remains is counted.
+SETTLE_SECONDS = 15
 
 # SQL for the columns in which a copy differs from the original file.
 COPY_CHANGES = {

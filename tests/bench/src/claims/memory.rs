@@ -23,7 +23,7 @@ const BEFORE: u64 = 1_000;
 
 const VIEWERS: usize = 16;
 
-/// How long the allocator has to give back what was only used on the way.
+/// Time for the edge to become idle. The results include freed memory that its allocator still holds.
 const REST: Duration = Duration::from_secs(3);
 
 /// What was promised of a byte.

@@ -36,7 +36,7 @@ const DISK_MIB: usize = 2_048;
 const POLL: Duration = Duration::from_millis(10);
 
 /// Makes the allocator release the memory that loading the index used, which would otherwise count as part of the index.
-const RELEASE_AT_ONCE: &str = "MIMALLOC_PURGE_DELAY=0";
+const NO_PURGE_DELAY_ENV: &str = "MIMALLOC_PURGE_DELAY=0";
 
 /// Time for the work that follows a start to finish.
 const SETTLE: Duration = Duration::from_secs(2);
@@ -90,7 +90,7 @@ fn start_padded(
     objects: usize,
 ) -> anyhow::Result<(Edge, f64)> {
     let start = || {
-        let edge = Edge::launch(&[RELEASE_AT_ONCE.into()], &library.setup(tables, false), None)?;
+        let edge = Edge::launch(&[NO_PURGE_DELAY_ENV.into()], &library.setup(tables, false), None)?;
         wait_for_disk(&edge)?;
         anyhow::Ok(edge)
     };
