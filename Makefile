@@ -101,7 +101,7 @@ references: require-cargo ## regenerate the CLI, configuration and Helm values r
 	$(BUILD_CLI)
 	@scripts/references
 
-bench: require-cargo ## compare WCDN with other servers and check its performance targets; takes an estimated 40 minutes
+bench: require-cargo ## compare WCDN with other servers and check its performance targets; takes about 35 minutes
 	@scripts/install bench
 	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %) -p wcdn-bench
 	$(BENCH) $(ARGS)

@@ -40,7 +40,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[derive(Debug, Parser)]
 #[command(args_conflicts_with_subcommands = true)]
 struct Args {
-    /// Scenarios to run [default: those on the benchmark page, which take an estimated 40 minutes].
+    /// Scenarios to run [default: those on the benchmark page, which take about 35 minutes].
     #[arg(value_enum)]
     scenarios: Vec<Scenario>,
     /// Run every scenario, and every workload of `hits`. This takes about five hours.
