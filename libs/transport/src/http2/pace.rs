@@ -9,13 +9,7 @@ use tokio::time::Instant;
 
 use crate::streams::scheduler::MIN_TURN;
 
-/// The size of a round after the startup, unless the link has already proved slow.
-const DEFAULT_ROUND: usize = 64 << 10;
-
-/// A connection sends this many bytes in the smallest rounds, because its link may be slow. A browser's first requests arrive
-/// one by one, so a larger round would queue scripts ahead of the urgent image that is requested after them.
-const STARTUP_BYTES: u64 = 64 << 10;
-
+const INITIAL_ROUND: usize = 64 << 10;
 const MAX_ROUND: usize = 512 << 10;
 
 /// A round doubles if the link carries it in less than this time.
@@ -31,7 +25,6 @@ const SAMPLE_ROUNDS: u8 = 8;
 #[derive(Debug)]
 pub(super) struct Pace {
     round_bytes: usize,
-    is_starting: bool,
     full_since: Option<Instant>,
     sample_started: Instant,
     written_before_sample: u64,
@@ -40,8 +33,7 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn new() -> Self {
         Self {
-            round_bytes: DEFAULT_ROUND,
-            is_starting: true,
+            round_bytes: INITIAL_ROUND,
             full_since: None,
             sample_started: Instant::now(),
             written_before_sample: 0,
@@ -50,7 +42,7 @@ impl Pace {
 
     /// Returns the budget of the next round.
     pub(super) fn round_bytes(&self) -> usize {
-        if self.is_starting { MIN_TURN } else { self.round_bytes }
+        self.round_bytes
     }
 
     /// Returns how many unsent bytes the kernel may hold.
@@ -65,12 +57,8 @@ impl Pace {
 
     /// Records that the socket has accepted all data, which is `written` bytes since the connection opened.
     pub(super) fn record_drained(&mut self, written: u64) {
-        // During the startup, a round is smaller than the size that is being judged.
-        let scale = u32::try_from(self.round_bytes / self.round_bytes()).unwrap_or(1);
-        let long_round = LONG_ROUND / scale;
-        self.is_starting = written < STARTUP_BYTES;
         let sample_bytes = self.round_bytes as u64 * u64::from(SAMPLE_ROUNDS);
-        if self.full_since.take().is_some_and(|since| since.elapsed() > long_round) {
+        if self.full_since.take().is_some_and(|since| since.elapsed() > LONG_ROUND) {
             self.round_bytes = (self.round_bytes / 4).max(MIN_TURN);
         } else if written - self.written_before_sample < sample_bytes {
             return;
@@ -88,9 +76,9 @@ mod tests {
 
     use super::*;
 
-    /// Sends rounds over a link with the given rate.
-    async fn send(pace: &mut Pace, written: &mut u64, megabits: u64, rounds: usize) {
-        for _ in 0..rounds {
+    /// Sends 200 rounds over a link with the given rate.
+    async fn send(pace: &mut Pace, written: &mut u64, megabits: u64) {
+        for _ in 0..200 {
             let bytes = pace.round_bytes() as u64;
             pace.record_full();
             advance(Duration::from_micros(bytes * 8 / megabits)).await;
@@ -106,21 +94,9 @@ mod tests {
         for (megabits, round_kib, unsent_kib) in
             [(5, 16, 16), (100, 128, 32), (1_000, 512, 128), (2, 16, 16)]
         {
-            send(&mut pace, &mut written, megabits, 200).await;
+            send(&mut pace, &mut written, megabits).await;
             assert_eq!(pace.round_bytes() >> 10, round_kib, "{megabits} Mbit/s");
             assert_eq!(pace.unsent_limit() >> 10, unsent_kib, "{megabits} Mbit/s");
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_new_connection_starts_with_the_smallest_rounds() {
-        for (megabits, rounds_kib) in [(100, [16, 16, 16, 16, 64]), (5, [16, 16, 16, 16, 16])] {
-            let mut pace = Pace::new();
-            let mut written = 0;
-            for round_kib in rounds_kib {
-                assert_eq!(pace.round_bytes() >> 10, round_kib, "{megabits} Mbit/s, {written} B");
-                send(&mut pace, &mut written, megabits, 1).await;
-            }
         }
     }
 
@@ -131,6 +107,6 @@ mod tests {
             advance(Duration::from_millis(100)).await;
             pace.record_drained(response * 20_000);
         }
-        assert_eq!(pace.round_bytes(), DEFAULT_ROUND);
+        assert_eq!(pace.round_bytes(), INITIAL_ROUND);
     }
 }
