@@ -91,7 +91,7 @@ impl Queues {
     pub(super) fn join(&mut self, hash: u64, weight: u64) -> Admission {
         // Uses add up across evictions. Otherwise a heavy value whose requests are further apart than the small queue
         // is long would never replace light values, however stale they are.
-        // Its requests must still be close enough together for the ghost queue.
+        // Uses are lost if the ghost queue forgets the value between two requests.
         let earned = self.ghosts.take(hash).map_or(0, |uses| uses + 1);
         let is_proven = earned >= self.required_uses(weight);
         let (queue, uses) = if is_proven { (Queue::Large, 0) } else { (Queue::Small, earned) };
