@@ -231,7 +231,7 @@ refusals! {
     DeployLive { deploy: String } => FailedPrecondition, "DEPLOY_LIVE",
     /// Making the deploy live would make password-protected content public.
     DeployProtected { deploy: String, exposure: Exposure } => FailedPrecondition, "DEPLOY_PROTECTED",
-    /// The deploy that the live one replaced is not retained, or there was none.
+    /// No retained predecessor of the live deploy differs from it.
     NoEarlierDeploy { site: String } => FailedPrecondition, "NO_EARLIER_DEPLOY",
     /// `walrus_sites.domain` is not set.
     WalrusSitesDisabled => FailedPrecondition, "WALRUS_SITES_DISABLED",

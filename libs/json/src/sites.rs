@@ -251,7 +251,7 @@ pub struct ChangedDeploy {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct RollbackTarget {
-    /// ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live.
+    /// ID of the deploy to make live. Default: the newest predecessor of the live deploy that has other files or rules.
     #[serde(default)]
     #[schema(example = "4f8k2m9q1r7t")]
     pub deploy: Option<String>,

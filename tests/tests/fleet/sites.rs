@@ -176,11 +176,14 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     assert_status(&fleet, HOST, "/old.html", 404).await;
     assert_serves(&fleet, &first_host, "/", "first page").await;
 
+    // A rollback skips the deploy that a rerun has replaced with the same files.
+    let rerun = deployer.deploy("blog", SECOND).await;
     assert_eq!(deployer.roll_back("blog", "").await.id, first.id);
     assert_serves(&fleet, HOST, "/", "first page").await;
     assert_serves(&fleet, HOST, "/app-2.js", "second script").await;
     assert_serves(&fleet, &second_host, "/", "second page").await;
 
+    deployer.delete_deploy(&rerun).await;
     deployer.delete_deploy(&second).await;
     assert_status(&fleet, HOST, "/app-2.js", 404).await;
     assert_status(&fleet, &second_host, "/", 404).await;

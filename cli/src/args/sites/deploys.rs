@@ -182,7 +182,7 @@ pub(crate) struct RollbackArgs {
     /// Name of the site [default: `site` in wcdn.toml]
     #[arg(long, value_name = "NAME")]
     pub(crate) site: Option<String>,
-    /// ID of the deploy to make live, from `wcdn deploys list` [default: the deploy that the live one replaced]
+    /// ID of the deploy to make live, from `wcdn deploys list` [default: the last earlier one with other files or rules]
     #[arg(long, alias = "deploy", value_name = "DEPLOY", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) to: Option<String>,
     /// Roll back even if that makes password-protected content public

@@ -231,7 +231,8 @@ impl Refusal {
                 format!("deploy {deploy} is live; deploy or roll back first, or delete the site")
             }
             Self::NoEarlierDeploy { site } => format!(
-                "site {site:?} has no previous deploy to roll back to; name one from `wcdn deploys list --site {site}`"
+                "site {site:?} has no earlier deploy that differs from the live one; \
+                 name a deploy from `wcdn deploys list --site {site}`"
             ),
             Self::WalrusSitesDisabled => {
                 "Walrus Sites are disabled; set walrus_sites.domain in the control plane's \

@@ -1,9 +1,36 @@
-//! The contents that a path has had in the deploys of a site.
+//! Comparisons between the deploys of a site.
 
-use super::{SiteResult, deploys::lock_with_deploy, invalidate, model::Site};
+use super::{
+    SiteResult,
+    deploys::lock_with_deploy,
+    invalidate,
+    model::{Deploy, Site},
+};
 use crate::{Commit, ROWS, Rollback, Store, StoreError, db::statement::Statement, files::names};
 
 impl Store {
+    /// Returns whether two deploys have the same files and rules.
+    ///
+    /// Passwords are salted, so deploys with `Basic-Auth` rules differ even if their passwords are the same.
+    pub async fn deploys_are_identical(
+        &self,
+        one: &Deploy,
+        other: &Deploy,
+    ) -> Result<bool, StoreError> {
+        if one.files != other.files
+            || self.deploy_rules(one).await? != self.deploy_rules(other).await?
+        {
+            return Ok(false);
+        }
+        let changed_file = sqlx::query(
+            "SELECT a.path FROM deploy_files a WHERE a.deploy = $1 AND NOT EXISTS \
+             (SELECT 1 FROM deploy_files b WHERE b.deploy = $2 AND b.path = a.path \
+             AND b.digest = a.digest) LIMIT 1",
+        );
+        let changed_file = changed_file.bind(&one.id).bind(&other.id);
+        Ok(changed_file.fetch_optional(&self.readers).await?.is_none())
+    }
+
     /// Lists each digest that one of these paths has in any stored deploy of the site, with the path.
     pub async fn deployed_digests(
         &self,

@@ -54,7 +54,7 @@ async fn a_region_downloads_a_manifest_once_compressed_and_not_again_when_unchan
     let before = link.server_bytes();
     deployer.publish(&unchanged).await;
     assert_serves(&fleet, HOST, &last_path, "text").await;
-    deployer.roll_back("blog", "").await;
+    deployer.roll_back("blog", &first.id).await;
     assert_serves(&fleet, HOST, &last_path, "text").await;
     let sent = link.server_bytes() - before;
     assert!(sent < MIN_MANIFEST_BYTES / 2, "{sent} bytes");

@@ -293,13 +293,23 @@ async fn find(records: &Records, site: &Site, id: &str) -> Result<Deploy, Refusa
     found.ok_or_else(|| Refusal::NoDeploy { deploy: id.chars().take(80).collect() })
 }
 
-/// Finds the deploy that the live one replaced. A deploy that was itself rolled back is never chosen this way.
+/// Finds the newest predecessor of the live deploy that differs from it, so that a rerun of a broken deploy is skipped.
+///
+/// A deploy that was itself rolled back is never chosen this way.
 async fn find_replaced(records: &Records, site: &Site) -> Result<Deploy, Refusal> {
     let store = &records.store;
-    let live = store.in_time(store.deploy(site, &site.live)).await?;
-    let base = live.map(|live| live.base).unwrap_or_default();
-    let replaced = store.in_time(store.deploy(site, &base)).await?;
-    replaced.ok_or_else(|| Refusal::NoEarlierDeploy { site: site.name.clone() })
+    let none_left = || Refusal::NoEarlierDeploy { site: site.name.clone() };
+    let live = store.in_time(store.deploy(site, &site.live)).await?.ok_or_else(none_left)?;
+    let mut base = live.base.clone();
+    // A deploy's base went live before it, so the chain has no cycle.
+    while let Some(earlier) = store.in_time(store.deploy(site, &base)).await? {
+        let compare = store.in_time(store.deploys_are_identical(&live, &earlier));
+        if !store.in_turn(site.vault.owner_key(), compare).await? {
+            return Ok(earlier);
+        }
+        base = earlier.base;
+    }
+    Err(none_left())
 }
 
 async fn to_wire(
