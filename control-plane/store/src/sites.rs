@@ -1,8 +1,9 @@
 //! Storage of sites. Every change locks the site's vault first, which serializes it with uploads and other deploys.
 //!
 //! - `deploys`: creating, listing and deleting deploys
+//! - `branches`: the host names that follow a branch
 //! - `content`: which files of the vault a deploy uses, and their state
-//! - `history`: the contents that a path has had
+//! - `history`: comparisons between deploys
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
 //! - `settings`, `protection`: settings, and the effects of a password
@@ -14,6 +15,7 @@
 //! - `reserved`: names without a site
 //! - `retention`: removing old deploys and their content
 
+mod branches;
 mod content;
 mod deploys;
 mod history;

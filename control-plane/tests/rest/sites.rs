@@ -218,6 +218,30 @@ async fn old_deploys_are_removed_but_the_live_one_cannot_be() {
 }
 
 #[tokio::test]
+async fn a_busy_branch_does_not_displace_the_newest_previews_of_other_branches() {
+    let hosting = Hosting::start().await;
+    let ann = hosting.tenant("ann").await;
+    let mut request = manifest(HOME_PAGE);
+    request["branch"] = json!("quiet");
+    assert_error(&ann.create(request.clone()).await, 400, "INVALID_REQUEST");
+
+    request["preview"] = json!(true);
+    let mut previews = Vec::new();
+    for branch in ["quiet", "quiet", "busy", "busy", "busy", "busy"] {
+        request["branch"] = json!(branch);
+        let deploy = success(&ann.create(request.clone()).await);
+        ann.complete(&deploy, HOME_PAGE).await;
+        let published = success(&ann.publish(&deploy).await);
+        assert_eq!(published["branchUrl"], format!("https://{branch}--ann.sites.test/"));
+        previews.push(published);
+    }
+    let listed = ann.get(&format!("{}/deploys", ann.site)).await;
+    let kept = [5, 4, 3, 1].map(|index| &previews[index]);
+    assert_eq!(column(&listed["items"], "id"), column(&json!(kept), "id"));
+    assert_error(&ann.roll_back(&json!({"id": "busy"})).await, 400, "INVALID_REQUEST");
+}
+
+#[tokio::test]
 async fn changes_are_audited_and_their_webhook_events_reach_only_the_owner() {
     let hosting = Hosting::start().await;
     let (ann, bob) = (hosting.tenant("ann").await, hosting.tenant("bob").await);

@@ -32,6 +32,8 @@ export interface DeployOptions {
   message?: string | undefined;
   /** Serve the deploy at its own URL without making it live. */
   preview?: boolean | undefined;
+  /** Deploy a preview, and serve it also at a URL that follows this branch. */
+  branch?: string | undefined;
   /** Publish as soon as the files are uploaded. If edges do not serve pending files, the deploy still waits for Walrus. */
   instant?: boolean | undefined;
   /** Files or folders to publish although they look like server code, such as "_worker.js". */
@@ -105,6 +107,10 @@ export async function deploy(
   };
   // Older control planes reject `allow`, and return no warnings.
   if (options.allow?.length) body.allow = [...options.allow];
+  if (options.branch) {
+    body.branch = options.branch;
+    body.preview = true;
+  }
   // A later deploy must read the files again, in case they have changed on disk.
   for (const content of contents.values()) digests.delete(content);
   const created = await client.call("createDeploy", { site, body }, { signal });

@@ -151,6 +151,14 @@ pub struct Deploy {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub needs_pin: bool,
+    /// Branch that the preview was built from. Omitted if none was given.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub branch: Option<String>,
+    /// URL that serves the newest published preview of `branch`. Omitted without a `branch` or a `url`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub branch_url: Option<String>,
     /// Description of the deploy, such as a commit message.
     pub message: Option<String>,
     /// Number of files.
@@ -199,6 +207,9 @@ pub struct NewDeploy {
     /// Whether publishing serves the deploy at its own URL without making it live.
     #[serde(default)]
     preview: bool,
+    /// Branch that the preview was built from, which gets a stable URL. Requires `preview`.
+    #[serde(default)]
+    branch: Option<String>,
     /// Files or folders to publish although they look like server code, such as `_worker.js`.
     #[serde(default)]
     allow: Vec<String>,
@@ -344,6 +355,8 @@ impl From<admin::Deploy> for Deploy {
             site: deploy.site,
             url: some(deploy.url),
             needs_pin: deploy.needs_pin,
+            branch: some(deploy.branch),
+            branch_url: some(deploy.branch_url),
             message: some(deploy.message),
             files: deploy.files,
             bytes: deploy.bytes,
@@ -375,6 +388,7 @@ impl NewDeploy {
             headers: self.headers.unwrap_or_default().into(),
             message: self.message.unwrap_or_default(),
             preview: self.preview,
+            branch: self.branch.unwrap_or_default(),
             allow: self.allow,
             immutable: false,
         })

@@ -159,15 +159,31 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     assert_serves(&fleet, HOST, "/old.html", "only in the first deploy").await;
 
     let draft = [("index.html", "a draft"), ("draft.js", "the script of the draft")];
-    let request = CreateDeployRequest { preview: true, ..manifest("blog", &draft) };
-    let preview = deployer.stage(request, &draft).await;
+    let stage_preview = async |files: &[(&str, &str)]| {
+        let branch = "review".to_owned();
+        let request = CreateDeployRequest { preview: true, branch, ..manifest("blog", files) };
+        deployer.stage(request, files).await
+    };
+    let preview = stage_preview(&draft).await;
     let preview_host = format!("{}--{HOST}", preview.id);
+    let branch_host = format!("review--{HOST}");
     assert_status(&fleet, &preview_host, "/", 404).await;
+    assert_status(&fleet, &branch_host, "/", 404).await;
     assert_eq!(deployer.publish(&preview).await.state(), DeployState::Preview);
     let reply = assert_serves(&fleet, &preview_host, "/", "a draft").await;
     assert!(reply.header("x-robots-tag").contains("noindex"), "{reply:?}");
     assert_serves(&fleet, HOST, "/", "first page").await;
     assert_status(&fleet, HOST, "/draft.js", 404).await;
+
+    let reply = assert_serves(&fleet, &branch_host, "/", "a draft").await;
+    assert!(reply.header("x-robots-tag").contains("noindex"), "{reply:?}");
+    let slow_build = stage_preview(&[("index.html", "an older commit")]).await;
+    let newest = stage_preview(&[("index.html", "a better draft")]).await;
+    deployer.publish(&newest).await;
+    deployer.publish(&slow_build).await;
+    assert_serves(&fleet, &branch_host, "/", "a better draft").await;
+    deployer.delete_deploy(&newest).await;
+    assert_serves(&fleet, &branch_host, "/", "an older commit").await;
 
     let second = deployer.deploy("blog", SECOND).await;
     let second_host = format!("{}--{HOST}", second.id);

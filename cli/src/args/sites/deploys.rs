@@ -30,7 +30,7 @@ JSON output:
 pub(super) const HELP: &str = "\
 JSON output:
   A deploy: {id, site, state, url, message, files, bytes, createdAt, createdBy, costFrost, expiresAt, missingFiles, \
-  storingFiles, problem}
+  storingFiles, problem}, and `branch` and `branchUrl` for the preview of a branch
   list: {deploys: [DEPLOY]}
   delete: {change}; with --wait, the same as for `wcdn edges receipt`
 
@@ -85,6 +85,12 @@ pub(crate) struct DeployArgs {
     /// Serve the deploy only at its own URL, without changing the live site
     #[arg(long)]
     pub(crate) preview: bool,
+    /// Deploy a preview, and serve it also at a URL that follows this branch
+    ///
+    /// The URL is BRANCH--SITE on the sites domain, so anyone can guess it. To keep previews private, run `wcdn sites
+    /// protect SITE --previews-only`.
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) branch: Option<String>,
     /// Go live as soon as the files are uploaded, and store them on Walrus in the background
     #[arg(long = "instant", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_instant: Option<bool>,

@@ -72,6 +72,7 @@ pub(super) async fn run(
     output: &Output,
     mut args: DeployArgs,
 ) -> Result<CommandOutcome, Failure> {
+    args.preview |= args.branch.is_some();
     let context = ProjectContext::apply(&mut args, output)?;
     let edit = || Project::edited(&args.site, &args.folder, context.options_to_save(&args));
     let edited = args.save.then(edit).transpose()?;
@@ -130,6 +131,9 @@ impl PreparedDeploy {
         }
         self.report_fingerprints(&created, output);
         let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
+        if self.args.branch.is_some() && deploy.branch.is_empty() {
+            complain("warning: the control plane ignored --branch; upgrade it to get branch URLs");
+        }
         let find = |missing: &MissingFile| self.manifest.files.get(&missing.path);
         let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();
         let missing =
@@ -272,6 +276,7 @@ impl PreparedDeploy {
             headers: rules.headers.content.clone().into(),
             message: self.args.message.clone(),
             preview: self.args.preview,
+            branch: self.args.branch.clone().unwrap_or_default(),
             immutable: self.args.immutable,
         };
         let rpc = async |admin: &mut Admin, request| admin.sites.create_deploy(request).await;

@@ -121,6 +121,8 @@ async fn show(
             .map(|date| format!("paid until about {date}"))
             .unwrap_or_default()
     };
+    let branch = Some(format!("{} {}", deploy.branch, deploy.branch_url))
+        .filter(|_| !deploy.branch.is_empty());
     let fields = [
         ("deploy", format!("{} ({})", deploy.id, state_label(deploy.state()).0)),
         ("site", deploy.site),
@@ -132,7 +134,7 @@ async fn show(
         ("problem", deploy.problem),
         ("URL", url),
     ];
-    print_fields(output, fields)?;
+    print_fields(output, fields.into_iter().chain(branch.map(|text| ("branch", text))))?;
     Ok(CommandOutcome::Done)
 }
 

@@ -159,6 +159,9 @@ impl Published {
         if deploy.state() == DeployState::Preview {
             let command = format!("wcdn promote {} --site {}", deploy.id, deploy.site);
             fields.push(("next", format!("to make it live, run: {command}")));
+            if !deploy.branch_url.is_empty() {
+                fields.push(("branch", shown_url(&deploy.branch_url, deploy.needs_pin).to_owned()));
+            }
         }
         fields.push(("URL", shown_url(self.url(), deploy.needs_pin).to_owned()));
         print_fields(output, fields)

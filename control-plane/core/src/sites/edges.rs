@@ -33,17 +33,17 @@ pub(crate) async fn lookup_host(
     Ok(response)
 }
 
-/// Resolves a custom domain, `SITE` or `DEPLOY--SITE` to the deploy that it serves.
+/// Resolves a custom domain, `SITE`, `DEPLOY--SITE` or `BRANCH--SITE` to the deploy that it serves.
 pub(crate) async fn resolve_host(
     store: &Store,
     host: &str,
 ) -> Result<Option<edge::NamedVault>, StoreError> {
-    let Some((deploy, name)) = host.split_once("--").filter(|_| !host.contains('.')) else {
+    let Some((label, name)) = host.split_once("--").filter(|_| !host.contains('.')) else {
         return Ok(store.live_routes(Some(&[site::lookup_name(host)])).await?.into_values().next());
     };
     let Some(mut site) = store.site(name).await? else { return Ok(None) };
-    let published =
-        store.deploy(&site, deploy).await?.filter(|deploy| site.serves_deploy_host(deploy));
+    let deploy = store.deploy_at_label(&site, label).await?;
+    let published = deploy.filter(|deploy| site.serves_deploy_host(deploy));
     let restriction = store.restriction(&site.vault).await?;
     let Some(deploy) = published else { return Ok(None) };
     // A preview does not change the site's date.

@@ -78,6 +78,7 @@ mod tests {
             has_passwords: false,
             message: String::new(),
             is_preview: false,
+            branch: String::new(),
         };
         let deploy = store.add_deploy(&site, &new, &author).await.unwrap().unwrap();
         let switch = Some(Switch { replaces: "", make_public: false });

@@ -5,8 +5,10 @@ use sqlx::AnyConnection;
 use wcdn_proto::{pb::admin::v1::DeployedFile, site::is_asset_path};
 
 use super::{
-    DELETED, SiteResult, invalidate, lock,
-    model::{Deploy, NewDeploy, NewDeployFile, Site, SiteRefused},
+    DELETED, SiteResult,
+    branches::branch_label,
+    invalidate, lock,
+    model::{DEPLOY_ID_LENGTH, Deploy, NewDeploy, NewDeployFile, Site, SiteRefused},
     protection, record, retention,
 };
 use crate::{
@@ -22,9 +24,6 @@ use crate::{
 /// How long a deploy that is never published is kept.
 const UNPUBLISHED_LIFETIME_MS: u64 = 24 * 3_600_000;
 
-/// Length of a deploy ID. With `--` and a site name it must fit one DNS label.
-const ID_LENGTH: usize = 12;
-
 from_row! {
     struct Row {
         id: String,
@@ -32,6 +31,8 @@ from_row! {
         base: String,
         preview: i64,
         message: String,
+        branch: String,
+        branch_label: String,
         files: i64,
         bytes: i64,
         cost_frost: i64,
@@ -50,8 +51,8 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
-             created_by, published_at_ms, summary, cost_pending, encrypted, protected \
-             FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
+             created_by, published_at_ms, summary, cost_pending, encrypted, protected, branch, \
+             branch_label FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
             $rest
         )
     };
@@ -68,6 +69,8 @@ impl From<Row> for Deploy {
             is_encrypted: row.encrypted != 0,
             is_protected: row.protected != 0,
             message: row.message,
+            branch: row.branch,
+            branch_label: row.branch_label,
             files: u32::try_from(row.files).unwrap_or(u32::MAX),
             bytes: number(row.bytes),
             cost_frost: number(row.cost_frost),
@@ -204,7 +207,7 @@ impl Store {
         author: &Author,
     ) -> SiteResult<Deploy> {
         let mut id = base32::encode(&rand::random::<[u8; 10]>());
-        id.truncate(ID_LENGTH);
+        id.truncate(DEPLOY_ID_LENGTH);
         self.transaction(None, |mut tx| async {
             let Some(mut site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
@@ -222,8 +225,8 @@ impl Store {
                 "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
                  headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
                  fallback_until_ms, remove_at_ms, charged_bytes, encrypted, has_passwords, \
-                 protected) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, \
-                 $13, $14, $15, $16, $17)",
+                 protected, branch, branch_label) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, \
+                 $10, 0, $11, $12, 0, 0, $13, $14, $15, $16, $17, $18, $19)",
             )
             .bind(&id)
             .bind(site.vault.id.as_str())
@@ -242,6 +245,8 @@ impl Store {
             .bind(i64::from(new.has_passwords || site.vault.settings.server_side_encryption))
             .bind(i64::from(new.has_passwords))
             .bind(i64::from(site.protects(new.is_preview)))
+            .bind(&new.branch)
+            .bind(branch_label(&site.name, &new.branch))
             .execute(&mut *tx)
             .await?;
             retention::limit_unpublished(&mut tx, &site, new.is_preview).await?;

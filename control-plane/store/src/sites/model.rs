@@ -11,6 +11,9 @@ use crate::{
     vaults::{VaultRefused, model::Vault},
 };
 
+/// Length of a deploy ID. With `--` and a site name it must fit one DNS label.
+pub(super) const DEPLOY_ID_LENGTH: usize = 12;
+
 /// Maximum number of files in a deploy.
 pub const MAX_DEPLOY_FILES: usize = 50_000;
 
@@ -84,6 +87,10 @@ pub struct Deploy {
     /// Whether the site's password has covered it. Only promoting a preview to a public site resets this.
     pub is_protected: bool,
     pub message: String,
+    /// The branch of a preview; empty if it has none.
+    pub branch: String,
+    /// Stands for the branch in host names.
+    pub branch_label: String,
     pub files: u32,
     pub bytes: u64,
     /// 0 until it is published.
@@ -126,6 +133,8 @@ pub struct NewDeploy {
     pub has_passwords: bool,
     pub message: String,
     pub is_preview: bool,
+    /// The branch of a preview; empty if it has none.
+    pub branch: String,
 }
 
 impl NewDeploy {

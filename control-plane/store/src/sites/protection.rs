@@ -76,11 +76,13 @@ pub(crate) async fn save(tx: &mut Tx, site: &mut Site, author: &Author) -> Resul
 /// An edge caches that result without a vault ID, so the event for the vault does not reach it.
 async fn invalidate_protected_hosts(tx: &mut Tx, site: &Site) -> Result<(), StoreError> {
     let select = sqlx::query_scalar(
-        "SELECT id FROM deploys WHERE vault = $1 AND protected = 1 AND remove_at_ms = 0",
+        "SELECT id FROM deploys WHERE vault = $1 AND protected = 1 AND remove_at_ms = 0 UNION \
+         SELECT branch_label FROM deploys WHERE vault = $1 AND protected = 1 \
+         AND remove_at_ms = 0 AND branch_label <> ''",
     );
-    let deploys: Vec<String> = select.bind(site.vault.id.as_str()).fetch_all(&mut **tx).await?;
-    for deploy in deploys {
-        let host = lookup_name(&format!("{deploy}--{}", site.name));
+    let labels: Vec<String> = select.bind(site.vault.id.as_str()).fetch_all(&mut **tx).await?;
+    for label in labels {
+        let host = lookup_name(&format!("{label}--{}", site.name));
         names::enqueue_vault(tx, &[host.as_str()]).await?;
     }
     Ok(())

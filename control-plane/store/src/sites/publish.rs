@@ -53,7 +53,7 @@ impl Store {
 
     /// Publishes a deploy. It goes live, or is only served as a preview if `switch` is `None`.
     ///
-    /// At most `retained` deploys that were live, and as many previews, are kept.
+    /// At most `retained` deploys that were live, as many previews, and the newest previews of as many branches are kept.
     pub async fn publish_deploy(
         &self,
         site: &Site,
@@ -139,6 +139,9 @@ impl Store {
             retention::limit_published(&mut tx, &site, &deploy, retained).await?;
             // Edges may have cached that a host name has no site, which the vault's ID does not invalidate.
             let mut hosts = vec![site.name.clone(), format!("{}--{}", deploy.id, site.name)];
+            if !deploy.branch_label.is_empty() {
+                hosts.push(format!("{}--{}", deploy.branch_label, site.name));
+            }
             if previous.is_empty() {
                 hosts.extend(custom_hosts(&mut tx, &site).await?);
             }
@@ -151,6 +154,9 @@ impl Store {
                 "message": deploy.message,
                 "files": deploy.files,
             });
+            if !deploy.branch.is_empty() {
+                detail["branch"] = json!(deploy.branch);
+            }
             if make_public {
                 detail["makePublic"] = json!(true);
             }

@@ -42,6 +42,8 @@ pub(super) async fn limit_unpublished(
 }
 
 /// Keeps `retained` published deploys of the same kind as `newest`, including it. Previews never displace deploys that were live.
+///
+/// The newest previews of `retained` branches are kept too, so that a busy branch does not end the URLs of the others.
 pub(super) async fn limit_published(
     tx: &mut Tx,
     site: &Site,
@@ -53,13 +55,17 @@ pub(super) async fn limit_published(
          WHERE vault = $2 AND remove_at_ms = 0 AND preview = $3 AND id <> $4 \
          AND id NOT IN (SELECT id FROM deploys \
          WHERE vault = $2 AND remove_at_ms = 0 AND preview = $3 AND id <> $4 \
-         ORDER BY published_at_ms DESC, number DESC LIMIT $5)",
+         ORDER BY published_at_ms DESC, number DESC LIMIT $5) \
+         AND (preview = 0 OR number NOT IN (SELECT MAX(number) FROM deploys \
+         WHERE vault = $2 AND remove_at_ms = 0 AND branch_label <> '' \
+         GROUP BY branch_label ORDER BY MAX(number) DESC LIMIT $6))",
     )
     .bind(DELETED)
     .bind(site.vault.id.as_str())
     .bind(i64::from(newest.is_preview))
     .bind(&newest.id)
     .bind(i64::from(retained.saturating_sub(1)))
+    .bind(i64::from(retained))
     .execute(&mut **tx)
     .await?;
     Ok(())

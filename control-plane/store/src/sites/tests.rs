@@ -83,6 +83,7 @@ impl Scene {
             has_passwords: false,
             message: String::new(),
             is_preview,
+            branch: String::new(),
         };
         let site = self.site().await;
         let deploy = self.store.add_deploy(&site, &new, &author()).await.unwrap().unwrap();

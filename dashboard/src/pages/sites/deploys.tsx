@@ -36,7 +36,7 @@ const COLUMNS: readonly Column<Deploy>[] = [
   {
     id: "id",
     header: text.id,
-    cell: ({ id, url, needsPin, state, message, createdAt }) => (
+    cell: ({ id, url, needsPin, state, message, createdAt, branch, branchUrl }) => (
       <>
         {message && <UntrustedText truncate="lines" text={message} className="font-medium" />}
         {url && !needsPin && SERVED_STATES.includes(state) ? (
@@ -45,6 +45,11 @@ const COLUMNS: readonly Column<Deploy>[] = [
           </a>
         ) : (
           <span className="font-mono">{id}</span>
+        )}
+        {branch && branchUrl && !needsPin && SERVED_STATES.includes(state) && (
+          <a href={branchUrl} target="_blank" rel="noreferrer" className="link block text-xs">
+            <UntrustedText truncate="lines" text={branch} />
+          </a>
         )}
         {/* Replaces the Created column where the table is too narrow for it. */}
         <div className={`${NOTE_CLASS} hidden @max-[680px]:block`}>

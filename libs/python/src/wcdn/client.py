@@ -138,6 +138,7 @@ class Client(Operations):
         *,
         message: str | None = None,
         preview: bool = False,
+        branch: str | None = None,
         instant: bool = False,
         allow: Sequence[str] = (),
         progress: Callable[[DeployProgress], object] | None = None,
@@ -152,6 +153,7 @@ class Client(Operations):
         - `files`: a folder, or a mapping from paths in the site to bytes or `Path` objects
         - `message`: description of the deploy, such as a commit message
         - `preview`: serve the deploy at its own URL without making it live
+        - `branch`: deploy a preview, and serve it also at a URL that follows this branch
         - `instant`: publish as soon as the files are uploaded; if edges do not serve pending files,
           the deploy still waits for Walrus
         - `allow`: files or folders to publish although they look like server code
@@ -160,7 +162,7 @@ class Client(Operations):
         """
         check_seconds(timeout)
         return Deployment(self, site, progress).run(
-            files, message, preview, timeout, instant, allow
+            files, message, preview, timeout, instant, allow, branch
         )
 
 

@@ -71,6 +71,7 @@ class Deployment:
         timeout: float,
         instant: bool = False,
         allow: Sequence[str] = (),
+        branch: str | None = None,
     ) -> DeployResult:
         contents = collect(files)
         warnings = apply_host_configs(contents, read)
@@ -93,6 +94,9 @@ class Deployment:
         # Older control planes reject `allow`, and return no warnings.
         if allow:
             body["allow"] = [allow] if isinstance(allow, str) else list(allow)
+        if branch:
+            body["branch"] = branch
+            body["preview"] = True
         created = self._api.create_deploy(self._site, body)
         missing = {file["uploadName"]: contents[file["path"]] for file in created["missing"]}
         self._upload(site["vaultId"], missing)

@@ -40,7 +40,7 @@ impl Explainer<'_> {
         report.note_referrers(&site.vault.settings.delivery.allowed_referrers);
         let store = self.store;
         let id = deploy_in_host.as_deref().unwrap_or(&site.live);
-        let Some(deploy) = store.in_time(store.deploy(site, id)).await? else {
+        let Some(deploy) = store.in_time(store.deploy_at_label(site, id)).await? else {
             let mut others = store.in_time(store.list_deploys(site, u64::MAX, MAX_DEPLOYS)).await?;
             others.retain(|deploy| deploy.is_published);
             match &deploy_in_host {
@@ -75,7 +75,10 @@ impl Explainer<'_> {
         id: &str,
         others: Vec<Deploy>,
     ) {
-        let text = format!("The site has no deploy {id:?}. It was deleted, or the ID is mistyped.");
+        let text = format!(
+            "The site has no deploy {id:?}, and no preview of such a branch. \
+             It was deleted, or the URL is mistyped."
+        );
         report.cause("DEPLOY_NOT_FOUND", text);
         let host = format!("{}.{}", site.name, self.hosts.list.sites_domain);
         for deploy in near_miss::closest(id, others, |deploy| deploy.id.as_str()) {

@@ -203,7 +203,7 @@ pub async fn roll_back(
     let site = find_site(records, caller, &request.site).await?;
     let mut deploy = match request.deploy.as_str() {
         "" => find_replaced(records, &site).await?,
-        id => find(records, &site, id).await?,
+        id => find_reviewed(records, &site, id).await?,
     };
     if !deploy.is_published {
         return Err(Refusal::invalid(
@@ -293,6 +293,22 @@ async fn find(records: &Records, site: &Site, id: &str) -> Result<Deploy, Refusa
     found.ok_or_else(|| Refusal::NoDeploy { deploy: id.chars().take(80).collect() })
 }
 
+/// Finds the deploy to make live. A branch's label is rejected, because a key for previews can move it after a review.
+async fn find_reviewed(records: &Records, site: &Site, label: &str) -> Result<Deploy, Refusal> {
+    let found = match label.contains('\0') {
+        true => None,
+        false => records.store.in_time(records.store.deploy_at_label(site, label)).await?,
+    };
+    let deploy =
+        found.ok_or_else(|| Refusal::NoDeploy { deploy: label.chars().take(80).collect() })?;
+    if deploy.id != label {
+        let problem =
+            format!("is a branch, which can change; it now serves the deploy {}", deploy.id);
+        return Err(Refusal::invalid("deploy", problem));
+    }
+    Ok(deploy)
+}
+
 /// Finds the newest predecessor of the live deploy that differs from it, so that a rerun of a broken deploy is skipped.
 ///
 /// A deploy that was itself rolled back is never chosen this way.
@@ -340,9 +356,16 @@ async fn to_wire(
     } else {
         sites.url(&format!("{}--{}", deploy.id, site.name))
     };
+    let branch_url = if url.is_empty() || deploy.branch_label.is_empty() {
+        String::new()
+    } else {
+        sites.url(&format!("{}--{}", deploy.branch_label, site.name))
+    };
     let needs_pin = needs_pin(records, sites, site, &deploy.id).await;
     admin::Deploy {
         url,
+        branch_url,
+        branch: deploy.branch,
         needs_pin,
         id: deploy.id,
         site: site.name.clone(),

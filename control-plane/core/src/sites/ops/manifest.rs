@@ -36,6 +36,9 @@ pub(super) fn parse(
             format!("has more than {MAX_ALLOWED_PATHS} entries"),
         ));
     }
+    if !request.branch.is_empty() && !request.preview {
+        return Err(Refusal::invalid("branch", "applies only to previews; also set `preview`"));
+    }
     let count = request.files.len();
     if count > MAX_DEPLOY_FILES {
         let problem = format!("has {count} entries; the maximum is {MAX_DEPLOY_FILES}");
@@ -112,6 +115,7 @@ pub(super) fn parse(
         has_passwords: passwords::first_rule_line(&request.headers).is_some(),
         message: parse::text("message", subject.to_owned())?,
         is_preview: request.preview,
+        branch: parse::text("branch", request.branch.trim().to_owned())?,
     };
     Ok((deploy, warnings))
 }

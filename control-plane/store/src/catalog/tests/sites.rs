@@ -56,6 +56,7 @@ async fn add_deploy(store: &Store) -> Deploy {
         has_passwords: false,
         message: String::new(),
         is_preview: false,
+        branch: String::new(),
     };
     store.add_deploy(&site(store).await, &new, &author("test")).await.unwrap().unwrap()
 }
