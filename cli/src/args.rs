@@ -295,11 +295,11 @@ pub(crate) enum Command {
     /// key also sees the publishers' wallets, and the date until which renewals are funded.
     ///
     /// For each vault's usage in any month, use `wcdn stats --usage`.
-    #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --owner shop", "wcdn usage --site blog"]) + tenants::USAGE_HELP)]
+    #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --tenant shop", "wcdn usage --site blog"]) + tenants::USAGE_HELP)]
     Usage(tenants::UsageArgs),
-    /// Tenants: list, suspend, resume, limit
-    #[command(subcommand, after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB"]) + tenants::CHANGE_HELP)]
-    Owners(tenants::OwnersCommand),
+    /// Customers or teams that own vaults and sites; also suspend, resume, limit
+    #[command(subcommand, after_long_help = examples(&["wcdn tenants create shop", "wcdn tenants limit shop --traffic 2TiB"]) + tenants::CHANGE_HELP)]
+    Tenants(tenants::TenantsCommand),
     /// The audit log of who did what: list, export, verify
     ///
     /// Without a subcommand, lists the most recent entries that match all of the filters.

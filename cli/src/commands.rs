@@ -33,12 +33,13 @@ mod identity;
 mod import;
 mod keep_warm;
 mod keys;
+mod limits;
 mod links;
 mod login;
 mod members;
 mod nodes;
 mod origins;
-mod owners;
+mod pages;
 mod pins;
 mod preload;
 mod propagation;
@@ -111,8 +112,8 @@ async fn dispatch(
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
         Command::Usage(args) => Box::pin(usage::show(&mut connect().await?, output, args)).await,
-        Command::Owners(command) => {
-            Box::pin(owners::run(&mut connect().await?, output, command)).await
+        Command::Tenants(command) => {
+            Box::pin(tenants::run(&mut connect().await?, output, command)).await
         }
         Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
         Command::Status { jobs } => status::show(&mut connect().await?, output, jobs).await,

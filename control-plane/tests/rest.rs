@@ -56,6 +56,8 @@ mod sites_fixture;
 mod sqlite_template;
 #[path = "rest/stage.rs"]
 mod stage;
+#[path = "rest/tenant_directory.rs"]
+mod tenant_directory;
 #[path = "rest/tenants.rs"]
 mod tenants;
 #[path = "rest/tusky.rs"]

@@ -40,6 +40,7 @@ const REWRITES: &[(&str, &[&str])] = &[
     ("nodes", &["edges"]),
     ("origins weight * *", &["*", "update", "*", "--weight"]),
     ("origins weight", &["*", "update"]),
+    ("owners", &["tenants"]),
     ("pin", &["cache pins create"]),
     ("pins", &["cache pins"]),
     ("preload", &["cache preload"]),

@@ -235,7 +235,7 @@ pub(crate) struct SelectorArgs {
     #[arg(long, value_name = "VAULT", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
     /// Purge the files in this tenant's vaults
-    #[arg(long, value_name = "OWNER", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long = "tenant", alias = "owner", value_name = "TENANT", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
     /// Purge the files that have this tag, and all files in vaults that have this tag
     #[arg(long, value_name = "TAG", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]

@@ -1,4 +1,4 @@
-//! The keep-warm options of `wcdn vaults`, `wcdn sites` and `wcdn owners`.
+//! The keep-warm options of `wcdn vaults`, `wcdn sites` and `wcdn tenants`.
 
 use clap::Args as ClapArgs;
 use wcdn_proto::{ByteSize, Region};

@@ -36,11 +36,11 @@ pub(crate) enum KeysCommand {
     List(KeysListArgs),
     /// Create an API key, and print its secret, which is shown only once
     ///
-    /// A --role or at least one --scope is required. Use --site, --vault or --owner to restrict the key to certain
-    /// sites, vaults or tenants. These flags add up: --site blog --owner acme allows the site and all of acme's vaults.
+    /// A --role or at least one --scope is required. Use --site, --vault or --tenant to restrict the key to certain
+    /// sites, vaults or tenants. These flags add up: --site blog --tenant acme allows the site and all of acme's vaults.
     #[command(after_long_help = examples(&[
         "wcdn keys create blog-ci --role ci --site blog --expires 90d",
-        "wcdn keys create bob --role developer --owner acme",
+        "wcdn keys create bob --role developer --tenant acme",
         "wcdn keys create ann --scope files:write --member-only",
     ]) + help::SCOPES)]
     Create {
@@ -58,7 +58,7 @@ pub(crate) enum KeysCommand {
     },
     /// Update an API key's permissions and limits. Settings that you omit are unchanged
     ///
-    /// --scope, --vault, --owner and --network each replace the key's current list. --role also replaces the scopes,
+    /// --scope, --vault, --tenant and --network each replace the key's current list. --role also replaces the scopes,
     /// and --site the vaults.
     #[command(name = "update", alias = "set")]
     #[command(after_long_help = examples(&[
@@ -150,16 +150,16 @@ pub(crate) struct SettingsArgs {
     /// Permission to grant, such as cache:purge, or "*" for all; can be repeated
     #[arg(long = "scope", value_name = "SCOPE", value_parser = scope)]
     pub(crate) scopes: Vec<String>,
-    /// Restrict the key to this vault (name or ID), plus any --site and --owner; can be repeated
+    /// Restrict the key to this vault (name or ID), plus any --site and --tenant; can be repeated
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
-    /// Restrict the key to this site, plus any --vault and --owner; can be repeated
+    /// Restrict the key to this site, plus any --vault and --tenant; can be repeated
     #[arg(long = "site", value_name = "SITE")]
     pub(crate) sites: Vec<String>,
     /// Restrict the key to all of this tenant's vaults, plus any --site and --vault; can be repeated
-    #[arg(long = "owner", value_name = "OWNER")]
+    #[arg(long = "tenant", alias = "owner", value_name = "TENANT")]
     pub(crate) owners: Vec<String>,
-    /// Restrict the key to vaults that are shared with it. Vaults that you allow with --vault or --owner also stay
+    /// Restrict the key to vaults that are shared with it. Vaults that you allow with --vault or --tenant also stay
     /// accessible
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) member_only: Option<bool>,
@@ -169,8 +169,8 @@ pub(crate) struct SettingsArgs {
     /// Remove the key's --vault and --site restrictions
     #[arg(long, conflicts_with_all = ["vaults", "sites"])]
     pub(crate) any_vault: bool,
-    /// Remove the key's --owner restriction
-    #[arg(long, conflicts_with = "owners")]
+    /// Remove the key's --tenant restriction
+    #[arg(long = "any-tenant", alias = "any-owner", conflicts_with = "owners")]
     pub(crate) any_owner: bool,
     /// Remove the key's --network restriction, so that the key works from any IP address
     #[arg(long, conflicts_with = "networks")]

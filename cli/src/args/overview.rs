@@ -15,7 +15,7 @@ const GROUPS: [(&str, &str); 5] = [
     ("File commands", "upload download files vaults links"),
     ("Cache commands", "purge blocks cache"),
     ("Account commands", "login logout whoami keys usage stats webhooks completions"),
-    ("Network commands", "status doctor edges origins alerts owners audit"),
+    ("Network commands", "status doctor edges origins alerts tenants audit"),
 ];
 
 const GRAMMAR: &str = "\

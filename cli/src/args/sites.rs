@@ -120,12 +120,18 @@ pub(crate) enum SitesCommand {
     /// Create an empty site, for example to restrict an API key to it before the first deploy
     ///
     /// A name has 1 to 48 lowercase letters, digits and single hyphens.
-    #[command(after_long_help = examples(&["wcdn sites create blog --owner shop"]))]
+    #[command(after_long_help = examples(&["wcdn sites create blog --tenant shop"]))]
     Create {
         #[command(flatten)]
         site: SiteName,
         /// Tenant that owns the site [default: the tenant of your API key]
-        #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
+        #[arg(
+            long = "tenant",
+            alias = "owner",
+            value_name = "TENANT",
+            default_value = "",
+            hide_default_value = true
+        )]
         owner: String,
         #[command(flatten)]
         warm: KeepWarmArgs,
@@ -218,10 +224,10 @@ pub(crate) enum SitesCommand {
         cap: CapArgs,
     },
     /// List the names of deleted sites, and the names that operators reserved; for operators
-    #[command(after_long_help = examples(&["wcdn sites reserved --owner shop"]))]
+    #[command(after_long_help = examples(&["wcdn sites reserved --tenant shop"]))]
     Reserved {
         /// List only names that are reserved for this tenant
-        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
     /// Reserve site names that are not in use; for operators
@@ -231,7 +237,7 @@ pub(crate) enum SitesCommand {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
         /// Tenant that may use the names [default: nobody]
-        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
     /// Make reserved site names available to every tenant; for operators

@@ -40,7 +40,7 @@ fn what_stands_behind_two_dashes_stays_there() {
 
 #[test]
 fn a_purge_that_says_nothing_behind_an_option_is_none() {
-    for option in ["--vault", "--owner", "--tag", "--prefix", "--pattern"] {
+    for option in ["--vault", "--tenant", "--tag", "--prefix", "--pattern"] {
         let purge = |text| Args::try_parse_from(["wcdn", "purge", option, text]);
         assert!(purge("").is_err(), "{option}");
         assert!(purge("x").is_ok(), "{option}");
@@ -52,7 +52,7 @@ fn a_list_is_not_of_everything_because_a_filter_is_empty() {
     for line in [
         "files --vault",
         "files list --tag",
-        "vaults --owner",
+        "vaults --tenant",
         "stats --region",
         "stats --node",
         "stats --vault",

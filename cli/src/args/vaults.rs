@@ -28,7 +28,7 @@ pub(crate) struct VaultsListArgs {
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) search: Option<String>,
     /// List only this tenant's vaults
-    #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
     /// List only vaults with this tag
     #[arg(long, value_name = "TAG", value_parser = NonEmptyStringValueParser::new())]
@@ -92,14 +92,14 @@ pub(crate) enum VaultsGroup {
 #[derive(Debug, Subcommand)]
 pub(crate) enum VaultsCommand {
     /// List vaults that match all of the filters
-    #[command(after_long_help = examples(&["wcdn vaults list --owner shop"]))]
+    #[command(after_long_help = examples(&["wcdn vaults list --tenant shop"]))]
     List {
         #[command(flatten)]
         list: VaultsListArgs,
     },
     /// Create a vault
     #[command(after_long_help = examples(&[
-        "wcdn vaults create photos --owner shop --epochs 10 --renew",
+        "wcdn vaults create photos --tenant shop --epochs 10 --renew",
         "wcdn vaults create www --website --batch",
         "wcdn vaults create invoices --server-side-encryption",
         "wcdn vaults create backups --encrypted --recovery-file recovery-code.txt",
@@ -109,7 +109,13 @@ pub(crate) enum VaultsCommand {
         name: String,
         /// Tenant that owns the vault. A tenant is a customer or team, and an API key can be restricted to the vaults
         /// that one tenant owns [default: the tenant of your API key]
-        #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
+        #[arg(
+            long = "tenant",
+            alias = "owner",
+            value_name = "TENANT",
+            default_value = "",
+            hide_default_value = true
+        )]
         owner: String,
         /// Encrypt files locally before upload, so that only the vault's members can read them. Encryption cannot be
         /// turned on or off after the vault is created
@@ -147,7 +153,7 @@ pub(crate) enum VaultsCommand {
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
         /// Transfer the vault to this tenant; requires an API key that has access to all vaults
-        #[arg(long, value_name = "OWNER")]
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT")]
         owner: Option<String>,
         /// Remove all of the vault's tags
         #[arg(long, conflicts_with = "tags")]
@@ -234,10 +240,10 @@ pub(crate) enum VaultsCommand {
     /// List the former names of renamed and deleted vaults; requires an API key that has access to all vaults
     ///
     /// Other tenants cannot use a vault's former name until an operator runs `wcdn vaults release`.
-    #[command(after_long_help = examples(&["wcdn vaults reserved --owner shop"]))]
+    #[command(after_long_help = examples(&["wcdn vaults reserved --tenant shop"]))]
     Reserved {
         /// List only names that are reserved for this tenant
-        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
     },
     /// Make the old names of renamed or deleted vaults available to every tenant. This command requires an API key that

@@ -42,7 +42,7 @@ pub(super) async fn apply(
     if status.enabled && status.allowance_bytes == 0 {
         print_warning(&format!(
             "the owner has no warm allowance; an operator must run \
-             `wcdn owners limit {} --warm-allowance SIZE`",
+             `wcdn tenants limit {} --warm-allowance SIZE`",
             text::quoted(&status.owner)
         ));
     }

@@ -12,7 +12,7 @@ use wcdn_json::{
     time,
 };
 use wcdn_proto::{
-    ByteSize,
+    ByteSize, Scopes,
     pb::admin::v1::{
         ApiKey, CreateKeyRequest, GetCallerRequest, GetKeyRequest, KeySettings, ListKeysRequest,
         RotateKeyRequest, UpdateKeyRequest,
@@ -170,8 +170,20 @@ fn note_combined_access(key: &ApiKey) {
         let owners = key.owners.join(", ");
         let vaults = key.vaults.join(", ");
         complain(&format!(
-            "note: --owner, --site and --vault add up: this key can access all vaults of {owners}, plus {vaults}"
+            "note: --tenant, --site and --vault add up: this key can access all vaults of {owners}, plus {vaults}"
         ));
+    }
+}
+
+/// Prints the scopes that an update removed, because users expect `--scope` to add one.
+fn note_lost_scopes(former: &[String], key: &ApiKey) {
+    let current = key.settings.iter().flat_map(|settings| &settings.scopes);
+    let current = current.cloned().collect::<Vec<_>>().join(" ").parse().unwrap_or(Scopes::ALL);
+    let is_lost = |name: &&String| name.parse().is_ok_and(|it| current.lacks(it).is_some());
+    let lost: Vec<&str> = former.iter().filter(is_lost).map(String::as_str).collect();
+    if !lost.is_empty() {
+        let lost = lost.join(", ");
+        complain(&format!("note: --scope and --role replace the scopes; the key has lost {lost}"));
     }
 }
 
@@ -209,6 +221,7 @@ async fn create(
         })
     })?;
     let key = client.present(KEY, made.key, "no key")?;
+    print_warning(&made.warning);
     note_combined_access(&key);
     print_made(output, made.text, key)
 }
@@ -229,11 +242,15 @@ async fn set(
     let args = expand_shorthands(client, args).await?;
     let before = get(client, key.clone()).await?;
     let revision = before.revision;
-    let settings = Some(applied(args, before.settings.unwrap_or_default()));
+    let before = before.settings.unwrap_or_default();
+    let former_scopes = before.scopes.clone();
+    let settings = Some(applied(args, before));
     let question = UpdateKeyRequest { key, revision, settings };
     let rpc = async |admin: &mut Admin, request| admin.keys.update_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let key = client.present(KEY, told.key, "no key")?;
+    print_warning(&told.warning);
+    note_lost_scopes(&former_scopes, &key);
     note_combined_access(&key);
     show(output, key)
 }

@@ -19,9 +19,10 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    delivery, keep_warm, propagation, reserved_names, server_side_encryption,
-    tenants::{self, Kind},
-    usage,
+    delivery, keep_warm,
+    limits::{self, Kind},
+    pages::{PAGE_SIZE, fetch_pages},
+    propagation, reserved_names, server_side_encryption, usage,
 };
 use crate::{
     args::{
@@ -32,7 +33,7 @@ use crate::{
     config::project::{self, SITE_OPTION},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, complain},
+    output::{Output, complain, print_warning},
     receipt::ChangeDocument,
     table::Table,
     text::{self, NOTHING, date},
@@ -40,10 +41,6 @@ use crate::{
 
 const SITE_LABEL: &str = "the site";
 const SITE_LIST_LABEL: &str = "the list of sites";
-
-/// The API's largest page size, and the maximum number of pages.
-const PAGE_SIZE: u32 = 1_000;
-const MAX_PAGES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
 struct SiteListJson {
@@ -151,9 +148,9 @@ async fn run_sites(
         }
         C::Download(args) => Box::pin(download::run(client, output, name, args)).await,
         C::Rm { deletion, .. } => delete(client, output, &name, &deletion).await,
-        C::Suspend { args, .. } => tenants::suspend(client, output, Kind::Site, name, args).await,
-        C::Resume { wait, .. } => tenants::resume(client, output, Kind::Site, name, wait).await,
-        C::Limit { cap, .. } => tenants::limit(client, output, Kind::Site, name, cap, None).await,
+        C::Suspend { args, .. } => limits::suspend(client, output, Kind::Site, name, args).await,
+        C::Resume { wait, .. } => limits::resume(client, output, Kind::Site, name, wait).await,
+        C::Limit { cap, .. } => limits::limit(client, output, Kind::Site, name, cap, None).await,
         C::Reserved { owner } => {
             reserved_names::list(client, output, "site", owner.unwrap_or_default()).await
         }
@@ -174,6 +171,7 @@ pub(super) async fn fetch_site(client: &mut Client, name: &str) -> Result<Site, 
 async fn create_site(client: &mut Client, name: String, owner: String) -> Result<Site, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.sites.create_site(request).await;
     let response = client.call(SITE_LABEL, CreateSiteRequest { name, owner }, rpc).await?;
+    print_warning(&response.warning);
     client.present(SITE_LABEL, response.site, "no site")
 }
 
@@ -365,25 +363,7 @@ async fn report_deletion(
     propagation::report_change(client, output, change, wait, show).await
 }
 
-/// Collects every page of a list. `fetch_page` takes a page token, and returns the items and the next token.
-async fn fetch_pages<T>(
-    client: &mut Client,
-    label: &'static str,
-    fetch_page: impl AsyncFn(&mut Client, String) -> Result<(Vec<T>, String), Failure>,
-) -> Result<Vec<T>, Failure> {
-    let (mut items, mut page_token) = (Vec::new(), String::new());
-    for _ in 0..MAX_PAGES {
-        let (page, next_page_token) = fetch_page(client, page_token).await?;
-        items.extend(page);
-        if next_page_token.is_empty() {
-            return Ok(items);
-        }
-        page_token = next_page_token;
-    }
-    client.present(label, None, "no last page")
-}
-
-fn print_fields(
+pub(super) fn print_fields(
     output: &Output,
     fields: impl IntoIterator<Item = (&'static str, String)>,
 ) -> io::Result<()> {

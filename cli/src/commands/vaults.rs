@@ -11,8 +11,9 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    delivery, keep_warm, propagation, reserved_names, secrets, server_side_encryption,
-    tenants::{self, Kind},
+    delivery, keep_warm,
+    limits::{self, Kind},
+    propagation, reserved_names, secrets, server_side_encryption,
 };
 use crate::{
     args::{
@@ -105,13 +106,13 @@ pub(super) async fn run(
         }
         C::Release { names } => reserved_names::release(client, output, "vault", names).await,
         C::Suspend { subject, args } => {
-            tenants::suspend(client, output, Kind::Vault, subject.name, args).await
+            limits::suspend(client, output, Kind::Vault, subject.name, args).await
         }
         C::Resume { subject, wait } => {
-            tenants::resume(client, output, Kind::Vault, subject.name, wait).await
+            limits::resume(client, output, Kind::Vault, subject.name, wait).await
         }
         C::Limit { subject, cap } => {
-            tenants::limit(client, output, Kind::Vault, subject.name, cap, None).await
+            limits::limit(client, output, Kind::Vault, subject.name, cap, None).await
         }
         C::Empty { vault, yes, force, wait } => {
             delete_all_files(client, output, vault, yes, force, &wait).await

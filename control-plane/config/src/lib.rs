@@ -16,6 +16,7 @@ mod s3;
 mod sites;
 mod store;
 mod storing;
+mod tenants;
 mod uploads;
 mod walrus;
 mod walrus_sites;
@@ -41,6 +42,7 @@ pub use self::{
     sites::{Sites, SitesAcme},
     store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
+    tenants::Tenants,
     uploads::{InvalidMediaRange, InvalidScanner, MediaRange, Scanner, Uploads},
     walrus::{OriginConfig, PublisherDialect, Walrus, WalrusNetwork},
     walrus_sites::{SuiFullNode, WalrusSites},
@@ -69,6 +71,8 @@ pub struct Config {
     pub cluster: Cluster,
     /// API keys.
     pub keys: Keys,
+    /// How requests that name a tenant are checked.
+    pub tenants: Tenants,
     /// Which pages of other origins may call the REST API.
     pub cors: Cors,
     /// Who did what.

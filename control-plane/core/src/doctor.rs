@@ -25,6 +25,7 @@ mod self_tests;
 mod site_renewal;
 pub(crate) mod storage;
 mod storage_nodes;
+mod tenants;
 mod wallets;
 mod warm_vaults;
 
@@ -168,6 +169,7 @@ impl Doctor {
         checks.extend(publishers);
         checks.extend(renewals);
         checks.extend(Box::pin(site_renewal::check(store)).await);
+        checks.extend(Box::pin(tenants::check(store)).await);
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));

@@ -13,16 +13,13 @@ pub struct Records {
     pub log: Log,
     pub audit: Arc<AuditLog>,
     pub master_key: MasterKey,
+    /// The `tenants.reject_unknown` setting.
+    pub rejects_unknown_tenants: bool,
 }
 
 impl Records {
     /// Returns handles that read through the connections that are reserved for edges' lookups.
     pub fn for_edges(&self) -> Self {
-        Self {
-            store: self.store.for_edges(),
-            log: self.log.clone(),
-            audit: Arc::clone(&self.audit),
-            master_key: self.master_key.clone(),
-        }
+        Self { store: self.store.for_edges(), ..self.clone() }
     }
 }

@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tonic::Code;
 use wcdn_proto::{ContentId, Position, Region, Scope, audit::BrokenChain};
-use wcdn_store::{fleet::pins::Spared, sites::model::Exposure};
+use wcdn_store::{fleet::pins::Spared, sites::model::Exposure, tenants::state::TenantState};
 
 use crate::limits::Decision;
 
@@ -159,6 +159,12 @@ refusals! {
     NoPreload { id: String } => NotFound, "PRELOAD_UNKNOWN",
     /// No node of this region could do it; of any, if none is named.
     NoNodes { region: Option<Region>, known: BTreeSet<Region> } => FailedPrecondition, "NO_NODES",
+    /// The tenant does not exist, or the caller cannot see it.
+    NoTenant { name: String, similar: Option<String> } => NotFound, "TENANT_UNKNOWN",
+    /// A tenant or an API key's vaults have this name, or a deleted tenant had it.
+    TenantNameTaken { name: String, state: TenantState } => AlreadyExists, "TENANT_NAME_TAKEN",
+    /// The tenant to delete still has vaults or keys.
+    TenantInUse { name: String, vaults: u64, keys: u64 } => FailedPrecondition, "TENANT_IN_USE",
     /// There is no such vault, or not for this caller.
     NoVault { vault: String } => NotFound, "VAULT_UNKNOWN",
     /// There is a vault of this name.

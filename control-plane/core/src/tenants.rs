@@ -1,3 +1,3 @@
-//! Suspensions, traffic caps and budgets. The analytics job enforces caps, and the publishing job enforces budgets.
+//! Tenants, and their suspensions, traffic caps and budgets. The analytics job enforces caps, and the publishing job enforces budgets.
 
 pub mod ops;

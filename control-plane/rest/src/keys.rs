@@ -20,12 +20,13 @@ use wcdn_core::{
 use wcdn_json::{
     Page,
     keys::{
-        Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment,
+        ChangedKey, Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment,
         offboarding::{KeyImpact, KeyTransfer, NewKeyTransfer},
         roles::KEY_ROLES,
         span,
     },
     purge::Revoked,
+    some,
 };
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::RevisionPrecondition;
@@ -75,7 +76,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let location = format!("{HOME}/keys/{id}");
     let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
-    let response = MadeKey { id, key: made.text, about };
+    let response = MadeKey { id, key: made.text, about, warning: some(made.warning) };
     Ok((StatusCode::CREATED, [(LOCATION, location), (ETAG, tag)], Json(response)).into_response())
 }
 
@@ -99,7 +100,7 @@ pub(crate) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
     params(("id" = String, Path, description = "API key ID or name."),
         ("If-Match" = String, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = KeyPatch,
-    responses((status = 200, body = Key, headers(("etag" = String)))))]
+    responses((status = 200, body = ChangedKey, headers(("etag" = String)))))]
 pub(crate) async fn update(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateKey).await?;
     let key = key.read()?;
@@ -122,7 +123,7 @@ async fn patched(
     key: &str,
     patch: KeyPatch,
     replaces: &RevisionPrecondition,
-) -> Result<admin::ApiKey, Problem> {
+) -> Result<admin::UpdateKeyResponse, Problem> {
     let request = admin::GetKeyRequest { key: key.to_owned() };
     let before = call.services.run(caller, request).await?.key.unwrap_or_default();
     let revision = before.revision;
@@ -135,7 +136,7 @@ async fn patched(
     let response =
         ops::update_if(&call.services.records, &call.services.access, caller, request, of_this)
             .await?;
-    Ok(response.key.unwrap_or_default())
+    Ok(response)
 }
 
 /// Revoke an API key
@@ -229,7 +230,7 @@ pub(crate) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
     let about = made.key.map(Key::from);
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
-    Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about })).into_response())
+    Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about, warning: None })).into_response())
 }
 
 /// Get an API key's S3 credentials
@@ -288,7 +289,8 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
     }))
 }
 
-fn tagged(key: admin::ApiKey) -> Response {
-    let key = Key::from(key);
-    ([(ETAG, etags::tag(key.revision))], Json(key)).into_response()
+fn tagged(response: admin::UpdateKeyResponse) -> Response {
+    let key = Key::from(response.key.unwrap_or_default());
+    let tag = [(ETAG, etags::tag(key.revision))];
+    (tag, Json(ChangedKey { key, warning: some(response.warning) })).into_response()
 }

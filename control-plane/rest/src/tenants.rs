@@ -1,5 +1,7 @@
 //! REST handlers for suspensions, traffic caps, budgets and the usage summary.
 
+pub(crate) mod directory;
+
 use axum::{Json, body::Body, response::Response};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -35,7 +37,7 @@ pub(crate) async fn suspend(call: ApiCall, body: Body) -> Result<Response, Probl
     let caller = call.admit(Operation::Suspend).await?;
     let body: Suspension = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::SuspendRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change))
+    Ok(changed(response.limits, response.change, response.warning))
 }
 
 /// Resume a site, a vault or an owner
@@ -48,7 +50,7 @@ pub(crate) async fn resume(call: ApiCall, body: Body) -> Result<Response, Proble
     let caller = call.admit(Operation::Resume).await?;
     let body: Resumption = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::ResumeRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change))
+    Ok(changed(response.limits, response.change, response.warning))
 }
 
 /// Set a traffic cap, a storage budget or a warm allowance
@@ -62,7 +64,7 @@ pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Pr
     let caller = call.admit(Operation::SetLimits).await?;
     let body: NewLimits = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::SetLimitsRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change))
+    Ok(changed(response.limits, response.change, response.warning))
 }
 
 /// Get a summary of spending, limits and renewals
@@ -78,9 +80,14 @@ pub(crate) async fn summary(call: ApiCall) -> Result<Json<UsageSummary>, Problem
     Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
-fn changed(limits: Option<admin::Limits>, change: Option<admin::Change>) -> Response {
+fn changed(
+    limits: Option<admin::Limits>,
+    change: Option<admin::Change>,
+    warning: String,
+) -> Response {
     accepted_with(change, |change| ChangedLimits {
         limits: limits.unwrap_or_default().into(),
         change,
+        warning: wcdn_json::some(warning),
     })
 }

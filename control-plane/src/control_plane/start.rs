@@ -141,6 +141,7 @@ async fn start_components(
     let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
     let spool = open_spool.await.map_err(system_error("the spool"))?;
     let first_key = bootstrap::ensure_api_key_exists(&store, &secrets).await?;
+    Box::pin(store.register_owners_in_use()).await?;
     let (metrics, mut registry) = Metrics::new();
     let (background, writer_tasks) = (TaskTracker::new(), TaskTracker::new());
     let close = CancellationToken::new();
@@ -209,7 +210,9 @@ async fn start_components(
     let (instance, issuer) = (rand::random_range(1..=u64::MAX), secrets.signing.public());
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
-    let records = Records { store, log, audit: Arc::new(audit), master_key };
+    let rejects_unknown_tenants = config.tenants.reject_unknown;
+    let records =
+        Records { store, log, audit: Arc::new(audit), master_key, rejects_unknown_tenants };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(
         records.clone(),

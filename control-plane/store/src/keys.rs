@@ -31,6 +31,7 @@ use crate::{
     },
     db::statement::Statement,
     now_ms, number, sql,
+    vaults::like_contains_pattern,
 };
 
 pub(crate) const PEPPER: &str = "api keys";
@@ -191,6 +192,18 @@ impl Store {
             .fetch_all(&self.readers)
             .await?;
         rows.into_iter().map(Row::into_key).collect()
+    }
+
+    /// Returns the keys that have access to a tenant's vaults and are not revoked, in name order.
+    pub async fn keys_of_tenant(&self, tenant: &str) -> Result<Vec<Key>, StoreError> {
+        let select = sqlx::query_as(select!(
+            "WHERE k.revoked_at_ms = 0 AND k.owners LIKE $1 ESCAPE '\\' ORDER BY k.name"
+        ));
+        let rows: Vec<Row> =
+            select.bind(like_contains_pattern(tenant)).fetch_all(&self.readers).await?;
+        let mut keys = rows.into_iter().map(Row::into_key).collect::<Result<Vec<_>, _>>()?;
+        keys.retain(|key| key.settings.owners.iter().any(|owner| owner == tenant));
+        Ok(keys)
     }
 
     /// Whether there is any key.

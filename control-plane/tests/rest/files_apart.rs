@@ -105,7 +105,7 @@ impl<'a> Customer<'a> {
             "file" | "files" => &self.file,
             "id" | "ids" => &self.blob,
             "change_id" => &self.change,
-            "owner" | "key" | "site" => self.name,
+            "owner" | "tenant" | "key" | "site" => self.name,
             "deploy" => &self.deploy,
             "host" => &self.host,
             "token" => &self.upload,
@@ -183,7 +183,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
             let expected = match method.name() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
-                | "GetUsage" | "ListWebhooks" | "ListSites" => Code::Ok,
+                | "GetUsage" | "ListWebhooks" | "ListSites" | "ListTenants" => Code::Ok,
                 "Purge" | "CreateWebhook" | "SetLimits" | "ExplainUrl" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
@@ -223,6 +223,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "GetS3Credentials"
                 | "RotateLinkKey"
                 | "GetUsageSummary"
+                | "GetTenant"
                 | "GetTraffic"
                 | "ListTop"
                 | "GetWebhook"
@@ -276,7 +277,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
         let path = path.replace("{deploy}", &ann.deploy).replace("{host}", &ann.host);
         let Some((_, rest)) = path.split_once("{id}") else { continue };
         let thing = match path.split('/').nth(1).unwrap() {
-            "sites" | "keys" => ann.name,
+            "sites" | "keys" | "tenants" => ann.name,
             "vaults" => &ann.vault,
             "files" => &ann.file,
             "purges" | "changes" => &ann.change,
@@ -337,6 +338,7 @@ async fn each_tenant_lists_only_its_own_resources() {
         for (path, field, thing) in [
             ("/files", "id", customer.file.as_str()),
             ("/sites", "name", customer.name),
+            ("/tenants", "name", customer.name),
             ("/domains", "host", &customer.host),
         ] {
             let list = customer.ask("GET", path).send().await.json();

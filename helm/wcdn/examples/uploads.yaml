@@ -9,6 +9,8 @@ controlPlane:
     proxy: {trusted: [10.244.0.0/16]}
     cors: {origins: ["https://app.example.com"]}
     uploads: {max_file: 150 MiB, allow: ["image/*", "video/*"]}
+    tenants:
+      reject_unknown: true
     storing:
       # Storage budget of 20 WAL per day.
       max_frost_per_day: 20000000000

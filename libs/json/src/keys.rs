@@ -75,6 +75,21 @@ pub struct MadeKey {
     #[schema(example = "wcdn_4f8k2m9q1r_…")]
     pub key: String,
     pub about: Option<Key>,
+    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
+}
+
+/// An updated API key.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChangedKey {
+    #[serde(flatten)]
+    pub key: Key,
+    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
 }
 
 /// The credentials and settings with which an S3 client acts as an API key.

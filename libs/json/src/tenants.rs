@@ -1,5 +1,7 @@
 //! Suspensions, traffic caps, budgets and the usage summary.
 
+pub mod directory;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
@@ -107,6 +109,10 @@ struct Budget {
 pub struct ChangedLimits {
     pub limits: TenantLimits,
     pub change: Change,
+    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
 }
 
 /// The spending and traffic of the current month, the limits, the next expiries, and the renewals.

@@ -36,7 +36,7 @@ impl KeyService for Service {
         };
         self.state().keys.push(key.clone());
         let text = "wcdn_4f8k2m9q1r_text".to_owned();
-        Ok(Response::new(CreateKeyResponse { key: Some(key), text, change: None }))
+        Ok(Response::new(CreateKeyResponse { key: Some(key), text, ..Default::default() }))
     }
 
     async fn list_keys(
@@ -68,7 +68,7 @@ impl KeyService for Service {
         let key = state.keys.iter_mut().find(|key| key.name == named);
         let key = key.ok_or_else(|| Status::not_found(format!("there is no key {named:?}")))?;
         key.settings = settings;
-        Ok(Response::new(UpdateKeyResponse { key: Some(key.clone()), change: None }))
+        Ok(Response::new(UpdateKeyResponse { key: Some(key.clone()), ..Default::default() }))
     }
 
     async fn rotate_key(

@@ -134,6 +134,10 @@ impl fmt::Display for Report {
                 NoticeKind::HookDeleted => {
                     dropped.push(format!("Purge hook {name:?} was deleted, and may work again."))
                 }
+                NoticeKind::TenantChanged => lost.push(format!(
+                    "The creation or deletion of tenant {name:?}; \
+                     check it with `wcdn tenants list`."
+                )),
                 NoticeKind::Suspended => dropped.push(format!("The suspension of {name:?}.")),
                 // The recovery repeats these deletions.
                 NoticeKind::DeployDeleted => {}

@@ -160,7 +160,7 @@ fn operation_rules() -> Vec<Rule> {
             Warning,
             threshold_above(AlertMetric::TrafficCapsReached, GroupBy::Cap, 0.0, 0),
             "Viewers get 429 until next month. Run `wcdn usage` to see the cap, and raise it with \
-             `wcdn sites limit`, `wcdn vaults limit` or `wcdn owners limit`.",
+             `wcdn sites limit`, `wcdn vaults limit` or `wcdn tenants limit`.",
         ),
         build_rule(
             "publisher-failing",
@@ -240,7 +240,7 @@ fn data_loss_rules() -> Vec<Rule> {
             "renewal-budget-short",
             Critical,
             threshold_above(AlertMetric::BudgetShortfalls, GroupBy::Budget, 0.0, 0),
-            "Raise storing.max_frost_per_day for the deployment, or run `wcdn owners limit OWNER --budget WAL` for \
+            "Raise storing.max_frost_per_day for the deployment, or run `wcdn tenants limit OWNER --budget WAL` for \
              an owner. `wcdn usage` shows the current amount to add.",
         ),
         build_rule(

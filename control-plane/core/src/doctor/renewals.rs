@@ -154,7 +154,7 @@ fn with_cause(
 
 fn budget_warning(shortfall: &BudgetShortfall) -> Check {
     let (subject, next_step) = match &shortfall.owner {
-        Some(owner) => (owner.as_str(), "Raise it with: wcdn owners limit OWNER --budget WAL"),
+        Some(owner) => (owner.as_str(), "Raise it with: wcdn tenants limit OWNER --budget WAL"),
         None => ("", "Raise storing.max_frost_per_day, and restart the control planes."),
     };
     CheckBuilder::new("renewals", subject).warn(text::budget_shortfall(shortfall), next_step)

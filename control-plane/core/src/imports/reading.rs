@@ -74,8 +74,11 @@ impl ImportWorker {
             }
         }
         let names = names::local_vault_names(&vaults, &import.prefix);
+        let find_owner = || self.store().owner_for_key(&import.author.name);
+        let (owner, _) = self.store().retry_forever("find import owner", find_owner).await;
+        let defaults = VaultSettings { owner, ..self.shared.new_vault_settings.clone() };
         for (vault, name) in vaults.iter().zip(&names) {
-            let local_vault = new_vault(import, vault, name, &self.shared.new_vault_settings);
+            let local_vault = new_vault(import, vault, name, &defaults);
             let ensure_vault =
                 || self.store().ensure_import_vault(self.fence, import, &local_vault);
             let is_writable = self.store().retry_forever("create import vault", ensure_vault).await;
@@ -223,11 +226,7 @@ fn next_cursor(before: Option<String>, next: Option<String>) -> Option<String> {
 fn new_vault(import: &Import, vault: &RemoteVault, name: &str, defaults: &VaultSettings) -> Vault {
     let now = now_ms();
     let tags = vault.tags.iter().filter(|tag| !tag.contains(char::is_control));
-    let settings = VaultSettings {
-        owner: import.author.name.clone(),
-        tags: tags.cloned().collect(),
-        ..defaults.clone()
-    };
+    let settings = VaultSettings { tags: tags.cloned().collect(), ..defaults.clone() };
     Vault {
         id: VaultId::new(now),
         name: name.to_owned(),

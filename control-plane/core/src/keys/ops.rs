@@ -3,6 +3,7 @@
 mod impact;
 mod rotation;
 mod settings;
+mod tenants;
 mod transfer;
 mod vaults;
 
@@ -50,6 +51,7 @@ pub async fn create(
     let settings = rotation::apply_schedule(settings::parse(request.settings)?, &given, None)?;
     let settings = vaults::resolve_ids(records, settings, &[]).await?;
     within(records, access, caller, &settings)?;
+    let new_tenants = tenants::check_added(records, &settings, &[]).await?;
     let made = ApiKey::generate();
     let id = made.id().parse().expect("a new key has an id");
     let text = access.keyring.hashes(made.expose());
@@ -59,7 +61,9 @@ pub async fn create(
     // Otherwise many new keys that are first used at once would exhaust the limit for invalid keys.
     access.keyring.recognise([access.keyring.hashes(made.expose()).hash]);
     let key = Some(as_written(records, access, known).await);
-    Ok(admin::CreateKeyResponse { key, text: made.expose().to_owned(), change: Some(change) })
+    let warning = tenants::register(records, caller, new_tenants).await;
+    let text = made.expose().to_owned();
+    Ok(admin::CreateKeyResponse { key, text, change: Some(change), warning })
 }
 
 pub async fn list(
@@ -123,6 +127,7 @@ pub async fn update_if(
         let settings = vaults::resolve_ids(records, asked, &key.settings.vaults).await?;
         within(records, access, caller, &settings)?;
         within(records, access, caller, &key.settings)?;
+        let new_tenants = tenants::check_added(records, &settings, &key.settings.owners).await?;
         let (id, seen) = (key.id.clone(), seen(&key, &replaces)?);
         let known = Key { settings: settings.clone(), revision: key.revision + 1, ..key };
         match change(records, caller, KeyChange::Update { id, replaces: seen, settings }).await {
@@ -130,7 +135,8 @@ pub async fn update_if(
             Err(Refusal::KeyChanged { .. }) => {}
             done => {
                 let (change, key) = (Some(done?), Some(as_written(records, access, known).await));
-                return Ok(admin::UpdateKeyResponse { key, change });
+                let warning = tenants::register(records, caller, new_tenants).await;
+                return Ok(admin::UpdateKeyResponse { key, change, warning });
             }
         }
     }

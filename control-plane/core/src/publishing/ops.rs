@@ -20,8 +20,14 @@ use self::unstorable::PurchaseLimits;
 pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
 use super::{Publishing, estimate::SplitEstimate};
 use crate::{
-    auth::Caller, files, ops::parse, price::storage_units, records::Records, refusal::Refusal,
-    uploads::UploadPipeline, vaults,
+    auth::Caller,
+    files,
+    ops::{owners::Owner, parse},
+    price::storage_units,
+    records::Records,
+    refusal::Refusal,
+    uploads::UploadPipeline,
+    vaults,
 };
 
 /// Maximum number of files that the warnings of an estimate describe.
@@ -158,9 +164,16 @@ pub async fn estimate_cost(
     let split_costs = splits.iter().map(|split| split.cost());
     let cost = costs.iter().copied().chain(split_costs).fold(0, u64::saturating_add);
     let largest_cost = costs.iter().copied().max().unwrap_or(0);
-    let warnings =
-        unstorable_warnings(publishing, caller, vault.as_ref(), epochs, &new_files, largest_cost)
-            .await?;
+    let warnings = unstorable_warnings(
+        records,
+        publishing,
+        caller,
+        vault.as_ref(),
+        epochs,
+        &new_files,
+        largest_cost,
+    )
+    .await?;
     Ok(admin::EstimateCostResponse {
         cost_frost: uses_walrus.then_some(cost),
         blobs: splits.iter().map(|it| it.parts).fold(costs.len() as u64, u64::saturating_add),
@@ -183,6 +196,7 @@ fn stored_size(vault: Option<&Vault>, size: u64) -> u64 {
 
 /// Returns the warnings that uploading these files would give. Without a vault, they are for a new site of the caller.
 async fn unstorable_warnings(
+    records: &Records,
     publishing: &Publishing,
     caller: &Caller,
     vault: Option<&Vault>,
@@ -194,7 +208,10 @@ async fn unstorable_warnings(
         Some(vault) if !vault.settings.backend.is_empty() => return Ok(Vec::new()),
         Some(vault) => vault.settings.owner.clone(),
         // For a key with several owners, only the deployment's limits are known.
-        None => vaults::ops::resolve_owner(caller, String::new()).unwrap_or_default(),
+        None if caller.key.settings.is_bound() && caller.key.settings.owners.len() != 1 => {
+            String::new()
+        }
+        None => Owner::resolve(records, caller, String::new()).await?.name,
     };
     let limits = PurchaseLimits::load(publishing, &owner, epochs).await?;
     let mut all =

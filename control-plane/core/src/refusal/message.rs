@@ -1,7 +1,7 @@
 //! User-facing error messages.
 
 use wcdn_proto::{ByteSize, Region};
-use wcdn_store::sites::model::Exposure;
+use wcdn_store::{sites::model::Exposure, tenants::state::TenantState};
 
 use super::{
     Refusal,
@@ -197,8 +197,36 @@ impl Refusal {
                 )
             }
             Self::SiteNameTaken { name } => {
-                format!("the site name {name:?} is in use or reserved; choose another name")
+                format!(
+                    "the site name {name:?} is in use or reserved; choose another name, \
+                     or have an operator free a reserved one with `wcdn sites release`"
+                )
             }
+            Self::NoTenant { name, similar: Some(similar) } => {
+                format!("tenant {name:?} not found; did you mean {similar:?}?")
+            }
+            Self::NoTenant { name, similar: None } => {
+                format!("tenant {name:?} not found; `wcdn tenants list` lists your tenants")
+            }
+            Self::TenantNameTaken { name, state } => match state {
+                TenantState::Active => format!("the tenant {name:?} already exists"),
+                TenantState::Ambiguous => format!(
+                    "the tenant {name:?} already exists, and has the vaults of the API key with \
+                     that name; to confirm that, use the adopt option"
+                ),
+                TenantState::ApiKey => format!(
+                    "{name:?} owns the vaults of an unrestricted API key; choose another name, \
+                     or give those vaults to the new tenant with the adopt option"
+                ),
+                TenantState::Deleted => format!(
+                    "a deleted tenant had the name {name:?}; choose another name, or take over \
+                     its usage history and reserved names with the adopt option"
+                ),
+            },
+            Self::TenantInUse { name, vaults, keys } => format!(
+                "the tenant {name:?} is in use (vaults: {vaults}; API keys, people and trust \
+                 rules: {keys}); `wcdn tenants show` lists what to delete first"
+            ),
             Self::NoDeploy { deploy } => {
                 format!(
                     "deploy {deploy:?} does not exist; `wcdn deploys list --site SITE` lists the retained deploys"

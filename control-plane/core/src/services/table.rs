@@ -168,6 +168,10 @@ handlers! {
     DeleteDeploy            => deploys::delete(records, sites).await;
 
     // TenantService
+    CreateTenant            => tenants::ops::directory::create(records).await;
+    ListTenants             => tenants::ops::directory::list(records).await;
+    GetTenant               => tenants::ops::directory::get(records).await;
+    DeleteTenant            => tenants::ops::directory::delete(records).await;
     Suspend                 => tenants::ops::suspend(urls).await;
     Resume                  => tenants::ops::resume(urls).await;
     SetLimits               => tenants::ops::set_limits(urls, storing).await;

@@ -22,7 +22,7 @@ use crate::{
     auth::Caller,
     domains::DomainManager,
     fleet::urls::UrlRestrictions,
-    ops::{page::PageBuilder, parse},
+    ops::{owners::Owner, page::PageBuilder, parse},
     records::Records,
     refusal::Refusal,
     renewal::RenewalPlanner,
@@ -59,11 +59,12 @@ pub async fn create(
     if domains.collides_with_own_host(&name) {
         return Err(Refusal::SiteNameTaken { name });
     }
+    let owner = Owner::resolve(records, caller, request.owner).await?;
     let mut vault = Vault {
         id: VaultId::new(now),
         name: format!("site-{name}"),
         settings: VaultSettings {
-            owner: vaults::ops::resolve_owner(caller, request.owner)?,
+            owner: owner.name.clone(),
             renews: true,
             batches: true,
             repacks: true,
@@ -85,9 +86,10 @@ pub async fn create(
         vault.name = format!("site-{name}-{}", base32::encode(&rand::random::<[u8; 5]>()));
         added = store.in_time(store.add_site(&name, &vault, &author)).await?;
     }
-    Ok(admin::CreateSiteResponse {
-        site: Some(to_wire(records, sites, &added?, Vec::new(), String::new()).await?),
-    })
+    let site = added?;
+    let warning = owner.register(records, caller).await;
+    let site = to_wire(records, sites, &site, Vec::new(), String::new()).await?;
+    Ok(admin::CreateSiteResponse { site: Some(site), warning })
 }
 
 pub async fn get(
@@ -200,15 +202,21 @@ pub async fn reserve_name(
     caller: &Caller,
     request: admin::ReserveSiteNameRequest,
 ) -> Result<admin::ReserveSiteNameResponse, Refusal> {
-    let admin::ReserveSiteNameRequest { name, mut owner } = request;
+    let admin::ReserveSiteNameRequest { name, owner } = request;
     check_name(&name)?;
-    if !owner.is_empty() {
-        owner = vaults::ops::resolve_owner(caller, owner)?;
+    let owner = match owner.is_empty() {
+        true => None,
+        false => Some(Owner::resolve(records, caller, owner).await?),
+    };
+    let owner_name = owner.as_ref().map_or("", |owner| &owner.name);
+    if !records.store.reserve_site_name(&name, owner_name, &caller.author()).await? {
+        return Err(Refusal::SiteNameTaken { name });
     }
-    match records.store.reserve_site_name(&name, &owner, &caller.author()).await? {
-        true => Ok(admin::ReserveSiteNameResponse {}),
-        false => Err(Refusal::SiteNameTaken { name }),
-    }
+    let warning = match owner {
+        Some(owner) => owner.register(records, caller).await,
+        None => String::new(),
+    };
+    Ok(admin::ReserveSiteNameResponse { warning })
 }
 
 async fn verified_domains(records: &Records, site: &Site) -> Result<Vec<String>, Refusal> {

@@ -1,5 +1,6 @@
-//! Operations that suspend, resume and limit a site, a vault or an owner.
+//! Operations that suspend, resume and limit a site, a vault or a tenant.
 
+pub mod directory;
 pub mod usage;
 
 use wcdn_config::Storing;
@@ -10,8 +11,12 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Caller, files::ops::names::notify_edges, ops::parse, purge::ops::urls::UrlContext,
-    refusal::Refusal, sites, vaults,
+    auth::Caller,
+    files::ops::names::notify_edges,
+    ops::{owners::Owner, parse},
+    purge::ops::urls::UrlContext,
+    refusal::Refusal,
+    sites, vaults,
 };
 
 pub async fn suspend(
@@ -20,9 +25,9 @@ pub async fn suspend(
     request: admin::SuspendRequest,
 ) -> Result<admin::SuspendResponse, Refusal> {
     let reason = parse::text("reason", request.reason)?;
-    let (limits, change) =
+    let Applied { limits, change, warning } =
         apply(urls, caller, request.subject, LimitChange::Suspend { reason }).await?;
-    Ok(admin::SuspendResponse { limits, change })
+    Ok(admin::SuspendResponse { limits, change, warning })
 }
 
 pub async fn resume(
@@ -30,8 +35,9 @@ pub async fn resume(
     caller: &Caller,
     request: admin::ResumeRequest,
 ) -> Result<admin::ResumeResponse, Refusal> {
-    let (limits, change) = apply(urls, caller, request.subject, LimitChange::Resume).await?;
-    Ok(admin::ResumeResponse { limits, change })
+    let Applied { limits, change, warning } =
+        apply(urls, caller, request.subject, LimitChange::Resume).await?;
+    Ok(admin::ResumeResponse { limits, change, warning })
 }
 
 pub async fn set_limits(
@@ -52,7 +58,7 @@ pub async fn set_limits(
             });
         }
         _ if warm_allowance.is_some() && !is_owner => {
-            return Err(Refusal::invalid("warm_allowance_bytes", "can only be set for an owner"));
+            return Err(Refusal::invalid("warm_allowance_bytes", "can only be set for a tenant"));
         }
         (None, None) if warm_allowance.is_none() => {
             return Err(Refusal::invalid(
@@ -66,7 +72,7 @@ pub async fn set_limits(
             });
         }
         (_, Some(_)) if !is_owner => {
-            return Err(Refusal::invalid("max_frost_per_day", "can only be set for an owner"));
+            return Err(Refusal::invalid("max_frost_per_day", "can only be set for a tenant"));
         }
         (_, Some(budget)) if (1..budget).contains(&deployment) => {
             let problem = format!(
@@ -77,8 +83,8 @@ pub async fn set_limits(
         (Some(cap), None) if is_tenant => LimitChange::TenantCap(cap),
         _ => LimitChange::ByOperator { cap, max_frost_per_day, warm_allowance },
     };
-    let (limits, change) = apply(urls, caller, subject, change).await?;
-    Ok(admin::SetLimitsResponse { limits, change })
+    let Applied { limits, change, warning } = apply(urls, caller, subject, change).await?;
+    Ok(admin::SetLimitsResponse { limits, change, warning })
 }
 
 fn parse_warm_allowance(
@@ -95,14 +101,22 @@ fn parse_warm_allowance(
     }
 }
 
+/// The fields that the responses to all changes of limits have.
+struct Applied {
+    limits: Option<admin::Limits>,
+    change: Option<admin::Change>,
+    warning: String,
+}
+
 /// Stores a change and notifies the edges. Every change is idempotent, so a caller can retry after a failed notification.
 async fn apply(
     urls: &UrlContext,
     caller: &Caller,
     subject: Option<admin::LimitSubject>,
     change: LimitChange,
-) -> Result<(Option<admin::Limits>, Option<admin::Change>), Refusal> {
-    let subject = Box::pin(find_subject(urls, caller, subject.unwrap_or_default())).await?;
+) -> Result<Applied, Refusal> {
+    let (subject, owner) =
+        Box::pin(find_subject(urls, caller, subject.unwrap_or_default())).await?;
     let changed =
         urls.records.store.change_limits(&subject, &change, &caller.author(), now_ms()).await?;
     let limits = changed.map_err(|AboveOperatorCap(bytes)| Refusal::BeyondCaller {
@@ -110,14 +124,20 @@ async fn apply(
             "the operator has set a traffic cap of {bytes} bytes, which only an operator can raise"
         ),
     })?;
-    Ok((Some(limits), Some(notify_edges(&urls.records, caller).await?)))
+    let warning = match owner {
+        Some(owner) => owner.register(&urls.records, caller).await,
+        None => String::new(),
+    };
+    let change = notify_edges(&urls.records, caller).await?;
+    Ok(Applied { limits: Some(limits), change: Some(change), warning })
 }
 
+/// Returns the subject, and its owner if it is one.
 async fn find_subject(
     urls: &UrlContext,
     caller: &Caller,
     subject: admin::LimitSubject,
-) -> Result<Subject, Refusal> {
+) -> Result<(Subject, Option<Owner>), Refusal> {
     let (records, store) = (&urls.records, &urls.records.store);
     let (field, text, by_name) = match (&*subject.site, &*subject.vault, &*subject.owner) {
         ("", "", owner) if !owner.is_empty() => {
@@ -126,7 +146,8 @@ async fn find_subject(
                 false => None,
             };
             let owner = vault.map_or(subject.owner, |vault| vault.settings.owner);
-            return vaults::ops::resolve_owner(caller, owner).map(Subject::Owner);
+            let owner = Owner::resolve(records, caller, owner).await?;
+            return Ok((Subject::Owner(owner.name.clone()), Some(owner)));
         }
         ("", vault, "") if !vault.is_empty() => {
             ("vault", vault, vaults::ops::find(records, caller, vault).await)
@@ -149,11 +170,11 @@ async fn find_subject(
                 && !caller.key.settings.is_bound()
                 && let Some(deleted) = store.in_time(store.limited_site(text)).await?
             {
-                return Ok(deleted);
+                return Ok((deleted, None));
             }
             urls.vault_of(caller, field, text).await?.ok_or(unknown)?
         }
         found => found?,
     };
-    Ok(Subject::Vault(vault.id.to_string()))
+    Ok((Subject::Vault(vault.id.to_string()), None))
 }

@@ -24,7 +24,11 @@ use crate::{
     auth::Caller,
     committee::CommitteeTracker,
     files::ops::names,
-    ops::{page::PageBuilder, parse},
+    ops::{
+        owners::{Owner, join_warnings},
+        page::PageBuilder,
+        parse,
+    },
     publishing::TuskyEndpoints,
     purge::ops::bulk,
     records::Records,
@@ -64,28 +68,30 @@ pub async fn create_with_defaults(
         request.renew |= storing.renew_by_default && !request.no_renew;
         request.batch |= storing.batch_by_default && !request.no_batch;
     }
-    let vault = create(records, caller, request).await?;
-    let warning = match uses_publishers && !vault.renew {
+    let (vault, tenant_warning) = create(records, caller, request).await?;
+    let expiry_warning = match uses_publishers && !vault.renew {
         true => lifetime::expiry_warning(&vault, storing, committees),
         false => String::new(),
     };
+    let warning = join_warnings([expiry_warning, tenant_warning]);
     Ok(admin::CreateVaultResponse { vault: Some(vault), warning })
 }
 
-/// Creates a vault. Renewal and batching are off unless the request turns them on.
+/// Creates a vault. Renewal and batching are off unless the request turns them on. Also returns the warning about a new tenant.
 pub async fn create(
     records: &Records,
     caller: &Caller,
     request: admin::CreateVaultRequest,
-) -> Result<admin::Vault, Refusal> {
+) -> Result<(admin::Vault, String), Refusal> {
     let name = request.name.clone();
-    let owner = resolve_owner(caller, request.owner.clone())?;
+    let owner = Owner::resolve(records, caller, request.owner.clone()).await?;
     let encrypts_private = records.master_key.encrypts_private_vaults();
-    let settings =
-        VaultSettings { owner, ..VaultSettings::from_request(request, encrypts_private)? };
+    let mut settings = VaultSettings::from_request(request, encrypts_private)?;
+    settings.owner.clone_from(&owner.name);
     let vault = add(records, caller, &new_vault(caller, name, settings)?).await?;
+    let warning = owner.register(records, caller).await;
     let plain_text_files = vault.settings.server_side_encryption.then_some(0);
-    Ok(admin::Vault { plain_text_files, ..vault.to_wire() })
+    Ok((admin::Vault { plain_text_files, ..vault.to_wire() }, warning))
 }
 
 /// Builds a vault with validated settings, without storing it.
@@ -216,7 +222,19 @@ pub async fn update(
             return Err(Refusal::invalid("access", problem));
         }
     }
-    apply_change(records, caller, &before, revision, change).await
+    // The store rejects an empty owner, and any change of it by a restricted key.
+    let new_owner = change.owner.clone().filter(|owner| {
+        !owner.is_empty() && *owner != before.settings.owner && !caller.key.settings.is_bound()
+    });
+    let new_owner = match new_owner {
+        Some(name) => Some(Owner::resolve(records, caller, name).await?),
+        None => None,
+    };
+    let mut response = apply_change(records, caller, &before, revision, change).await?;
+    if let Some(owner) = new_owner {
+        response.warning = join_warnings([response.warning, owner.register(records, caller).await]);
+    }
+    Ok(response)
 }
 
 /// Validates and commits a change to a vault that the caller may update, and notifies edges.
@@ -363,23 +381,4 @@ fn parse_name(text: String) -> Result<String, Refusal> {
         return Err(Refusal::invalid("name", problem));
     }
     Ok(name)
-}
-
-/// Determines the owner of a new vault.
-pub(crate) fn resolve_owner(caller: &Caller, requested: String) -> Result<String, Refusal> {
-    let settings = &caller.key.settings;
-    match (settings.is_bound(), requested.is_empty()) {
-        (false, true) => Ok(caller.key.name.clone()),
-        (false, false) => parse::display_name("owner", requested),
-        (true, true) if settings.owners.len() == 1 => Ok(settings.owners[0].clone()),
-        (true, _) if settings.owners.contains(&requested) => Ok(requested),
-        (true, true) if !settings.owners.is_empty() => {
-            let owners = settings.owners.join(", ");
-            Err(Refusal::invalid(
-                "owner",
-                format!("is missing; this API key can create vaults for these owners: {owners}"),
-            ))
-        }
-        (true, _) => Err(Refusal::VaultsOnly { key: caller.key.name.clone() }),
-    }
 }

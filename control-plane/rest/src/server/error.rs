@@ -160,7 +160,7 @@ const FLAT: [&str; 7] =
     ["pool.", "settings.", "filter.", "source.", "rule.", "channel.settings.", "channel."];
 
 /// What the one thing is called that a path names.
-const ONE: [&str; 5] = ["ids", "key", "change_id", "job_id", "webhook"];
+const ONE: [&str; 6] = ["ids", "key", "change_id", "job_id", "webhook", "tenant"];
 
 /// What a caller by REST has sent as this field; `names_one` if its path named what it is about.
 fn sent_as(field: &str, names_one: bool) -> String {

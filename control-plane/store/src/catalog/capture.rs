@@ -120,6 +120,8 @@ pub(super) const RULES: &[Rule] = &[
         "OLD.name",
     ),
     rule("DELETE ON hooks", "hook_deleted", "OLD.name"),
+    rule("INSERT ON tenants", "tenant_changed", "NEW.name").when("NEW.is_implicit = 0"),
+    rule("UPDATE OF state ON tenants", "tenant_changed", "NEW.name"),
     rule("UPDATE OF suspended_at_ms ON tenant_limits", "suspended", TENANT)
         .when("NEW.suspended_at_ms > OLD.suspended_at_ms"),
     rule(

@@ -111,6 +111,8 @@ pub enum NoticeKind {
     KeyRevoked,
     HookDeleted,
     HookChanged,
+    /// A tenant was created or deleted on request.
+    TenantChanged,
     Suspended,
     /// A traffic cap, a budget or a keep-warm allowance was changed.
     LimitsChanged,

@@ -25,7 +25,7 @@ impl Store {
             }
         }
         match self.vault(&new.name).await? {
-            Some(existing) if existing.settings.owner != import.author.name => {
+            Some(existing) if existing.settings.owner != new.settings.owner => {
                 self.has_imported_files(&existing, &import.publisher).await
             }
             Some(_) => Ok(true),

@@ -207,7 +207,10 @@ async fn owners_and_site_reports_cover_only_the_selected_and_visible_vaults() {
     let owner = |name: &str| owners.iter().find(|it| it["name"] == name).unwrap();
     assert!(owner("ann")["sites"] == 1 && owner("ann")["vaults"] == 3, "{listed}");
     assert!(owner("eve")["vaults"] == 0 && listed["limits"][0]["name"] == "eve", "{listed}");
-    let own = json!({"name": "bob", "sites": 0, "vaults": 1, "files": 0, "bytes": 0});
+    let own = json!({
+        "name": "bob", "sites": 0, "vaults": 1, "files": 0, "bytes": 0,
+        "state": "active", "createdAt": owner("bob")["createdAt"], "createdBy": null,
+    });
     assert_eq!(bob.run_json("owners list").await, json!({"owners": [own], "limits": []}));
 
     let total = owner("ann")["bytes"].as_u64().unwrap();

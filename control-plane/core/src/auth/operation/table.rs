@@ -173,6 +173,10 @@ operations! {
     DeleteDeploy        [FilesWrite]                 Owner       SITE_DEPLOY_DELETE   [deleteDeploy(404, 409)];
 
     // Tenants
+    CreateTenant        [FilesWrite, KeysAdmin]      -           TENANT_CREATE        [createTenant(409)];
+    ListTenants         [FilesRead, KeysAdmin]       Viewer      -                    [listTenants];
+    GetTenant           [FilesRead, KeysAdmin]       Viewer      -                    [getTenant(404)];
+    DeleteTenant        [KeysAdmin]                  -           TENANT_DELETE        [deleteTenant(404, 409)];
     Suspend             [BlocksWrite]                -           TENANT_SUSPEND       [suspend(404)];
     Resume              [BlocksWrite]                -           TENANT_RESUME        [resume(404)];
     SetLimits           [FilesWrite]                 Owner       TENANT_LIMIT         [setLimits(404)];

@@ -267,7 +267,7 @@ impl Explainer<'_> {
         }
         report.cause("VAULT_DELETED", "The vault was deleted, and its files cannot be restored.");
         let command =
-            format!("wcdn vaults create --owner={} {}", quote(&owner), last_argument(name));
+            format!("wcdn vaults create --tenant={} {}", quote(&owner), last_argument(name));
         report.suggest_command("First create the vault again; it is public by default", command);
         file::suggest_upload(report, name, &parts.name);
         Ok(true)

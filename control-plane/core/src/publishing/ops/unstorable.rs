@@ -125,7 +125,7 @@ impl PurchaseLimits {
 
     fn budget_problem(&self, cost: u64) -> Option<String> {
         let (holder, remedy) = if exceeds(cost, self.owner_budget) {
-            ("its owner's", "the budget with `wcdn owners limit`")
+            ("its owner's", "the budget with `wcdn tenants limit`")
         } else if exceeds(cost, self.deployment_budget) {
             ("the deployment's", "storing.max_frost_per_day")
         } else {

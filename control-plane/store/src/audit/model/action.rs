@@ -123,6 +123,8 @@ audit_actions! {
     SITE_UPDATE = "site.update",
     TENANT_CAP_REACHED = "tenant.cap_reached",
     TENANT_CAP_WARNING = "tenant.cap_warning",
+    TENANT_CREATE = "tenant.create",
+    TENANT_DELETE = "tenant.delete",
     TENANT_LIMIT = "tenant.limit",
     TENANT_RESUME = "tenant.resume",
     TENANT_SUSPEND = "tenant.suspend",

@@ -139,6 +139,8 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("secrets", SafeToLose("it is written once, before the first backup"), "name value"),
     ("upload_urls", SafeToLose("a new log epoch expires all unused URLs"),
         "id key key_hash vault name max_bytes types expires_at_ms file version size media_type"),
+    ("tenants", Snapshot, "state"),
+    ("tenants", SnapshotWith("INSERT ON tenants"), "name is_implicit created_at_ms created_by"),
     ("tenant_limits", Snapshot,
         "suspended_at_ms operator_cap tenant_cap max_frost_per_day warm_allowance"),
     ("tenant_limits", DERIVED, "cap_percent restriction"),

@@ -171,6 +171,12 @@ const CHECKS: &[Check] = &[
                  WHERE o.suspended_at_ms > 0 AND COALESCE(n.suspended_at_ms, 0) = 0",
         describe: |kind, name| format!("The {kind} {name:?} is no longer suspended."),
     },
+    Check {
+        select: "SELECT o.name, CASE o.state WHEN 'deleted' THEN 'deletion' ELSE 'creation' END \
+                 FROM main.tenants o LEFT JOIN copy.tenants n USING (name) \
+                 WHERE (o.is_implicit = 0 OR o.state = 'deleted') AND n.state IS NOT o.state",
+        describe: |tenant, change| format!("The {change} of the tenant {tenant:?} is lost."),
+    },
     // A limit of 0 means unlimited.
     Check {
         select: "SELECT CASE o.vault WHEN '' THEN 'owner' ELSE 'vault' END, CASE o.vault WHEN '' THEN o.owner \

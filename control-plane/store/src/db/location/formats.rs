@@ -9,7 +9,9 @@ use crate::{
     files::model::FileName,
     now_ms,
     publishing::{expiry::Cohort, pending::BackendKind},
+    tenants::state::TenantState,
     testing::{Backend, TestStore, on_both},
+    vaults::model::VaultScope,
 };
 
 on_both!(
@@ -17,6 +19,7 @@ on_both!(
     the_format_of_8926c1c_opens,
     the_format_of_cea1c61d_opens,
     the_format_of_799ca31d_opens,
+    the_owners_of_ad9f32b5_become_tenants_with_the_same_access,
 );
 
 /// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`. They may use SQLite's
@@ -155,4 +158,53 @@ async fn the_format_of_799ca31d_opens(on: Backend) {
     let files = Vec::from_iter(contents.files.iter().map(|it| (it.patch, it.vault.as_str())));
     assert_eq!(files, [(patch(1), VAULT), (patch(2), "")]);
     assert!(!contents.is_repackable);
+}
+
+async fn the_owners_of_ad9f32b5_become_tenants_with_the_same_access(on: Backend) {
+    // Each key's name and tenants, and each vault's owner and creator.
+    let keys = [
+        ("staff", ""),
+        ("initech", ""),
+        ("customer", "initech\nempty"),
+        ("ann", "ann"),
+        ("acme-app", "acme"),
+    ];
+    let vaults = [("staff", "staff"), ("initech", "initech"), ("ann", "ann"), ("acme", "staff")];
+    let mut statements = vec![
+        "INSERT INTO tenant_limits (vault, owner, operator_cap) VALUES ('', 'capped', 1)"
+            .to_owned(),
+    ];
+    for (n, (name, owners)) in keys.into_iter().enumerate() {
+        statements.push(format!(
+            "INSERT INTO api_keys (id, name, hash, created_at_ms, owners) \
+             VALUES ('000000000{n}', '{name}', X'0{n}', 1, '{owners}')"
+        ));
+    }
+    for (n, (owner, creator)) in vaults.into_iter().enumerate() {
+        statements.push(format!(
+            "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, \
+             max_bytes, created_at_ms, created_by, revision, files, bytes) VALUES \
+             ('vlt_00000000000000000000000{n}', '{owner}', '{owner}', '{owner}', '', 0, 0, 1, 0, \
+             1, '{creator}', 1, 0, 0)"
+        ));
+    }
+    let statements = Vec::from_iter(statements.iter().map(String::as_str));
+    let fresh = old_store(on, 60, BlobId::from_bytes([1; 32]), &statements).await;
+    let store = fresh.open().await;
+    store.register_owners_in_use().await.unwrap();
+    for (state, expected) in [
+        (TenantState::Active, &["acme", "ann", "capped", "empty"][..]),
+        (TenantState::ApiKey, &["staff"]),
+        (TenantState::Ambiguous, &["initech"]),
+    ] {
+        assert_eq!(store.tenant_names(state).await.unwrap(), expected, "{state:?}");
+    }
+    let customer = store.key("customer").await.unwrap().unwrap();
+    let scope = VaultScope::from_key_settings(&customer.settings);
+    for (name, _) in vaults {
+        let vault = store.vault(name).await.unwrap().unwrap();
+        assert_eq!(scope.includes(&vault), name == "initech", "{name}");
+    }
+    assert_eq!(store.owner_for_key("staff").await.unwrap().0, "staff");
+    assert_eq!(store.owner_for_key("initech").await.unwrap().0, "key:initech");
 }

@@ -7,8 +7,8 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Caller, imports::linking::check_not_encrypted, records::Records, refusal::Refusal,
-    vaults::ops,
+    auth::Caller, imports::linking::check_not_encrypted, ops::owners::Owner, records::Records,
+    refusal::Refusal, vaults::ops,
 };
 
 /// Creates a private vault with the storage settings of the exported one. A dry run returns a vault that is not stored.
@@ -18,14 +18,17 @@ pub(super) async fn create(
     request: &admin::ImportCatalogRequest,
     source: &VaultRow,
 ) -> Result<Vault, Refusal> {
-    let owner = ops::resolve_owner(caller, String::new())?;
+    let owner = Owner::resolve(records, caller, String::new()).await?;
     let encrypts_private = records.master_key.encrypts_private_vaults();
-    let settings = VaultSettings { owner, ..VaultSettings::from_export(source, encrypts_private)? };
+    let mut settings = VaultSettings::from_export(source, encrypts_private)?;
+    settings.owner.clone_from(&owner.name);
     let vault = ops::new_vault(caller, request.vault.clone(), settings)?;
     if request.dry_run {
         return Ok(vault);
     }
-    Box::pin(ops::add(records, caller, &vault)).await
+    let vault = Box::pin(ops::add(records, caller, &vault)).await?;
+    owner.register(records, caller).await;
+    Ok(vault)
 }
 
 /// Checks that the vault may receive the files, and returns warnings about its settings.
