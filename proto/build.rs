@@ -35,6 +35,8 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/regions.proto",
     "wcdn/admin/v1/keep_warm.proto",
     "wcdn/admin/v1/upload_urls.proto",
+    "wcdn/admin/v1/sign_in.proto",
+    "wcdn/admin/v1/team.proto",
 ];
 
 fn main() {

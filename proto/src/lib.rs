@@ -8,5 +8,8 @@ pub mod pb;
 
 pub use wcdn_types::*;
 
+/// The start of every session token. Clients send a token wherever they would send an API key.
+pub const SESSION_TOKEN_PREFIX: &str = "wcdn_session_";
+
 #[cfg(test)]
 mod tests;

@@ -14,6 +14,7 @@ mod outgoing;
 mod parts;
 mod s3;
 mod sites;
+mod sso;
 mod store;
 mod storing;
 mod tenants;
@@ -40,6 +41,7 @@ pub use self::{
     parts::{Audit, Cluster, Cors, Gossip, Keys, Listen, Log, Receipts, Tls},
     s3::S3,
     sites::{Sites, SitesAcme},
+    sso::{Sso, SsoRole},
     store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
     tenants::Tenants,
@@ -73,6 +75,8 @@ pub struct Config {
     pub keys: Keys,
     /// How requests that name a tenant are checked.
     pub tenants: Tenants,
+    /// Sign-in with OpenID Connect.
+    pub sso: Sso,
     /// Which pages of other origins may call the REST API.
     pub cors: Cors,
     /// Who did what.
@@ -137,6 +141,7 @@ impl Config {
         self.store.check(&mut problems);
         self.log.check(&mut problems);
         self.cluster.check(&mut problems);
+        self.sso.check(&mut problems);
         self.cors.check(&mut problems);
         self.audit.check(&mut problems);
         self.analytics.check(&mut problems);

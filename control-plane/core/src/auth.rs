@@ -10,7 +10,9 @@ mod expiry;
 mod keyring;
 mod operation;
 mod reach;
+mod roles;
 pub mod s3;
+mod tagged_token;
 pub(crate) mod upload_url;
 mod uses;
 
@@ -20,4 +22,5 @@ pub use self::{
     expiry::{Grant, expired},
     keyring::{Keyring, MAX_KEYS},
     operation::{Operation, RestEndpoint},
+    roles::Roles,
 };

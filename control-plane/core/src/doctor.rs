@@ -17,6 +17,7 @@ mod full_nodes;
 mod global_url;
 pub(crate) mod jobs;
 pub mod ops;
+mod provider;
 mod public_urls;
 mod publishers;
 mod quilts;

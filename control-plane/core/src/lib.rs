@@ -17,6 +17,7 @@
 //! - `keys`: bootstrap API keys
 //! - `audit`: the audit log's writer
 //! - `refusal`: API errors
+//! - `sign_in`: OpenID Connect providers, and the verification of their tokens
 //! - `master_key`: wrapping of the keys of encrypted files
 //! - `records`: handles to the store, both logs and the master key
 //! - `uploads`: ingestion, hashing, scanning and the spool
@@ -87,6 +88,7 @@ pub mod s3;
 pub mod secrets;
 mod sentence;
 pub mod services;
+pub mod sign_in;
 pub mod signed_urls;
 pub mod sites;
 pub mod status;

@@ -32,6 +32,9 @@ const UPLOAD_RATE_FACTOR: u32 = 20;
 /// Requests per minute to one upload URL.
 const UPLOAD_URL_PER_MINUTE: u32 = 1_200;
 
+/// Polls of logins per minute and address: twice what its maximum number of pending logins needs.
+const LOGIN_POLLS_PER_MINUTE: u32 = 1_200;
+
 /// Who pays.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Payer {
@@ -43,8 +46,8 @@ pub(crate) enum Payer {
     S3Key(KeyId),
     /// A key's uploads through REST, tus and gRPC.
     UploadKey(KeyId),
-    /// The holders of the upload URL with this ID.
-    UploadUrl(String),
+    /// The holders of the upload URL with this ID, or the pending logins of an address.
+    Token(String),
 }
 
 /// One of a key's rate limits. S3 and uploads are counted separately, because they take one request per file.
@@ -146,7 +149,13 @@ impl Limiter {
 
     /// Counts a request to the upload URL with this ID.
     pub(crate) async fn upload_url(&self, id: &str) -> Option<Decision> {
-        self.take(Payer::UploadUrl(id.to_owned()), "upload-url", UPLOAD_URL_PER_MINUTE).await
+        self.take(Payer::Token(id.to_owned()), "upload-url", UPLOAD_URL_PER_MINUTE).await
+    }
+
+    /// Counts a poll of a login. Polls have their own budget, so that many people behind one address can log in at once.
+    pub(crate) async fn login_poll(&self, address: Option<IpAddr>) -> Option<Decision> {
+        let payer = Payer::Token(format!("logins:{:?}", Customer::from(address?)));
+        self.take(payer, "login", LOGIN_POLLS_PER_MINUTE).await
     }
 
     /// What a key may ask for that has no number of its own; 0 for as much as it likes.
@@ -213,7 +222,7 @@ impl Limiter {
 
     fn accounts_of(&self, payer: &Payer) -> &Accounts {
         match payer {
-            Payer::Address(_) | Payer::UploadUrl(_) => &self.addresses,
+            Payer::Address(_) | Payer::Token(_) => &self.addresses,
             Payer::Key(_) | Payer::S3Key(_) | Payer::UploadKey(_) => &self.keys,
         }
     }

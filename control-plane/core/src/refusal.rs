@@ -79,6 +79,32 @@ refusals! {
     VaultsOnly { key: String } => PermissionDenied, "KEY_LIMITED_TO_VAULTS",
     /// A key would give what it does not have.
     BeyondCaller { what: String } => PermissionDenied, "BEYOND_CALLER",
+    /// `sso.issuer` is not set.
+    SignInDisabled => FailedPrecondition, "SIGN_IN_DISABLED",
+    /// An OpenID Connect provider is unreachable, or its response is unusable.
+    ProviderUnavailable { problem: String } => Unavailable, "PROVIDER_UNAVAILABLE",
+    /// A token or a provider's response failed a check. `cause` names the check in the audit log.
+    SignInRejected { cause: &'static str, problem: String } => Unauthenticated, "SIGN_IN_REJECTED",
+    /// The person has no role that can be used.
+    NoRole { problem: String } => PermissionDenied, "NO_ROLE",
+    /// The session has expired or was revoked.
+    SessionEnded => Unauthenticated, "SESSION_ENDED",
+    /// Only a person who has signed in can do this.
+    SessionRequired => PermissionDenied, "SESSION_REQUIRED",
+    /// The session does not exist, has ended, or is somebody else's.
+    NoSession => NotFound, "SESSION_UNKNOWN",
+    /// The login does not exist, has expired, or was answered.
+    NoLogin => NotFound, "LOGIN_UNKNOWN",
+    /// The login was denied, or the session that approved it has ended.
+    LoginDenied => PermissionDenied, "LOGIN_DENIED",
+    /// Nobody with this ID or name has signed in.
+    NoPerson { person: String } => NotFound, "PERSON_UNKNOWN",
+    /// The trust rule does not exist.
+    NoTrustRule { name: String } => NotFound, "TRUST_RULE_UNKNOWN",
+    /// A trust rule has this name.
+    TrustRuleNameTaken { name: String } => AlreadyExists, "TRUST_RULE_NAME_TAKEN",
+    /// The key belongs to a person or a trust rule.
+    KeyWithoutSecret { key: String } => FailedPrecondition, "KEY_HAS_NO_SECRET",
     /// There is no such hook.
     NoHook => NotFound, "HOOK_UNKNOWN",
     /// There is a hook of this name.
@@ -334,6 +360,11 @@ impl Refusal {
     pub fn invalid(field: impl Into<String>, problem: impl Into<String>) -> Self {
         let violation = Violation { field: field.into(), problem: problem.into() };
         Self::Invalid { violations: vec![violation] }
+    }
+
+    /// Rejects a sign-in because of the check that `cause` names.
+    pub(crate) fn sign_in_rejected(cause: &'static str, problem: impl Into<String>) -> Self {
+        Self::SignInRejected { cause, problem: problem.into() }
     }
 
     /// After how long the same may succeed; none if it would not.

@@ -10,7 +10,7 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
-use wcdn_config::{Config, PublisherToken, SuiFullNode, Tls};
+use wcdn_config::{Config, PublisherToken, Sso, SuiFullNode, Tls};
 use wcdn_crypto::content::KeyTransport;
 use wcdn_daemon::{
     config::Problems,
@@ -57,6 +57,15 @@ pub struct Secrets {
     pub tusky: HashMap<OriginName, TuskyKey>,
     /// What is shown to whoever connects.
     pub tls: Option<ServerTls>,
+    pub sso: SsoSecrets,
+}
+
+/// The content of the files that `[sso]` names.
+#[derive(Debug)]
+pub struct SsoSecrets {
+    pub(crate) client_secret: Option<Secret>,
+    /// Further certificate authorities, as PEM.
+    pub(crate) authorities: Option<Vec<u8>>,
 }
 
 /// How connections are encrypted.
@@ -154,6 +163,7 @@ impl Secrets {
         let s3_root = config.s3.key_file.as_deref().map(Key::read);
         let s3_root = s3_root.and_then(|read| each(&mut problems, "s3.key_file", read));
         let tls = server_tls(&config.tls, &mut problems);
+        let sso = SsoSecrets::read(&config.sso, &mut problems);
         problems.into_result()?;
         let signing = signing.map_or([0; 32], |key| *key.expose());
         let signing = SigningKey::from_seed(&signing);
@@ -175,7 +185,19 @@ impl Secrets {
             publishers,
             tusky,
             tls,
+            sso,
         })
+    }
+}
+
+impl SsoSecrets {
+    fn read(config: &Sso, problems: &mut Problems) -> Self {
+        let secret = config.client_secret_file.as_deref().map(Secret::read);
+        let pem = config.ca_file.as_deref().map(authorities);
+        Self {
+            client_secret: secret.and_then(|read| each(problems, "sso.client_secret_file", read)),
+            authorities: pem.and_then(|read| each(problems, "sso.ca_file", read)),
+        }
     }
 }
 

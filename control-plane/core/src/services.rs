@@ -31,6 +31,7 @@ use crate::{
     records::Records,
     renewal::RenewalPlanner,
     s3::api::S3Api,
+    sign_in::SignIn,
     sites::SiteHosting,
     status::StatusSources,
     uploads::UploadPipeline,
@@ -54,6 +55,7 @@ pub struct Services {
     /// The same records, with the database connections for edges' lookups.
     pub edge_records: Records,
     pub access: Arc<AccessControl>,
+    pub sign_in: SignIn,
     pub nodes: Arc<Nodes>,
     /// Origin health monitor.
     pub health: Monitor,

@@ -66,7 +66,7 @@ fn transport<C: Codec>(services: &Services, service: &str, codec: C) -> Grpc<C> 
     );
     match name {
         "DoctorService" | "DomainService" | "HookService" | "KeyService" | "LinkService"
-        | "UploadUrlService" => transport,
+        | "SignInService" | "UploadUrlService" => transport,
         _ => transport.send_compressed(Gzip),
     }
 }

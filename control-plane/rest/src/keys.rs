@@ -280,6 +280,7 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
     let view = &call.services.file_view;
     Ok(Json(Me {
         key: response.key.map(Key::from),
+        session: response.session.map(Into::into),
         address,
         default_epochs: view.default_epochs(),
         default_renew: call.services.storing.renew_by_default,

@@ -14,7 +14,7 @@ use wcdn_core::{
     alerts::{Alerting, AlertingDeps},
     analytics::LiveTrafficStats,
     audit::AuditLog,
-    auth::{AccessControl, Keyring, MAX_KEYS, s3::S3Credentials},
+    auth::{AccessControl, Keyring, MAX_KEYS, Roles, s3::S3Credentials},
     committee::CommitteeTracker,
     doctor::Doctor,
     domains::DomainManager,
@@ -48,6 +48,7 @@ use wcdn_core::{
     s3::{api::S3Api, downloads::Downloads},
     secrets::Secrets,
     services::Services,
+    sign_in::{SignIn, ops::holder_keys},
     sites::SiteHosting,
     status::StatusSources,
     uploads,
@@ -203,6 +204,7 @@ async fn start_components(
         tokens: secrets.tokens,
         hook_root: store.hook_root().await?,
         key_grace: config.keys.grace.duration(),
+        roles: Roles::new(&config.sso.roles),
     };
     access.keyring.recognise(store.key_hashes(MAX_KEYS).await?);
     access.keyring.recognise_ids(store.key_ids(MAX_KEYS).await?);
@@ -213,6 +215,11 @@ async fn start_components(
     let rejects_unknown_tenants = config.tenants.reject_unknown;
     let records =
         Records { store, log, audit: Arc::new(audit), master_key, rejects_unknown_tenants };
+    let sign_in = SignIn::new(&config.sso, secrets.sso);
+    // Serving anyway would leave sessions with permissions that the operator has removed.
+    let applied = holder_keys::apply_roles(&records, &sign_in).await;
+    applied
+        .map_err(|refusal| system_error("with these roles")(io::Error::other(refusal.message())))?;
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(
         records.clone(),
@@ -322,6 +329,7 @@ async fn start_components(
         edge_records: records.for_edges(),
         records,
         access,
+        sign_in,
         nodes,
         health,
         cordons,

@@ -1,7 +1,9 @@
 //! Storage of API keys: their settings, hashes, rotation schedules and usage. Secrets are never stored.
 
 pub mod api_key;
+mod by_holder;
 pub(crate) mod change;
+pub mod holder;
 pub mod impact;
 pub mod model;
 mod rotation;
@@ -20,6 +22,7 @@ pub use self::change::KeyRefused;
 pub(crate) use self::change::change;
 use self::{
     api_key::{ApiKey, ApiKeyHash, Pepper},
+    holder::Holder,
     model::{Key, KeyHashes, NewKey, Presented, Settings, Use},
     row::{Row, select},
 };
@@ -75,11 +78,12 @@ impl Store {
         Ok(Pepper::new(bytes))
     }
 
-    /// The key whose text has this hash, or had it.
+    /// Returns the key whose current secret, previous secret or session token has this hash.
     pub async fn presented(&self, hash: &ApiKeyHash) -> Result<Option<Presented>, StoreError> {
         let found: Option<(String, Vec<u8>, i64)> = sqlx::query_as(
             "SELECT id, hash, -1 FROM api_keys WHERE hash = $1 UNION ALL \
-             SELECT key, hash, until_ms FROM api_key_texts WHERE hash = $1 LIMIT 1",
+             SELECT key, hash, until_ms FROM api_key_texts WHERE hash = $1 UNION ALL \
+             SELECT key, hash, expires_at_ms FROM sessions WHERE hash = $1 LIMIT 1",
         )
         .bind(&hash.as_bytes()[..])
         .fetch_optional(&self.readers)
@@ -166,7 +170,7 @@ impl Store {
     }
 
     /// Keys in the order of their ids, after this one; also those that have ended before `ended_ms`, which
-    /// is 0 for all.
+    /// is 0 for all. The keys of people and trust rules are omitted.
     pub async fn list_keys(
         &self,
         after: &str,
@@ -174,7 +178,7 @@ impl Store {
         most: u32,
     ) -> Result<Vec<Key>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(select!(
-            "WHERE k.id > $1 AND ($2 = 0 OR (k.revoked_at_ms = 0 AND \
+            "WHERE k.id > $1 AND k.holder_id = '' AND ($2 = 0 OR (k.revoked_at_ms = 0 AND \
              (k.expires_at_ms = 0 OR k.expires_at_ms > $2))) ORDER BY k.id LIMIT $3"
         ))
         .bind(after)
@@ -225,7 +229,7 @@ impl Store {
         let text = KeyHashes::new(&self.pepper().await?, key.expose());
         let id = key.id().parse().map_err(|_| StoreError::Damaged { what: "API key" })?;
         let settings = Settings { scopes, ..Settings::unrestricted() };
-        let new = NewKey { id, name: name.to_owned(), text, settings };
+        let new = NewKey { id, name: name.to_owned(), text, settings, holder: Holder::Secret };
         self.transaction(None, |mut tx| async {
             let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
             if is_new {

@@ -39,6 +39,7 @@ pub mod revision;
 pub mod s3;
 pub use wcdn_crypto::sealing;
 mod settings;
+pub mod sign_in;
 pub mod signed_urls;
 pub mod sites;
 pub mod tenants;

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use wcdn_proto::{Span, parse_time_ms, pb::admin::v1 as admin};
 
 use self::roles::KeyRole;
-use crate::{InvalidField, some, time};
+use crate::{InvalidField, sign_in::Session, some, time};
 
 /// An API key, without its secret.
 #[derive(Debug, Serialize, ToSchema)]
@@ -115,6 +115,10 @@ pub struct S3Credentials {
 #[serde(rename_all = "camelCase")]
 pub struct Me {
     pub key: Option<Key>,
+    /// The session that authenticated the request. Omitted if the client sent an API key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub session: Option<Session>,
     /// IP address of the client.
     pub address: Option<String>,
     /// Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the

@@ -1,5 +1,6 @@
 //! The HTTP client that aggregators and publishers are asked with.
 
+mod authorities;
 mod broken;
 mod connector;
 pub(crate) mod dial;
@@ -107,6 +108,13 @@ impl HttpClient {
             pool: Arc::new(self.pool.with_connector(connector)),
             user_agent: self.user_agent.clone(),
         }
+    }
+
+    /// Returns a client that also trusts the certificate authorities in `pem`. It has its own connections.
+    #[must_use]
+    pub fn with_authorities(&self, pem: &[u8]) -> Self {
+        let connector = HttpsConnector::from((self.dial.clone(), authorities::tls_config(pem)));
+        Self { pool: Arc::new(self.pool.with_connector(connector)), ..self.clone() }
     }
 
     /// What connects over TCP.

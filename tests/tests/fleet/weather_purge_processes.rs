@@ -43,7 +43,7 @@ impl Pair {
                 config.redis.timeout = Span::secs(2);
             })
         };
-        let (first, second) = (edge("first").await, edge("second").await);
+        let (first, second) = (Box::pin(edge("first")).await, Box::pin(edge("second")).await);
         let operator = fleet.operator();
         operator.sees(2).await;
         Self { fleet, operator, redis, first, second, _data: data }

@@ -123,6 +123,6 @@ impl KeyService for Service {
         let settings = self.state().caller.clone();
         let key =
             ApiKey { id: "ci".to_owned(), name: "ci".to_owned(), settings, ..ApiKey::default() };
-        Ok(Response::new(GetCallerResponse { key: Some(key), address: String::new() }))
+        Ok(Response::new(GetCallerResponse { key: Some(key), ..Default::default() }))
     }
 }

@@ -3,7 +3,10 @@
 use std::{fmt, path::PathBuf};
 
 use jiff::Timestamp;
-use wcdn_store::catalog::{apply::AppliedCatalog, record::NoticeKind};
+use wcdn_store::{
+    catalog::{apply::AppliedCatalog, record::NoticeKind},
+    keys::holder::TRUST_RULE_KEY_PREFIX,
+};
 
 /// The result of a recovery. `Display` formats it for a terminal.
 #[derive(Default)]
@@ -123,13 +126,17 @@ impl fmt::Display for Report {
                 NoticeKind::DomainAdded => lost.push(format!("Domain {name:?}. Add it again.")),
                 NoticeKind::DomainRemoved => dropped
                     .push(format!("Domain {name:?} was removed, and may serve its site again.")),
-                NoticeKind::KeyCreated => lost.push(format!("API key {name:?}. Create it again.")),
+                NoticeKind::KeyCreated => {
+                    lost.push(format!("{}. Create it again.", key_label(name)))
+                }
                 NoticeKind::DeployedPasswords => dropped
                     .push(format!("The Basic-Auth rules of the last deploy of site {name:?}.")),
                 NoticeKind::KeyChanged => dropped
                     .push(format!("API key {name:?} has its earlier secret and permissions.")),
-                NoticeKind::KeyRevoked => {
-                    dropped.push(format!("API key {name:?} was revoked, and may be valid again."))
+                NoticeKind::KeyRevoked => dropped
+                    .push(format!("{} was revoked, and may be valid again.", key_label(name))),
+                NoticeKind::Offboarded => {
+                    dropped.push(format!("Person {name:?} was offboarded, and may sign in again."))
                 }
                 NoticeKind::HookDeleted => {
                     dropped.push(format!("Purge hook {name:?} was deleted, and may work again."))
@@ -208,7 +215,8 @@ impl fmt::Display for Report {
         writeln!(f, "\nAny change after {} is not in the backup.", time(self.complete_until_ms))?;
         writeln!(
             f,
-            "Deploys, API keys, S3 folder markers, webhooks, alerts, analytics and the audit log come from the {copy}."
+            "Deploys, API keys, trust rules, S3 folder markers, webhooks, alerts, analytics and the audit log come from the {copy}. \
+             All sessions end."
         )?;
         f.write_str(match self.is_dry_run {
             true => "This was a dry run; nothing was changed.",
@@ -217,6 +225,14 @@ impl fmt::Display for Report {
                  If your files are back but edges reject the event log, run `adopt-edges`."
             }
         })
+    }
+}
+
+/// Names a key for the start of a sentence.
+fn key_label(name: &str) -> String {
+    match name.starts_with(TRUST_RULE_KEY_PREFIX) {
+        true => format!("The trust rule with the key {name:?}"),
+        false => format!("API key {name:?}"),
     }
 }
 

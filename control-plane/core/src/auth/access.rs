@@ -13,12 +13,16 @@ use wcdn_store::{
         model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
     },
     base32,
-    keys::{api_key, model::Presented},
+    keys::{
+        api_key,
+        holder::Holder,
+        model::{Key, Presented},
+    },
     now_ms,
     purge::hooks::model,
 };
 
-use super::{Caller, Grant, Keyring, Operation};
+use super::{Caller, Grant, Keyring, Operation, Roles};
 use crate::{
     limits::{Budget, Decision, Limiter},
     records::Records,
@@ -39,6 +43,8 @@ pub struct AccessControl {
     pub hook_root: model::Root,
     /// How long a key's previous secret stays valid after rotation.
     pub key_grace: Duration,
+    /// The roles with which people sign in.
+    pub roles: Roles,
 }
 
 /// Maximum length of a request ID supplied by the client.
@@ -59,6 +65,9 @@ impl AccessControl {
     ) -> BoxFuture<'a, Result<Caller, Refusal>> {
         // Boxed for the compiler's sake, for the same reason as the store's timeout wrapper.
         Box::pin(async move {
+            if operation.is_public() {
+                return self.admit_anonymous(headers, address, operation).await;
+            }
             let (admitted, draft) =
                 self.authorize_with_audit_entry(records, headers, address, operation).await;
             records.audit.note_often(draft, Instant::now());
@@ -85,6 +94,32 @@ impl AccessControl {
             records.audit.note_often(draft, Instant::now());
         }
         admitted
+    }
+
+    /// Admits a caller to an operation that needs no authentication. Any key that it sends is ignored.
+    async fn admit_anonymous(
+        &self,
+        headers: &HeaderMap,
+        address: Option<IpAddr>,
+        operation: Operation,
+    ) -> Result<Caller, Refusal> {
+        let budget = match operation {
+            Operation::PollLogin => self.limiter.login_poll(address).await,
+            _ => self.limiter.anonymous(address).await,
+        };
+        check_rate_limit(budget.as_ref())?;
+        let key = Arc::new(Key::anonymous());
+        let request_id = request_id(headers);
+        Ok(Caller { key, address, request_id, budget, deadline: None, grant: None })
+    }
+
+    /// Returns the end of the caller's session, if the keys that it creates must not outlive that.
+    pub(crate) fn limit_for_new_keys(&self, caller: &Caller) -> Option<u64> {
+        match &caller.key.holder {
+            Holder::Secret => None,
+            Holder::Person { role, .. } if self.roles.has_long_lived_keys(role) => None,
+            _ => Some(caller.grant.and_then(|grant| grant.until_ms).unwrap_or(0)),
+        }
     }
 
     /// Returns the caller or the refusal, together with the audit entry for the attempt.
@@ -187,6 +222,9 @@ impl AccessControl {
         let now_ms = now_ms();
         check_key_valid(presented, address, now_ms)?;
         let key = &presented.key;
+        if self.roles.are_exceeded_by(key) {
+            return Err(Refusal::SessionEnded);
+        }
         self.keyring.uses.note(&key.id, &key.name, address, now_ms);
         Ok(())
     }
@@ -240,6 +278,9 @@ pub(super) fn check_key_valid(
 ) -> Result<(), Refusal> {
     let Presented { key, until_ms, .. } = presented;
     let name = || key.name.clone();
+    if !key.holder.has_secret() && (key.has_ended(now_ms) || until_ms.unwrap_or(0) <= now_ms) {
+        return Err(Refusal::SessionEnded);
+    }
     if key.revoked_at_ms > 0 {
         return Err(Refusal::KeyRevoked { key: name() });
     }

@@ -14,6 +14,7 @@ use wcdn_store::{
         api_key::{ApiKeyHash, Pepper},
         model::{KeyHashes, Presented},
     },
+    now_ms,
     purge::hooks::model::Token,
 };
 
@@ -226,6 +227,12 @@ impl Keyring {
         let found: Secrets = found.into_iter().map(Arc::new).collect();
         let mut seen = self.seen.write();
         seen.forget_before(changes);
+        if seen.keys.len() >= MAX_CACHED {
+            // Sessions expire without a change of any key.
+            let now_ms = now_ms();
+            let is_valid = |secret: &Arc<Presented>| secret.until_ms.is_none_or(|end| end > now_ms);
+            seen.keys.retain(|_, secrets| secrets.iter().any(is_valid));
+        }
         if seen.changes == changes && seen.keys.len() < MAX_CACHED {
             seen.keys.insert(lookup.clone(), Arc::clone(&found));
         }

@@ -96,6 +96,19 @@ impl Operation {
         needed.is_empty() || needed.iter().any(|scope| scopes.has(*scope))
     }
 
+    /// Returns whether the operation needs no authentication. These are the steps that lead to a session.
+    pub fn is_public(self) -> bool {
+        matches!(
+            self,
+            Self::GetSignInOptions
+                | Self::StartSignIn
+                | Self::FinishSignIn
+                | Self::StartLogin
+                | Self::PollLogin
+                | Self::ExchangeToken
+        )
+    }
+
     /// Returns whether a key that is restricted to vaults or owners may request the operation. The operation itself
     /// then checks the vaults that it touches.
     pub(crate) fn is_within_vaults(self) -> bool {
@@ -150,28 +163,28 @@ mod tests {
     fn all_scopes_allow_every_operation_and_none_allow_only_self_lookup() {
         for operation in Operation::ALL {
             assert!(operation.admits(Scopes::ALL));
-            let is_about_caller =
-                matches!(operation, Operation::GetCaller | Operation::GetS3Credentials);
-            assert_eq!(operation.admits(Scopes::NONE), is_about_caller);
+            let is_about_caller = matches!(
+                operation,
+                Operation::GetCaller
+                    | Operation::GetS3Credentials
+                    | Operation::GetLogin
+                    | Operation::ApproveLogin
+                    | Operation::ListSessions
+                    | Operation::RevokeSession
+            );
+            assert_eq!(operation.admits(Scopes::NONE), is_about_caller || operation.is_public());
         }
     }
 
     #[test]
     fn upload_scope_allows_only_upload_operations() {
         let scopes: Scopes = [Scope::FilesUpload].into_iter().collect();
-        let admitted = Operation::ALL.iter().filter(|it| it.admits(scopes));
+        let admitted =
+            Operation::ALL.iter().filter(|it| it.admits(scopes) && !it.admits(Scopes::NONE));
         let admitted: Vec<&str> = admitted.map(|it| it.name()).collect();
         assert_eq!(
             admitted,
-            [
-                "GetCaller",
-                "GetS3Credentials",
-                "UploadFile",
-                "GetUpload",
-                "CreateUploadUrl",
-                "EstimateCost",
-                "ListVaultSecrets"
-            ]
+            ["UploadFile", "GetUpload", "CreateUploadUrl", "EstimateCost", "ListVaultSecrets"]
         );
     }
 }

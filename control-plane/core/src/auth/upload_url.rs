@@ -1,12 +1,9 @@
 //! Tokens of upload URLs, and the authentication of requests that present one.
-//!
-//! A token is a random secret followed by a tag. The tag lets the control plane reject a guess without a database query.
 
 use std::{net::IpAddr, sync::Arc};
 
 use wcdn_proto::Scope;
 use wcdn_store::{
-    base32,
     keys::model::{Key, Presented},
     now_ms,
     uploads::urls::UploadUrl,
@@ -25,20 +22,18 @@ pub(crate) const ACCESS_ENDED: Refusal = Refusal::UploadUrlInvalid {
 
 const UNKNOWN: Refusal = Refusal::UploadUrlInvalid { cause: "is incorrect or has expired" };
 
+/// Part of every token's tag, so it must not change.
+const TAG_PURPOSE: &str = "upload URL";
+
 impl AccessControl {
     /// Returns a random token.
     pub(crate) fn new_upload_token(&self) -> String {
-        self.with_tag(&base32::encode(&rand::random::<[u8; 20]>()))
+        self.new_tagged_token(TAG_PURPOSE)
     }
 
     /// Returns the ID under which a token's URL is stored.
     pub(crate) fn upload_url_id(&self, token: &str) -> String {
         UploadUrl::id_of(&self.keyring.hashes(&format!("upload URL ID\n{token}")).hash)
-    }
-
-    fn with_tag(&self, secret: &str) -> String {
-        let tag = self.keyring.hashes(&format!("upload URL tag\n{secret}")).hash;
-        format!("{secret}-{}", base32::encode(&tag.as_bytes()[..10]))
     }
 
     /// Authenticates a request by its token, and applies the rate limits.
@@ -52,9 +47,7 @@ impl AccessControl {
         address: Option<IpAddr>,
         request_id: &str,
     ) -> Result<(UploadUrl, Caller), Refusal> {
-        let expected = self.with_tag(token.split('-').next().unwrap_or_default());
-        // Hashes are compared in constant time.
-        if blake3::hash(expected.as_bytes()) != blake3::hash(token.as_bytes()) {
+        if !self.has_valid_tag(TAG_PURPOSE, token) {
             self.check_anonymous_rate_limit(address).await?;
             return Err(UNKNOWN);
         }

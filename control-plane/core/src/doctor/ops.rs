@@ -4,6 +4,7 @@ use tokio::time::Instant;
 use wcdn_proto::{BlobId, pb::admin::v1 as admin};
 use wcdn_store::audit::model::{AuditCategory, AuditDraft};
 
+use super::provider;
 use crate::{
     auth::{Caller, Operation},
     committee::CommitteeTracker,
@@ -14,6 +15,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     renewal::RenewalPlanner,
+    sign_in::SignIn,
 };
 
 #[allow(
@@ -28,6 +30,7 @@ pub async fn diagnose(
     committees: &CommitteeTracker,
     planner: &RenewalPlanner,
     jobs: &Jobs,
+    sign_in: &SignIn,
     caller: &Caller,
     request: admin::DiagnoseRequest,
 ) -> Result<admin::DiagnoseResponse, Refusal> {
@@ -41,5 +44,7 @@ pub async fn diagnose(
     records.audit.note_often(draft, Instant::now());
     let (store, master_key) = (&records.store, &records.master_key);
     let deployment = Deployment { store, master_key, nodes, health, committees, planner, jobs };
-    Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })
+    let (checks, provider) =
+        tokio::join!(Box::pin(doctor.run(deployment, blob)), Box::pin(provider::check(sign_in)));
+    Ok(admin::DiagnoseResponse { checks: checks?.into_iter().chain(provider).collect() })
 }

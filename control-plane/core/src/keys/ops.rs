@@ -14,18 +14,22 @@ use wcdn_store::{
     audit::model::AuditAction,
     keys::{
         api_key::ApiKey,
+        holder::Holder,
         model::{Key, KeyChange, NewKey, Settings},
     },
     log::model::Action,
     now_ms,
     revision::RevisionPrecondition,
+    sign_in::sessions::SessionFilter,
 };
 
-pub(crate) use self::settings::parse_network;
 pub use self::{impact::get_impact, transfer::transfer_resources};
+pub(crate) use self::{
+    impact::impact_of, settings::parse_network, tenants::register as register_tenants,
+};
 use crate::{
     auth::{AccessControl, Caller},
-    ops::{page::PageBuilder, parse},
+    ops::{owners::Owner, page::PageBuilder, parse},
     purge::ops::{append, note_refused},
     records::Records,
     refusal::Refusal,
@@ -47,15 +51,12 @@ pub async fn create(
     request: admin::CreateKeyRequest,
 ) -> Result<admin::CreateKeyResponse, Refusal> {
     let name = parse::key_name(request.name)?;
-    let given = request.settings.clone().unwrap_or_default();
-    let settings = rotation::apply_schedule(settings::parse(request.settings)?, &given, None)?;
-    let settings = vaults::resolve_ids(records, settings, &[]).await?;
-    within(records, access, caller, &settings)?;
-    let new_tenants = tenants::check_added(records, &settings, &[]).await?;
+    let (settings, new_tenants) =
+        check_new_settings(records, access, caller, request.settings).await?;
     let made = ApiKey::generate();
     let id = made.id().parse().expect("a new key has an id");
     let text = access.keyring.hashes(made.expose());
-    let new = NewKey { id, name, text, settings };
+    let new = NewKey { id, name, text, settings, holder: Holder::Secret };
     let known = Key::begun(&new, &caller.key.name, now_ms());
     let change = change(records, caller, KeyChange::Create(new.into())).await?;
     // Otherwise many new keys that are first used at once would exhaust the limit for invalid keys.
@@ -64,6 +65,21 @@ pub async fn create(
     let warning = tenants::register(records, caller, new_tenants).await;
     let text = made.expose().to_owned();
     Ok(admin::CreateKeyResponse { key, text, change: Some(change), warning })
+}
+
+/// Validates the settings of a new key or trust rule. Also returns its tenants, which the caller registers afterwards.
+pub(crate) async fn check_new_settings(
+    records: &Records,
+    access: &AccessControl,
+    caller: &Caller,
+    requested: Option<admin::KeySettings>,
+) -> Result<(Settings, Vec<Owner>), Refusal> {
+    let given = requested.clone().unwrap_or_default();
+    let settings = rotation::apply_schedule(settings::parse(requested)?, &given, None)?;
+    let settings = vaults::resolve_ids(records, settings, &[]).await?;
+    within(records, access, caller, &settings)?;
+    let new_tenants = tenants::check_added(records, &settings, &[]).await?;
+    Ok((settings, new_tenants))
 }
 
 pub async fn list(
@@ -120,6 +136,7 @@ pub async fn update_if(
     let asked = settings::parse(request.settings)?;
     for _ in 0..TRIES {
         let key = named(records, &request.key).await?;
+        check_has_secret(&key)?;
         // The version before knows nothing of these, and sends back what it has read of the others.
         let member_only = given.member_only.unwrap_or(key.settings.member_only);
         let asked = Settings { member_only, ..asked.clone() };
@@ -164,6 +181,7 @@ pub async fn rotate_if(
     let until_ms = end_of_grace(access, &request)?;
     for _ in 0..TRIES {
         let key = named(records, &request.key).await?;
+        check_has_secret(&key)?;
         // Its end may move: nobody gives more time than they have, nor takes it.
         within(records, access, caller, &key.settings.clone().rotated(now_ms()))?;
         let made = ApiKey::renew(&key.id);
@@ -206,6 +224,10 @@ pub async fn revoke_if(
 ) -> Result<admin::RevokeKeyResponse, Refusal> {
     let reason = parse::text("reason", request.reason)?;
     let key = named(records, &request.key).await?;
+    if key.holder.person_id().is_some() {
+        let problem = "is a person, who could sign in again; use `wcdn team offboard PERSON`";
+        return Err(Refusal::invalid("key", problem));
+    }
     // Whoever may change keys may end any: that gives nobody more.
     let (known, id) = (Key { revoked_at_ms: now_ms(), ..key.clone() }, key.id);
     let change = change(records, caller, KeyChange::Revoke { id, replaces, reason }).await?;
@@ -252,7 +274,20 @@ pub async fn caller(
     let address = caller.address.map(|address| address.to_string()).unwrap_or_default();
     // What it has uploaded is known to the store alone.
     let key = Some(as_it_is(records, access, Key::clone(&caller.key)).await);
-    Ok(admin::GetCallerResponse { key, address })
+    let mut session = None;
+    if let Some(grant) = caller.grant.filter(|_| !caller.key.holder.has_secret()) {
+        let store = &records.store;
+        session = store.in_time(store.session(SessionFilter::Token(&grant.hash))).await?;
+    }
+    Ok(admin::GetCallerResponse { key, address, session: session.map(|it| it.wire) })
+}
+
+/// Rejects the key of a person or a trust rule. A secret for it would outlive its sessions.
+pub(crate) fn check_has_secret(key: &Key) -> Result<(), Refusal> {
+    match key.holder.has_secret() {
+        true => Ok(()),
+        false => Err(Refusal::KeyWithoutSecret { key: key.name.clone() }),
+    }
 }
 
 async fn change(
@@ -294,7 +329,7 @@ async fn as_written(records: &Records, access: &AccessControl, written: Key) -> 
 }
 
 /// A key as callers see it.
-async fn shown(records: &Records, access: &AccessControl, key: Key) -> admin::ApiKey {
+pub(crate) async fn shown(records: &Records, access: &AccessControl, key: Key) -> admin::ApiKey {
     let mut shown = with_last_use(access, key);
     vaults::replace_vault_ids_with_names(records, std::slice::from_mut(&mut shown)).await;
     shown
@@ -355,6 +390,14 @@ pub(crate) fn excess_permission(
     };
     if own.per_minute > 0 && rate(settings) > rate(own) {
         return beyond("the target key has a higher rate limit than your key");
+    }
+    if let Some(end_ms) = access.limit_for_new_keys(caller)
+        && !(1..=end_ms).contains(&settings.expires_at_ms)
+    {
+        return beyond(
+            "the target key outlives your session; give it an earlier expiry, \
+             or use a role that has long_lived_keys",
+        );
     }
     // 0 is no bound, or one that the configuration may raise any day.
     for (own, given, what) in [

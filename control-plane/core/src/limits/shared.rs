@@ -183,7 +183,7 @@ fn name(payer: &Payer) -> String {
         }
         Payer::Key(id) => format!("wcdn:limit:{{key-{id}}}"),
         Payer::UploadKey(id) => format!("wcdn:limit:{{upload-{id}}}"),
-        Payer::UploadUrl(id) => format!("wcdn:limit:{{{id}}}"),
+        Payer::Token(id) => format!("wcdn:limit:{{{id}}}"),
         Payer::S3Key(id) => format!("wcdn:limit:{{s3-{id}}}"),
     }
 }

@@ -73,6 +73,41 @@ impl Refusal {
             Self::BeyondCaller { what } => {
                 format!("the request exceeds your API key's own permissions: {what}")
             }
+            Self::SignInDisabled => {
+                "sign-in is not configured; use an API key, or ask the operator to set sso.issuer"
+                    .into()
+            }
+            Self::ProviderUnavailable { problem } => {
+                format!("the OpenID Connect provider cannot be used: {problem}")
+            }
+            Self::SignInRejected { problem, .. } | Self::NoRole { problem } => {
+                format!("cannot sign in: {problem}")
+            }
+            Self::SessionEnded => "the session has expired or was revoked; sign in again".into(),
+            Self::SessionRequired => {
+                "to approve a login, sign in to the dashboard with your provider, not an API key"
+                    .into()
+            }
+            Self::NoSession => {
+                "session not found; `wcdn team sessions list` lists the valid sessions".into()
+            }
+            Self::NoLogin => "the code is wrong, has expired or was already used; \
+                              check it, or run `wcdn login` again"
+                .into(),
+            Self::LoginDenied => "the login was denied in the dashboard".into(),
+            Self::NoPerson { person } => format!(
+                "person {person:?} not found; `wcdn team people list` lists those who have signed in"
+            ),
+            Self::NoTrustRule { name } => {
+                format!("trust rule {name:?} not found; `wcdn team trust list` lists the rules")
+            }
+            Self::TrustRuleNameTaken { name } => format!(
+                "a trust rule named {name:?} already exists; delete it, or choose another name"
+            ),
+            Self::KeyWithoutSecret { key } => format!(
+                "{key:?} stands for a person or a trust rule, so it has no secret and no S3 \
+                 credentials; its role or rule sets its permissions; use an API key instead"
+            ),
             Self::NoHook => "purge hook not found; `wcdn cache hooks list` lists the hooks".into(),
             Self::HookNameTaken { name } => {
                 format!("a purge hook named {name:?} already exists; choose another name")

@@ -17,7 +17,7 @@ use wcdn_store::{
 use super::api::S3Api;
 use crate::{
     auth::{AccessControl, Caller, Operation},
-    keys::ops::excess_permission,
+    keys::ops::{check_has_secret, excess_permission},
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -51,6 +51,7 @@ pub async fn get(
     let records = &s3.records;
     let (key, hash) = find_readable_key(records, access, caller, &request.key)
         .await
+        .and_then(|found| check_has_secret(&found.0).map(|()| found))
         .inspect_err(|refusal| note_refused(records, AUDIT_ACTION, caller.author(), refusal))?;
     let draft = AuditDraft::new_successful(AuditCategory::Operation, AUDIT_ACTION, caller.author());
     let detail = json!({"name": key.name});

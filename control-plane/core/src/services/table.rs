@@ -15,6 +15,7 @@ use crate::{
     publishing, purge,
     purge::ops::{blocks, hooks, receipts},
     s3::credentials,
+    sign_in::ops::{browser, exchange, logins, people, sessions, trust_rules},
     signed_urls, sites,
     sites::ops::deploys,
     status, tenants, uploads, vaults,
@@ -76,7 +77,7 @@ handlers! {
     ExportAudit             => audit::ops::export(records, streams).await as stream;
 
     // DoctorService
-    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees, planner, jobs).await;
+    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees, planner, jobs, sign_in).await;
 
     // DomainService
     AddDomain               => domains::ops::add(records, domains, walrus_sites, limits).await;
@@ -153,6 +154,16 @@ handlers! {
     DrainRegion             => regions::drain(records, nodes, cordons, region_drains).await;
     ResumeRegion            => regions::resume(records, nodes, cordons, region_drains).await;
 
+    // SignInService
+    GetSignInOptions        => browser::options(sign_in);
+    StartSignIn             => browser::start(sign_in, access).await;
+    FinishSignIn            => browser::finish(records, sign_in, access).await;
+    StartLogin              => logins::start(records, sign_in, access).await;
+    PollLogin               => logins::poll(records, access).await;
+    GetLogin                => logins::get(records, access).await;
+    ApproveLogin            => logins::approve(records, access).await;
+    ExchangeToken           => exchange::exchange(records, sign_in, access).await;
+
     // SiteService
     CreateSite              => sites::ops::create(records, sites, domains).await;
     GetSite                 => sites::ops::get(records, sites).await;
@@ -166,6 +177,17 @@ handlers! {
     PublishDeploy           => deploys::publish(records, sites).await;
     RollBackSite            => deploys::roll_back(records, sites).await;
     DeleteDeploy            => deploys::delete(records, sites).await;
+
+    // TeamService
+    ListSessions            => sessions::list(records).await;
+    RevokeSession           => sessions::revoke(records).await;
+    ListPeople              => people::list(records).await;
+    GetPersonImpact         => people::get_impact(records).await;
+    OffboardPerson          => people::offboard(records).await;
+    RestorePerson           => people::restore(records).await;
+    CreateTrustRule         => trust_rules::create(records, sign_in, access).await;
+    ListTrustRules          => trust_rules::list(records, access).await;
+    DeleteTrustRule         => trust_rules::delete(records).await;
 
     // TenantService
     CreateTenant            => tenants::ops::directory::create(records).await;

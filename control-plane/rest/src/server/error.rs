@@ -105,7 +105,11 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 47] = [
+const SENT_AS: [(&str, &str); 51] = [
+    ("trust_rule", "trustRule"),
+    ("all_tenants", "allTenants"),
+    ("device_code", "deviceCode"),
+    ("user_code", "userCode"),
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -160,7 +164,7 @@ const FLAT: [&str; 7] =
     ["pool.", "settings.", "filter.", "source.", "rule.", "channel.settings.", "channel."];
 
 /// What the one thing is called that a path names.
-const ONE: [&str; 6] = ["ids", "key", "change_id", "job_id", "webhook", "tenant"];
+const ONE: [&str; 7] = ["ids", "key", "change_id", "job_id", "webhook", "tenant", "person"];
 
 /// What a caller by REST has sent as this field; `names_one` if its path named what it is about.
 fn sent_as(field: &str, names_one: bool) -> String {

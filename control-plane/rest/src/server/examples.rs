@@ -97,7 +97,9 @@ fn body(call: &Value, schemas: &Value) -> Option<Body> {
 fn thing(path: &str) -> &'static str {
     match path.split('/').nth(1).unwrap_or_default() {
         // As above: a key "ci" may well be in use.
-        "keys" | "tenants" => "example",
+        "keys" | "tenants" | "people" | "trust-rules" => "example",
+        "logins" => "BCDF-GHJK",
+        "sessions" => "ses_01jd8m5x2q9v7k3w4r6t8y0z",
         "purges" | "changes" => "chg_01jd8m5x2q9v7k3w4r6t8y0z1a",
         "preload" => "pre_01jd8m5x2q9v7k3w4r6t8y0z1a",
         "hooks" => "4f8k2m9q1r",

@@ -46,8 +46,8 @@ pub(crate) fn about() -> OpenApi {
         .version(env!("CARGO_PKG_VERSION"))
         .description(Some(
             "Use this API to upload files to a WCDN network, manage cached content (purge, block and pin), \
-             and configure origins and API keys.\n\nEvery endpoint except `/health` requires an API key, sent \
-             as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
+             and configure origins and API keys.\n\nEvery endpoint except `/health` and those below `/sign-in/` \
+             requires an API key or a session token, sent as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
              log has the form `epoch:seq`. In a log position, `epoch` is the log's generation number (unrelated \
              to Walrus epochs) and `seq` is the event's sequence number. \
              A Walrus ID identifies stored content, and is either a blob ID or a quilt patch ID. Walrus gives a \

@@ -3,7 +3,7 @@
 use wcdn_proto::{Scope, Scopes};
 
 /// Names of internal components that act as authors. API keys cannot use these names.
-pub(crate) const INTERNAL_AUTHORS: [&str; 8] = [
+pub(crate) const INTERNAL_AUTHORS: [&str; 9] = [
     "block matching",
     "command line",
     "configuration",
@@ -11,6 +11,7 @@ pub(crate) const INTERNAL_AUTHORS: [&str; 8] = [
     "first start",
     "healing",
     "health",
+    "sign-in",
     "storing",
 ];
 

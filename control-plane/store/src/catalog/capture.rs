@@ -100,7 +100,10 @@ pub(super) const RULES: &[Rule] = &[
     rule("DELETE ON domains", "domain_removed", "OLD.host"),
     rule("UPDATE OF vault ON verified_hosts", "domain_removed", "OLD.host")
         .when("NEW.vault <> OLD.vault"),
-    rule("INSERT ON api_keys", "key_created", "NEW.name"),
+    // A person's next sign-in creates their key again.
+    rule("INSERT ON api_keys", "key_created", "NEW.name").when("NEW.holder_id NOT LIKE 'person/%'"),
+    rule("UPDATE OF offboarded_at_ms ON people", "offboarded", "NEW.name")
+        .when("NEW.offboarded_at_ms > OLD.offboarded_at_ms"),
     rule(
         "UPDATE OF hash, scopes, vaults, owners, networks, per_minute, expires_at_ms, max_file, \
          max_bytes, rotate_days, ends_unrotated ON api_keys",

@@ -90,7 +90,7 @@ pub struct VersionRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub kind: NoticeKind,
-    /// The name of the site, domain, API key, hook, webhook, alert channel, publisher, vault, tenant, edge or region.
+    /// The name of the site, domain, API key, person, hook, webhook, alert channel, publisher, vault, tenant, edge or region.
     pub subject: String,
     pub at_ms: u64,
 }
@@ -109,6 +109,8 @@ pub enum NoticeKind {
     /// An API key was rotated, or its permissions were changed.
     KeyChanged,
     KeyRevoked,
+    /// A person was offboarded.
+    Offboarded,
     HookDeleted,
     HookChanged,
     /// A tenant was created or deleted on request.

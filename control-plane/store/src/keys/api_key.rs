@@ -44,6 +44,11 @@ impl ApiKey {
         Self::of(base32::encode(&rand::random::<[u8; 6]>()))
     }
 
+    /// Generates a session's token. It has the form of a key, so that secret scanners and the checksum cover it too.
+    pub fn generate_session_token() -> Self {
+        Self::of("session".to_owned())
+    }
+
     /// Another one of the same id.
     #[doc(hidden)]
     pub fn renew(id: &KeyId) -> Self {

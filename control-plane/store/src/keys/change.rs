@@ -98,6 +98,13 @@ pub(crate) async fn change(
                 members::revoke_invitations(tx, None, id, by).await?;
             }
         }
+        KeyChange::EndSessions { session, .. } => {
+            let end = sqlx::query(
+                "UPDATE sessions SET expires_at_ms = 0 WHERE key = $1 AND ($2 = '' OR id = $2)",
+            );
+            let session = session.as_deref().unwrap_or_default();
+            end.bind(id.as_str()).bind(session).execute(&mut **tx).await?;
+        }
         KeyChange::Revoke { .. } => {
             revoke(tx, id, now).await?;
             webhooks::disable_webhooks_of_api_key(tx, &name).await?;
@@ -122,7 +129,7 @@ async fn is_one_more(tx: &mut Tx, change: &KeyChange, now: i64) -> Result<bool, 
         KeyChange::Create(_) => return Ok(true),
         KeyChange::Update { id, settings, .. } => (id, is_good(settings), false),
         KeyChange::Rotate { id, .. } => (id, true, true),
-        KeyChange::Revoke { .. } => return Ok(false),
+        KeyChange::EndSessions { .. } | KeyChange::Revoke { .. } => return Ok(false),
     };
     let has_ended: Option<i64> = sqlx::query_scalar(
         "SELECT 1 FROM api_keys WHERE id = $1 AND revoked_at_ms = 0 \
@@ -154,11 +161,16 @@ pub(super) async fn insert(
     by: &Author,
     now: i64,
 ) -> Result<bool, StoreError> {
-    let NewKey { id, name, text, settings } = new;
+    let NewKey { id, name, text, settings, holder } = new;
+    // The log head is locked, so two requests cannot both give a holder its first key.
+    let taken = sqlx::query("SELECT id FROM api_keys WHERE holder_id = $1 AND revoked_at_ms = 0");
+    if !holder.has_secret() && taken.bind(holder.id()).fetch_optional(&mut **tx).await?.is_some() {
+        return Ok(false);
+    }
     let done = sqlx::query(
         "INSERT INTO api_keys (id, name, hash, edge_hash, created_at_ms, created_by, scopes, vaults, \
-         owners, networks, per_minute, expires_at_ms, max_file, max_bytes) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) \
+         owners, networks, per_minute, expires_at_ms, max_file, max_bytes, holder_id, holder) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) \
          ON CONFLICT DO NOTHING",
     )
     .bind(id.as_str())
@@ -175,6 +187,8 @@ pub(super) async fn insert(
     .bind(sql(settings.expires_at_ms))
     .bind(sql(settings.max_file))
     .bind(sql(settings.max_bytes))
+    .bind(holder.id())
+    .bind(holder.encode())
     .execute(&mut **tx)
     .await?;
     if done.rows_affected() == 0 {

@@ -5,7 +5,10 @@ use std::{net::IpAddr, sync::Arc};
 use ipnet::IpNet;
 use wcdn_proto::{KeyId, Scopes, pb::admin::v1 as admin, written::is_invisible};
 
-use super::api_key::{ApiKeyHash, Pepper};
+use super::{
+    api_key::{ApiKeyHash, Pepper},
+    holder::Holder,
+};
 use crate::{
     audit::{author, model::action::AuditAction},
     revision::RevisionPrecondition,
@@ -18,6 +21,7 @@ pub struct Key {
     /// Unique among all that there ever were.
     pub name: String,
     pub settings: Settings,
+    pub holder: Holder,
     /// Unix time in milliseconds, as all times here; 0 for never.
     pub created_at_ms: u64,
     pub created_by: String,
@@ -101,6 +105,7 @@ pub struct NewKey {
     pub name: String,
     pub text: KeyHashes,
     pub settings: Settings,
+    pub holder: Holder,
 }
 
 /// What becomes of a key.
@@ -118,6 +123,8 @@ pub enum KeyChange {
         /// Until when the text before is good.
         until_ms: u64,
     },
+    /// Revokes one of its sessions, or all of them if `session` is `None`.
+    EndSessions { id: KeyId, session: Option<String> },
     /// It ends.
     Revoke {
         id: KeyId,
@@ -230,11 +237,20 @@ impl Key {
         Self::new(id, format!("{HOOK}{name}"), settings)
     }
 
+    /// Returns the key of a caller who is not authenticated. It has no scopes, and can access no vault.
+    pub fn anonymous() -> Self {
+        let id = "0000000000".parse().expect("ten digits are a key ID");
+        let settings =
+            Settings { scopes: Scopes::NONE, member_only: true, ..Settings::unrestricted() };
+        Self::new(id, String::new(), settings)
+    }
+
     fn new(id: KeyId, name: String, settings: Settings) -> Self {
         Self {
             id,
             name,
             settings,
+            holder: Holder::Secret,
             created_at_ms: 0,
             created_by: String::new(),
             rotated_at_ms: 0,
@@ -250,9 +266,9 @@ impl Key {
 
     /// One that was just made.
     pub fn begun(new: &NewKey, by: &str, now_ms: u64) -> Self {
-        let NewKey { id, name, settings, .. } = new.clone();
+        let NewKey { id, name, settings, holder, .. } = new.clone();
         let created_by = by.to_owned();
-        Self { created_at_ms: now_ms, created_by, ..Self::new(id, name, settings) }
+        Self { created_at_ms: now_ms, created_by, holder, ..Self::new(id, name, settings) }
     }
 
     /// Whether it was revoked, or has expired.
@@ -288,6 +304,7 @@ impl KeyChange {
             Self::Create(_) => AuditAction::KEY_CREATE,
             Self::Update { .. } => AuditAction::KEY_UPDATE,
             Self::Rotate { .. } => AuditAction::KEY_ROTATE,
+            Self::EndSessions { .. } => AuditAction::SESSION_REVOKE,
             Self::Revoke { .. } => AuditAction::KEY_REVOKE,
         }
     }
@@ -296,7 +313,10 @@ impl KeyChange {
     pub fn id(&self) -> &KeyId {
         match self {
             Self::Create(new) => &new.id,
-            Self::Update { id, .. } | Self::Rotate { id, .. } | Self::Revoke { id, .. } => id,
+            Self::Update { id, .. }
+            | Self::Rotate { id, .. }
+            | Self::EndSessions { id, .. }
+            | Self::Revoke { id, .. } => id,
         }
     }
 }

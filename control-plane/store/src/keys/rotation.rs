@@ -158,7 +158,7 @@ mod tests {
         let text = KeyHashes::new(&store.pepper().await.unwrap(), key.expose());
         let now_ms = number(NOW);
         let settings = Settings { rotation, ..Settings::unrestricted() }.rotated(now_ms);
-        let new = NewKey { id, name: name.to_owned(), text, settings };
+        let new = NewKey { id, name: name.to_owned(), text, settings, holder: Default::default() };
         let mut tx = store.write().await.unwrap();
         assert!(change::insert(&mut tx, &new, &Author::internal("test"), NOW).await.unwrap());
         tx.commit().await.unwrap();

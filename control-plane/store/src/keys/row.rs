@@ -3,7 +3,10 @@
 use ipnet::IpNet;
 use wcdn_proto::{KeyId, Scopes};
 
-use super::model::{Key, Rotation, Settings};
+use super::{
+    holder::Holder,
+    model::{Key, Rotation, Settings},
+};
 use crate::{StoreError, Tx, db::row::from_row, number};
 
 /// Marker in the vault list of a key that can access shared vaults only. It matches no vault, so an older version, which has no
@@ -34,6 +37,7 @@ from_row! {
         rotate_days: i64,
         rotate_at_ms: i64,
         ends_unrotated: i64,
+        holder: String,
     }
 }
 
@@ -43,7 +47,7 @@ macro_rules! select {
         concat!(
             "SELECT k.id, k.name, k.scopes, k.vaults, k.owners, k.networks, k.per_minute, k.expires_at_ms, \
              k.max_file, k.max_bytes, k.created_at_ms, k.created_by, k.rotated_at_ms, k.revoked_at_ms, \
-             k.revision, k.rotate_days, k.rotate_at_ms, k.ends_unrotated, \
+             k.revision, k.rotate_days, k.rotate_at_ms, k.ends_unrotated, k.holder, \
              COALESCE((SELECT MAX(t.until_ms) FROM api_key_texts t WHERE t.key = k.id), 0) \
              AS previous_until_ms, COALESCE(u.used_at_ms, 0) AS used_at_ms, \
              COALESCE(u.address, '') AS used_from, \
@@ -88,6 +92,7 @@ impl Row {
             id: self.id.parse().map_err(|_| damaged)?,
             name: self.name,
             settings,
+            holder: Holder::decode(&self.holder),
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
             rotated_at_ms: number(self.rotated_at_ms),

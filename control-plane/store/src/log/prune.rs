@@ -186,6 +186,8 @@ impl Store {
         sqlx::query("UPDATE upload_urls SET expires_at_ms = 0 WHERE file = ''")
             .execute(&mut *tx)
             .await?;
+        // It may also have revoked any session.
+        sqlx::query("UPDATE sessions SET expires_at_ms = 0").execute(&mut *tx).await?;
         if self.is_shared() {
             listen::tell(&mut tx, self.teller).await?;
         }

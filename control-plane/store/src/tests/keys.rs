@@ -26,7 +26,13 @@ async fn created(store: &Store, name: &str, expires_at_ms: u64) -> (wcdn_proto::
     let text = KeyHashes::new(&store.pepper().await.unwrap(), key.expose());
     let id: wcdn_proto::KeyId = key.id().parse().unwrap();
     let settings = Settings { expires_at_ms, ..Settings::unrestricted() };
-    let new = NewKey { id: id.clone(), name: name.to_owned(), text, settings };
+    let new = NewKey {
+        id: id.clone(),
+        name: name.to_owned(),
+        text,
+        settings,
+        holder: Default::default(),
+    };
     (id, request(Action::Key(KeyChange::Create(Box::new(new))), None))
 }
 

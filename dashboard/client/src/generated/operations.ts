@@ -915,7 +915,7 @@ export interface Operations {
     /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.KeyPatch;
-  }; gives: Api.Key };
+  }; gives: Api.ChangedKey };
   /**
    * Get the impact of revoking an API key
    *
@@ -1036,6 +1036,25 @@ export interface Operations {
     lastEventId?: string;
   }; gives: undefined };
   /**
+   * Get a pending login
+   *
+   * Requires a person's session.
+   */
+  getLogin: { takes: {
+    /** The user code that the program shows. */
+    id: string;
+  }; gives: Api.PendingLogin };
+  /**
+   * Approve or deny a pending login
+   *
+   * Requires a person's session. The new session gets its role and its expiry.
+   */
+  approveLogin: { takes: {
+    /** The user code that the program shows. */
+    id: string;
+    body: Api.LoginApproval;
+  }; gives: undefined };
+  /**
    * Get the current API key
    *
    * Returns the API key that authenticated this request. The response also gives the default storage duration and the
@@ -1145,6 +1164,51 @@ export interface Operations {
   refreshOrigins: { takes: {
     body: Api.RefreshRequest;
   }; gives: Api.Refreshed };
+  /**
+   * List the people who have signed in
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  listPeople: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.Person> };
+  /**
+   * Get the impact of offboarding a person
+   *
+   * Lists what stops, and the access that outlives them, across all their roles. Also accepts an offboarded person.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  getPersonImpact: { takes: {
+    /** ID or name of the person. */
+    id: string;
+  }; gives: Api.KeyImpact };
+  /**
+   * Offboard a person
+   *
+   * Ends their access in all roles, and rejects their further sign-ins. `GET /people/{id}/impact` lists what stays valid.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  offboardPerson: { takes: {
+    /** ID or name of the person. */
+    id: string;
+    body?: Api.Offboarding | null;
+  }; gives: Api.Person };
+  /**
+   * Let an offboarded person sign in again
+   *
+   * Their sessions, webhooks and memberships do not return.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  restorePerson: { takes: {
+    /** ID or name of the person. */
+    id: string;
+  }; gives: Api.Person };
   /**
    * List pins
    *
@@ -1310,12 +1374,74 @@ export interface Operations {
     kind?: "" | "vault" | "site";
   }; gives: undefined };
   /**
+   * List sessions
+   *
+   * Returns all valid sessions to a caller who may list API keys, and otherwise the caller's own.
+   */
+  listSessions: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.Session> };
+  /**
+   * Revoke a session
+   *
+   * People can revoke their own sessions. A caller who may list API keys can revoke any.
+   */
+  revokeSession: { takes: {
+    /** Session ID, or `current` for the session of this request. */
+    id: string;
+  }; gives: undefined };
+  /**
    * Sign in
    *
    * Verifies the API key and records `key.sign_in` in the audit log. The dashboard calls this endpoint when a user
    * enters a key. No session is created: later requests must still send the key.
    */
   signIn: { takes: Nothing; gives: Api.Me };
+  /**
+   * Start a login without a browser
+   *
+   * Requires no API key. Show the user code and the URL to the person, then poll until they have approved it.
+   */
+  startLogin: { takes: Nothing; gives: Api.StartedLogin };
+  /**
+   * Poll a login
+   *
+   * Requires no API key. Returns the session once, after the login is approved.
+   */
+  pollLogin: { takes: {
+    body: Api.LoginPoll;
+  }; gives: Api.NewSession };
+  /**
+   * Finish a sign-in in a browser
+   *
+   * Requires no API key. Redeems the provider's code for a session.
+   */
+  finishSignIn: { takes: {
+    body: Api.SignInCallback;
+  }; gives: Api.FinishedSignIn };
+  /**
+   * Get the ways to sign in
+   *
+   * Requires no API key.
+   */
+  getSignInOptions: { takes: Nothing; gives: Api.SignInOptions };
+  /**
+   * Start a sign-in in a browser
+   *
+   * Requires no API key. The provider returns the browser to the dashboard's `/sign-in` page.
+   */
+  startSignIn: { takes: Nothing; gives: Api.StartedSignIn };
+  /**
+   * Exchange a CI job's token for a session
+   *
+   * Requires no API key. The token must match the trust rule, and is accepted once.
+   */
+  exchangeToken: { takes: {
+    body: Api.TokenExchange;
+  }; gives: Api.NewSession };
   /**
    * List silences
    *
@@ -1365,7 +1491,7 @@ export interface Operations {
    */
   createSite: { takes: {
     body: Api.NewSite;
-  }; gives: Api.Site };
+  }; gives: Api.CreatedSite };
   /**
    * Delete a site
    *
@@ -1578,6 +1704,85 @@ export interface Operations {
    * Requires an API key with the scope `nodes:read`.
    */
   getStatus: { takes: Nothing; gives: Api.Status };
+  /**
+   * List tenants
+   *
+   * Returns the API key's tenants and the owners of the vaults that it can access, sorted by name. An unrestricted key gets
+   * all tenants.
+   *
+   * Requires an API key with one of these scopes: `files:read`, `keys:admin`.
+   */
+  listTenants: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.Tenant> };
+  /**
+   * Create a tenant
+   *
+   * Requires an unrestricted API key.
+   *
+   * Requires an API key with one of these scopes: `files:write`, `keys:admin`.
+   */
+  createTenant: { takes: {
+    body: Api.NewTenant;
+  }; gives: Api.Tenant };
+  /**
+   * Delete a tenant
+   *
+   * The tenant must have no vaults and no API keys. Its limits are deleted, and its name is not used again unless a new tenant
+   * adopts it. Requires an unrestricted API key.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  deleteTenant: { takes: {
+    /** Tenant name. */
+    id: string;
+  }; gives: undefined };
+  /**
+   * Get a tenant
+   *
+   * For its vaults and sites, use `GET /vaults?owner=NAME`. For its limits and usage, use `GET /usage?owner=NAME`.
+   *
+   * Requires an API key with one of these scopes: `files:read`, `keys:admin`.
+   */
+  getTenant: { takes: {
+    /** Tenant name. */
+    id: string;
+  }; gives: Api.TenantDetails };
+  /**
+   * List trust rules
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  listTrustRules: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.TrustRule> };
+  /**
+   * Create a trust rule
+   *
+   * A CI job whose token matches the rule can exchange it for a session with `POST /sign-in/token`.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  createTrustRule: { takes: {
+    body: Api.NewTrustRule;
+  }; gives: Api.CreatedTrustRule };
+  /**
+   * Delete a trust rule
+   *
+   * Also ends its sessions.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  deleteTrustRule: { takes: {
+    /** Name of the trust rule. */
+    id: string;
+  }; gives: undefined };
   /**
    * Create an upload URL
    *
@@ -2118,6 +2323,8 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   suspend: ["POST", "/limits/suspend", ["blocks:write"]],
   createLink: ["POST", "/links", ["files:read"]],
   liveEvents: ["GET", "/live", ["events:read"]],
+  getLogin: ["GET", "/logins/{id}", []],
+  approveLogin: ["POST", "/logins/{id}/approval", []],
   getCaller: ["GET", "/me", []],
   listNodes: ["GET", "/nodes", ["nodes:read"]],
   forgetNode: ["DELETE", "/nodes/{id}", ["nodes:admin"]],
@@ -2128,6 +2335,10 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getOriginHealth: ["GET", "/origins/health", ["origins:read"]],
   probeOrigins: ["POST", "/origins/probe", ["origins:write"]],
   refreshOrigins: ["POST", "/origins/refresh", ["origins:write"]],
+  listPeople: ["GET", "/people", ["keys:admin"]],
+  getPersonImpact: ["GET", "/people/{id}/impact", ["keys:admin"]],
+  offboardPerson: ["POST", "/people/{id}/offboard", ["keys:admin"]],
+  restorePerson: ["POST", "/people/{id}/restore", ["keys:admin"]],
   listPins: ["GET", "/pins", ["pins:read"]],
   unpin: ["DELETE", "/pins/{id}", ["pins:write"]],
   getPin: ["GET", "/pins/{id}", ["pins:read"]],
@@ -2141,7 +2352,15 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listReservedNames: ["GET", "/reserved-names", ["files:read"]],
   reserveName: ["POST", "/reserved-names", ["files:write"]],
   releaseReservedName: ["DELETE", "/reserved-names/{id}", ["files:write"]],
+  listSessions: ["GET", "/sessions", []],
+  revokeSession: ["DELETE", "/sessions/{id}", []],
   signIn: ["POST", "/sign-in", []],
+  startLogin: ["POST", "/sign-in/device", []],
+  pollLogin: ["POST", "/sign-in/device/poll", []],
+  finishSignIn: ["POST", "/sign-in/finish", []],
+  getSignInOptions: ["GET", "/sign-in/options", []],
+  startSignIn: ["POST", "/sign-in/start", []],
+  exchangeToken: ["POST", "/sign-in/token", []],
   listSilences: ["GET", "/silences", ["analytics:read"]],
   createSilence: ["POST", "/silences", ["nodes:admin"]],
   deleteSilence: ["DELETE", "/silences/{id}", ["nodes:admin"]],
@@ -2163,6 +2382,13 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   checkDomain: ["POST", "/sites/{site}/domains/{host}/check", ["files:write"]],
   rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write","sites:deploy"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
+  listTenants: ["GET", "/tenants", ["files:read","keys:admin"]],
+  createTenant: ["POST", "/tenants", ["files:write","keys:admin"]],
+  deleteTenant: ["DELETE", "/tenants/{id}", ["keys:admin"]],
+  getTenant: ["GET", "/tenants/{id}", ["files:read","keys:admin"]],
+  listTrustRules: ["GET", "/trust-rules", ["keys:admin"]],
+  createTrustRule: ["POST", "/trust-rules", ["keys:admin"]],
+  deleteTrustRule: ["DELETE", "/trust-rules/{id}", ["keys:admin"]],
   createUploadUrl: ["POST", "/upload-urls", ["files:upload"]],
   getUpload: ["GET", "/uploads/{id}", ["files:upload","sites:preview"]],
   getUsageSummary: ["GET", "/usage", ["analytics:read"]],

@@ -328,10 +328,18 @@ export type ChangedFile = File & {
   change?: Change | null;
 };
 
+/** An updated API key. */
+export type ChangedKey = Key & {
+  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
+  warning?: string;
+};
+
 /** Changed limits, and the change that applies them on the edges. */
 export type ChangedLimits = {
   change: Change;
   limits: TenantLimits;
+  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
+  warning?: string;
 };
 
 /** A site whose settings were changed. */
@@ -442,9 +450,21 @@ export type CreatedDeploy = Deploy & {
   warnings: string[];
 };
 
+/** A new site. */
+export type CreatedSite = Site & {
+  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
+  warning?: string;
+};
+
+/** A new trust rule. */
+export type CreatedTrustRule = TrustRule & {
+  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
+  warning?: string;
+};
+
 /** A new vault. */
 export type CreatedVault = Vault & {
-  /** Present if the vault does not renew its storage. It states when the vault's files will disappear. */
+  /** Present if the request created a tenant, or if the vault does not renew its storage, so that its files will disappear. */
   warning?: string;
 };
 
@@ -514,6 +534,10 @@ export type Denylist = string;
 
 /** An immutable version of a site. */
 export type Deploy = {
+  /** Branch that the preview was built from. Omitted if none was given. */
+  branch?: string;
+  /** URL that serves the newest published preview of `branch`. Omitted without a `branch` or a `url`. */
+  branchUrl?: string;
   /** Total size of the files, in bytes. */
   bytes: number;
   /** Storage cost of the content that was uploaded for this deploy, in FROST (10⁻⁹ WAL). */
@@ -897,6 +921,15 @@ export type FileResults = {
   results: FileResult[];
 };
 
+/** The result of a sign-in. */
+export type FinishedSignIn = {
+  /** All roles of the person. To use one, start a new sign-in and name it. */
+  roles: string[];
+  session?: Session | null;
+  /** The session's token, to send like an API key. Null if the person must choose one of `roles`. */
+  token?: string | null;
+};
+
 /** The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included. */
 export type Funding = {
   /** The WAL to add for the renewals that start within 60 days, in FROST, rounded up to 0.0001 WAL. Null if unknown. */
@@ -1243,6 +1276,11 @@ export type Key = {
 
 /** The consequences of revoking an API key. */
 export type KeyImpact = {
+  /**
+   * Time of the oldest audit entry, if the key is older. Signed URLs, secrets, domains and site passwords are found in
+   * the audit log, so those from before that time are missing.
+   */
+  historyStartsAt?: string | null;
   /** Access that stays valid after the key is revoked. */
   remains: KeyImpactItem[];
   /** Resources that stop working when the key is revoked. */
@@ -1260,9 +1298,9 @@ export type KeyImpactItem = {
   /** Time when the access expires by itself. Null if it never does, or the time is unknown. */
   expiresAt?: string | null;
   /**
-   * In `stops`: "webhook", "hook", "invitation" or "membership". In `remains`: "child_key", "alert_channel",
-   * "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret", "member", "vault_keys" or
-   * "file_keys". Later versions may add kinds.
+   * In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
+   * "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
+   * "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
    */
   kind: string;
   /** Name of the resource, or of its vault if it has none. */
@@ -1408,6 +1446,17 @@ export type LogEvent = {
   revision?: number | null;
 };
 
+/** A person's response to a login. */
+export type LoginApproval = {
+  /** True to approve the login, and false to deny it. */
+  approve: boolean;
+};
+
+/** The login to poll. */
+export type LoginPoll = {
+  deviceCode: string;
+};
+
 /** A new purge hook. Save the hook's URL path and signing secret, because they cannot be retrieved later. */
 export type MadeHook = {
   hook?: Hook | null;
@@ -1429,6 +1478,8 @@ export type MadeKey = {
   id: string;
   /** The secret to send with API requests. */
   key: string;
+  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
+  warning?: string;
 };
 
 /** A new webhook. Save the webhook's signing secret, because it cannot be retrieved later. */
@@ -1465,6 +1516,8 @@ export type Me = {
   key?: Key | null;
   /** Presets for the `scopes` of an API key. Older servers omit this field. */
   keyRoles?: KeyRole[];
+  /** The session that authenticated the request. Omitted if the client sent an API key. */
+  session?: Session;
 };
 
 /** A vault member: an API key that the vault is shared with. */
@@ -1523,6 +1576,8 @@ export type NewCertificate = {
 export type NewDeploy = {
   /** Files or folders to publish although they look like server code, such as `_worker.js`. */
   allow?: string[];
+  /** Branch that the preview was built from, which gets a stable URL. Requires `preview`. */
+  branch?: string | null;
   /** Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`. */
   files: DeployFile[];
   /**
@@ -1740,6 +1795,13 @@ export type NewSecret = {
   recovery: string;
 };
 
+/** A new session. Both fields are null while a login is pending. */
+export type NewSession = {
+  session?: Session | null;
+  /** The session's token, to send like an API key. It is only returned in this response. */
+  token?: string | null;
+};
+
 /** Settings for a new silence. */
 export type NewSilence = {
   /** How long to mute notifications, such as "2h". */
@@ -1762,6 +1824,45 @@ export type NewSite = {
    * name if it is unrestricted. Required if the key has several owners.
    */
   owner?: string | null;
+};
+
+/** Settings for a new tenant. */
+export type NewTenant = {
+  /**
+   * Take over everything that has this name: the vaults of an unrestricted API key, or the usage history and reserved
+   * names of a deleted tenant. Requires the `keys:admin` scope.
+   */
+  adopt?: boolean;
+  /** Name: 1 to 100 visible characters. */
+  name: string;
+};
+
+/** Settings for a new trust rule. */
+export type NewTrustRule = {
+  /** Whether sessions are unrestricted. Required if `vaults` and `owners` are empty. */
+  allTenants?: boolean;
+  /** The audience that jobs request for their tokens. Use the URL with which they log in. */
+  audience: string;
+  /**
+   * Up to 20 claims, by name or JSON pointer, with their exact values. They must include `repository_id` and
+   * `repository_owner_id` for GitHub, and otherwise `project_id` or `sub`. A rule for a repository or project that allows
+   * more than previews also needs `ref` (`ref_path` for GitLab) or `environment`.
+   */
+  claims: Record<string, string>;
+  /** Time when the rule expires. Null for no expiry. */
+  expiresAt?: string | null;
+  /** The token's issuer URL. */
+  issuer: string;
+  /** Name: 1 to 60 letters, digits, "-" and "_". */
+  name: string;
+  /** IP ranges that sessions can be used from. Empty for any address. */
+  networks?: string[];
+  /** Tenants whose vaults sessions can access. */
+  owners?: string[];
+  /** Scopes to grant. */
+  scopes: string[];
+  /** IDs or names of the vaults that sessions can access. For a site, use its `vaultId`. */
+  vaults?: string[];
 };
 
 /** Settings for a new upload URL. */
@@ -1991,6 +2092,12 @@ export type NotServed = {
   ipns: number;
 };
 
+/** Options for offboarding a person. */
+export type Offboarding = {
+  /** Reason, recorded in the audit log. */
+  reason?: string;
+};
+
 /** An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher). */
 export type Origin = {
   /**
@@ -2084,6 +2191,29 @@ export type Outcome = {
   redis: string;
   /** Number of blobs that this edge removed from the region's Redis cache. */
   redisRemoved: number;
+};
+
+/** A login that a person is asked to approve. */
+export type PendingLogin = {
+  /** IP address from which the login was started. */
+  address?: string | null;
+  expiresAt?: string | null;
+};
+
+/** Someone who has signed in. */
+export type Person = {
+  id: string;
+  /** The provider's issuer URL. */
+  issuer: string;
+  /** Name at the last sign-in, usually an email address. */
+  name: string;
+  /** Null if the person can sign in. */
+  offboardedAt?: string | null;
+  /** Roles with which the person has signed in. */
+  roles: string[];
+  signedInAt?: string | null;
+  /** The provider's `sub` claim. */
+  subject: string;
 };
 
 /** A pinned blob, which is kept cached in every region. */
@@ -2416,7 +2546,7 @@ export type Revoked = {
 
 /** The target of a rollback. */
 export type RollbackTarget = {
-  /** ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live. */
+  /** ID of the deploy to make live. Default: the newest predecessor of the live deploy that has other files or rules. */
   deploy?: string | null;
   /** Whether the switch may make password-protected content public. If false, such a request fails with `DEPLOY_PROTECTED`. */
   makePublic?: boolean;
@@ -2500,6 +2630,25 @@ export type SentEvent = {
   webhooks: number;
 };
 
+/** A session of a person or a CI job, without its token. */
+export type Session = {
+  /** IP address from which the session was started. */
+  address?: string | null;
+  createdAt?: string | null;
+  expiresAt?: string | null;
+  id: string;
+  /** Name under which the audit log records the session's requests. */
+  keyName: string;
+  /** `dashboard`, `cli` or `ci`. Later versions may add kinds. */
+  kind: string;
+  /** ID of the person. Null for a CI job. */
+  personId?: string | null;
+  /** The person's role. Null for a CI job. */
+  role?: string | null;
+  /** Name of the CI job's trust rule. Null for a person. */
+  trustRule?: string | null;
+};
+
 /** The result of replacing the origin pool. */
 export type SetPool = {
   change: Change;
@@ -2516,6 +2665,26 @@ export type ShrunkBudget = {
   owner?: string | null;
   /** Time when the budget was set. */
   since?: string | null;
+};
+
+/** The provider's response to a sign-in. */
+export type SignInCallback = {
+  /** The `code` parameter of the URL to which the provider returned the browser. */
+  code: string;
+  /** Role to use. Optional if the person has only one. */
+  role?: string | null;
+  /** The secret from the start of the sign-in. */
+  secret: string;
+  /** The `state` parameter of that URL. */
+  state: string;
+};
+
+/** The ways to sign in, besides an API key. */
+export type SignInOptions = {
+  /** URL of the dashboard, to which the provider returns the browser. Null if there is no provider. */
+  dashboardUrl?: string | null;
+  /** Host name of the provider at which people sign in. Null if there is none. */
+  provider?: string | null;
 };
 
 /** A silence: a temporary rule that mutes notifications for matching alerts. */
@@ -2608,6 +2777,27 @@ export type Standing = {
   state: string;
 };
 
+/** A login that waits for a person's approval. */
+export type StartedLogin = {
+  /** Secret with which to poll. */
+  deviceCode: string;
+  expiresAt?: string | null;
+  /** Time to wait between two polls, in milliseconds. */
+  intervalMs: number;
+  /** Dashboard page on which to type it. */
+  url: string;
+  /** Code that the person types in the dashboard. */
+  userCode: string;
+};
+
+/** A sign-in that waits for the provider. */
+export type StartedSignIn = {
+  /** Secret that ties the sign-in to this browser tab. Keep it until the browser returns, and never put it in a URL. */
+  secret: string;
+  /** The provider's page to open. */
+  url: string;
+};
+
 /** A change in an origin's health state. */
 export type StateChange = {
   at?: string | null;
@@ -2664,6 +2854,38 @@ export type Suspension = {
   vault?: string;
 };
 
+/** A customer or team that owns vaults and sites. The totals cover the vaults that the caller can access. */
+export type Tenant = {
+  /** Total size of all versions, in bytes. */
+  bytes: number;
+  /** Time when the tenant was created, or first found in use. */
+  createdAt?: string | null;
+  /** Name of the API key that created the tenant. Null if unknown, or if the caller's key is restricted. */
+  createdBy?: string | null;
+  /** Number of files, including those in the trash. */
+  files: number;
+  /** Unique name. Other endpoints call it `owner`. */
+  name: string;
+  sites: number;
+  /**
+   * `active`; `api_key` if this is not a tenant, but the owner of an unrestricted API key's own vaults; or `ambiguous` if
+   * an earlier version gave such vaults to this tenant. Later versions may add states.
+   */
+  state: string;
+  /** Number of vaults, including those of sites. */
+  vaults: number;
+};
+
+/** A tenant, and who has access to it. The lists are empty unless the caller may list API keys. */
+export type TenantDetails = Tenant & {
+  /** Names of the tenant's API keys that are not revoked. */
+  keys: string[];
+  /** People who have signed in with a role for the tenant, each as "NAME (ROLE)". */
+  people: string[];
+  /** Names of the trust rules that cover the whole tenant. */
+  trustRules: string[];
+};
+
 /** The limits of one site, vault or owner, and their use. */
 export type TenantLimits = {
   budget?: Budget | null;
@@ -2697,6 +2919,14 @@ export type TermSaving = {
   vault: string;
   /** The estimated saving in an average year, in FROST. */
   yearFrost: number;
+};
+
+/** A CI job's token. */
+export type TokenExchange = {
+  /** The job's OpenID Connect token. */
+  token: string;
+  /** Name of the trust rule that the token matches. */
+  trustRule: string;
 };
 
 /** One entry in a traffic ranking. */
@@ -2745,6 +2975,17 @@ export type TriedChannel = {
   /** The response to the test notification, or the reason why the notification could not be delivered. */
   answer: string;
   delivered: boolean;
+};
+
+/** The conditions under which a CI job's token is exchanged for a session. */
+export type TrustRule = {
+  audience: string;
+  /** Claims that must all have exactly these values. */
+  claims: Record<string, string>;
+  issuer: string;
+  /** The permissions of the rule's sessions, and their last use. This key has no secret. */
+  key: Key;
+  name: string;
 };
 
 /** The status of a resumable upload. */

@@ -39,6 +39,10 @@ pub struct TenantDetails {
     pub tenant: Tenant,
     /// Names of the tenant's API keys that are not revoked.
     pub keys: Vec<String>,
+    /// People who have signed in with a role for the tenant, each as "NAME (ROLE)".
+    pub people: Vec<String>,
+    /// Names of the trust rules that cover the whole tenant.
+    pub trust_rules: Vec<String>,
 }
 
 /// Settings for a new tenant.
@@ -71,7 +75,8 @@ impl From<admin::Tenant> for Tenant {
 
 impl From<admin::GetTenantResponse> for TenantDetails {
     fn from(response: admin::GetTenantResponse) -> Self {
-        Self { tenant: response.tenant.unwrap_or_default().into(), keys: response.keys }
+        let admin::GetTenantResponse { tenant, keys, people, trust_rules } = response;
+        Self { tenant: tenant.unwrap_or_default().into(), keys, people, trust_rules }
     }
 }
 

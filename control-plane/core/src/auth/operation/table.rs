@@ -1,6 +1,7 @@
 //! The operation table: one row for each method of `wcdn.admin.v1`. Every column is required.
 //!
-//! - **Scopes.** The API key needs any one of them. With `[]`, every valid key is accepted.
+//! - **Scopes.** The API key needs any one of them. With `[]`, every valid key is accepted, or every caller if the
+//!   operation [is public](Operation::is_public).
 //! - **Vault role.** With `-`, keys that are restricted to vaults or owners are rejected. Otherwise they are accepted,
 //!   and need at least this [`Role`] in a vault that is shared with them.
 //! - **Audit action.** The [`AuditAction`] that records the operation, or `-` if it has none. Code in this crate reads
@@ -97,6 +98,28 @@ operations! {
     GetCaller           []                           Owner       -                    [getCaller, signIn];
     // Every key may read its own credentials. The operation checks access to those of other keys.
     GetS3Credentials    []                           Owner       KEY_S3_CREDENTIALS   [getS3Credentials(404, 409)];
+
+    // Sign-in
+    GetSignInOptions    []                           -           -                    [getSignInOptions];
+    StartSignIn         []                           -           -                    [startSignIn(409)];
+    FinishSignIn        []                           -           SESSION_CREATE       [finishSignIn(409)];
+    StartLogin          []                           -           -                    [startLogin(409)];
+    PollLogin           []                           -           SESSION_CREATE       [pollLogin(404, 409)];
+    ExchangeToken       []                           -           SESSION_CREATE       [exchangeToken(404, 409)];
+    GetLogin            []                           Owner       -                    [getLogin(404)];
+    ApproveLogin        []                           Owner       LOGIN_APPROVE        [approveLogin(404)];
+
+    // Team
+    // Everybody may manage their own sessions. The operations check access to those of others.
+    ListSessions        []                           Owner       -                    [listSessions];
+    RevokeSession       []                           Owner       SESSION_REVOKE       [revokeSession(404, 409)];
+    ListPeople          [KeysAdmin]                  -           -                    [listPeople];
+    GetPersonImpact     [KeysAdmin]                  -           -                    [getPersonImpact(404)];
+    OffboardPerson      [KeysAdmin]                  -           PERSON_OFFBOARD      [offboardPerson(404)];
+    RestorePerson       [KeysAdmin]                  -           PERSON_RESTORE       [restorePerson(404)];
+    CreateTrustRule     [KeysAdmin]                  -           KEY_CREATE           [createTrustRule(409)];
+    ListTrustRules      [KeysAdmin]                  -           -                    [listTrustRules];
+    DeleteTrustRule     [KeysAdmin]                  -           KEY_REVOKE           [deleteTrustRule(404, 409)];
 
     // Analytics
     GetTraffic          [AnalyticsRead]              Owner       -                    [getTraffic(404), getDailyReport];

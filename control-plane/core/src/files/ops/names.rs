@@ -244,6 +244,7 @@ mod tests {
             id: "0123456789".parse().unwrap(),
             name: "web".to_owned(),
             settings,
+            holder: Default::default(),
             created_at_ms: 1,
             created_by: "ann".to_owned(),
             rotated_at_ms: 0,

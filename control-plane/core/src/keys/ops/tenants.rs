@@ -23,7 +23,7 @@ pub(super) async fn check_added(
 }
 
 /// Creates those that are new, and returns the warning about them.
-pub(super) async fn register(records: &Records, caller: &Caller, added: Vec<Owner>) -> String {
+pub(crate) async fn register(records: &Records, caller: &Caller, added: Vec<Owner>) -> String {
     let mut warnings = Vec::new();
     for owner in added {
         warnings.push(owner.register(records, caller).await);

@@ -2,6 +2,7 @@
 
 use wcdn_proto::{Scope, pb::admin::v1 as admin};
 use wcdn_store::{
+    keys::holder::Holder,
     tenants::{directory::TenantFilter, state::TenantState},
     vaults::model::VaultScope,
 };
@@ -64,7 +65,11 @@ pub async fn get(
     let mut response = admin::GetTenantResponse::default();
     if caller.may(Operation::ListKeys).is_ok() {
         for key in store.in_time(store.keys_of_tenant(&tenant.name)).await? {
-            response.keys.push(key.name);
+            match key.holder {
+                Holder::Person { .. } => response.people.push(key.name),
+                Holder::TrustRule(rule) => response.trust_rules.push(rule.name),
+                Holder::Secret | Holder::Unknown => response.keys.push(key.name),
+            }
         }
     }
     Ok(admin::GetTenantResponse { tenant: Some(tenant), ..response })

@@ -138,7 +138,13 @@ fn origins(pool: &OriginPool) -> Value {
 fn key(change: &KeyChange, before: Option<&Key>) -> Value {
     let earlier = before.map(|key| settings(&key.settings));
     let mut detail = match change {
-        KeyChange::Create(new) => json!({"name": new.name, "after": settings(&new.settings)}),
+        KeyChange::Create(new) if new.holder.has_secret() => {
+            json!({"name": new.name, "after": settings(&new.settings)})
+        }
+        KeyChange::Create(new) => {
+            json!({"name": new.name, "after": settings(&new.settings), "holder": new.holder})
+        }
+        KeyChange::EndSessions { session, .. } => json!({"session": session}),
         KeyChange::Update { settings: after, .. } => {
             json!({"before": earlier, "after": settings(after)})
         }

@@ -90,6 +90,11 @@ const CHECKS: &[Check] = &[
         describe: |key, _| format!("The API key {key:?} is lost."),
     },
     Check {
+        select: "SELECT o.name, '' FROM main.people o LEFT JOIN copy.people n USING (issuer, subject) \
+                 WHERE o.offboarded_at_ms > 0 AND COALESCE(n.offboarded_at_ms, 0) = 0",
+        describe: |person, _| format!("The offboarded person {person:?} can sign in again."),
+    },
+    Check {
         select: "SELECT n.name, '' FROM copy.api_keys n LEFT JOIN main.api_keys o USING (id) \
                  WHERE n.revoked_at_ms = 0 AND o.revoked_at_ms IS NOT 0",
         describe: |key, _| format!("The revoked API key {key:?} is valid again."),

@@ -1208,7 +1208,7 @@ class Operations(BaseClient):
         )
         return result
 
-    def update_key(self, id: str, body: api.KeyPatch, *, if_match: str) -> api.Key:
+    def update_key(self, id: str, body: api.KeyPatch, *, if_match: str) -> api.ChangedKey:
         """Update an API key
 
         Omitted fields are unchanged (RFC 7396).
@@ -1218,7 +1218,7 @@ class Operations(BaseClient):
         - `id`: API key ID or name.
         - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
         """
-        result: api.Key = self._call(
+        result: api.ChangedKey = self._call(
             "PATCH",
             f"/keys/{quote_segment(id)}",
             headers={"If-Match": if_match},
@@ -1368,6 +1368,25 @@ class Operations(BaseClient):
             headers={"Last-Event-ID": last_event_id},
         )
 
+    def get_login(self, id: str) -> api.PendingLogin:
+        """Get a pending login
+
+        Requires a person's session.
+
+        - `id`: The user code that the program shows.
+        """
+        result: api.PendingLogin = self._call("GET", f"/logins/{quote_segment(id)}")
+        return result
+
+    def approve_login(self, id: str, body: api.LoginApproval) -> None:
+        """Approve or deny a pending login
+
+        Requires a person's session. The new session gets its role and its expiry.
+
+        - `id`: The user code that the program shows.
+        """
+        self._call("POST", f"/logins/{quote_segment(id)}/approval", body=body)
+
     def get_caller(self) -> api.Me:
         """Get the current API key
 
@@ -1493,6 +1512,57 @@ class Operations(BaseClient):
         Requires an API key with the scope `origins:write`.
         """
         result: api.Refreshed = self._call("POST", "/origins/refresh", body=body)
+        return result
+
+    def list_people(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.Person]:
+        """List the people who have signed in
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list("GET", "/people", query={"cursor": cursor, "limit": limit})
+
+    def get_person_impact(self, id: str) -> api.KeyImpact:
+        """Get the impact of offboarding a person
+
+        Lists what stops, and the access that outlives them, across all their roles. Also accepts an offboarded person.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: ID or name of the person.
+        """
+        result: api.KeyImpact = self._call("GET", f"/people/{quote_segment(id)}/impact")
+        return result
+
+    def offboard_person(self, id: str, body: api.Offboarding | None = None) -> api.Person:
+        """Offboard a person
+
+        Ends their access in all roles, and rejects their further sign-ins. `GET /people/{id}/impact` lists what stays valid.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: ID or name of the person.
+        """
+        result: api.Person = self._call("POST", f"/people/{quote_segment(id)}/offboard", body=body)
+        return result
+
+    def restore_person(self, id: str) -> api.Person:
+        """Let an offboarded person sign in again
+
+        Their sessions, webhooks and memberships do not return.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: ID or name of the person.
+        """
+        result: api.Person = self._call("POST", f"/people/{quote_segment(id)}/restore")
         return result
 
     def list_pins(
@@ -1697,6 +1767,30 @@ class Operations(BaseClient):
         """
         self._call("DELETE", f"/reserved-names/{quote_segment(id)}", query={"kind": kind})
 
+    def list_sessions(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.Session]:
+        """List sessions
+
+        Returns all valid sessions to a caller who may list API keys, and otherwise the caller's own.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list("GET", "/sessions", query={"cursor": cursor, "limit": limit})
+
+    def revoke_session(self, id: str) -> None:
+        """Revoke a session
+
+        People can revoke their own sessions. A caller who may list API keys can revoke any.
+
+        - `id`: Session ID, or `current` for the session of this request.
+        """
+        self._call("DELETE", f"/sessions/{quote_segment(id)}")
+
     def sign_in(self) -> api.Me:
         """Sign in
 
@@ -1704,6 +1798,54 @@ class Operations(BaseClient):
         enters a key. No session is created: later requests must still send the key.
         """
         result: api.Me = self._call("POST", "/sign-in")
+        return result
+
+    def start_login(self) -> api.StartedLogin:
+        """Start a login without a browser
+
+        Requires no API key. Show the user code and the URL to the person, then poll until they have approved it.
+        """
+        result: api.StartedLogin = self._call("POST", "/sign-in/device")
+        return result
+
+    def poll_login(self, body: api.LoginPoll) -> api.NewSession:
+        """Poll a login
+
+        Requires no API key. Returns the session once, after the login is approved.
+        """
+        result: api.NewSession = self._call("POST", "/sign-in/device/poll", body=body)
+        return result
+
+    def finish_sign_in(self, body: api.SignInCallback) -> api.FinishedSignIn:
+        """Finish a sign-in in a browser
+
+        Requires no API key. Redeems the provider's code for a session.
+        """
+        result: api.FinishedSignIn = self._call("POST", "/sign-in/finish", body=body)
+        return result
+
+    def get_sign_in_options(self) -> api.SignInOptions:
+        """Get the ways to sign in
+
+        Requires no API key.
+        """
+        result: api.SignInOptions = self._call("GET", "/sign-in/options")
+        return result
+
+    def start_sign_in(self) -> api.StartedSignIn:
+        """Start a sign-in in a browser
+
+        Requires no API key. The provider returns the browser to the dashboard's `/sign-in` page.
+        """
+        result: api.StartedSignIn = self._call("POST", "/sign-in/start")
+        return result
+
+    def exchange_token(self, body: api.TokenExchange) -> api.NewSession:
+        """Exchange a CI job's token for a session
+
+        Requires no API key. The token must match the trust rule, and is accepted once.
+        """
+        result: api.NewSession = self._call("POST", "/sign-in/token", body=body)
         return result
 
     def list_silences(self) -> Pages[api.Silence]:
@@ -1751,14 +1893,14 @@ class Operations(BaseClient):
         """
         return self._list("GET", "/sites", query={"cursor": cursor, "limit": limit, "q": q})
 
-    def create_site(self, body: api.NewSite) -> api.Site:
+    def create_site(self, body: api.NewSite) -> api.CreatedSite:
         """Create a site
 
         Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
 
         Requires an API key with the scope `files:write`.
         """
-        result: api.Site = self._call("POST", "/sites", body=body)
+        result: api.CreatedSite = self._call("POST", "/sites", body=body)
         return result
 
     def delete_site(self, site: str) -> api.Removal:
@@ -2029,6 +2171,94 @@ class Operations(BaseClient):
         """
         result: api.Status = self._call("GET", "/status")
         return result
+
+    def list_tenants(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.Tenant]:
+        """List tenants
+
+        Returns the API key's tenants and the owners of the vaults that it can access, sorted by name. An unrestricted key gets
+        all tenants.
+
+        Requires an API key with one of these scopes: `files:read`, `keys:admin`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list("GET", "/tenants", query={"cursor": cursor, "limit": limit})
+
+    def create_tenant(self, body: api.NewTenant) -> api.Tenant:
+        """Create a tenant
+
+        Requires an unrestricted API key.
+
+        Requires an API key with one of these scopes: `files:write`, `keys:admin`.
+        """
+        result: api.Tenant = self._call("POST", "/tenants", body=body)
+        return result
+
+    def delete_tenant(self, id: str) -> None:
+        """Delete a tenant
+
+        The tenant must have no vaults and no API keys. Its limits are deleted, and its name is not used again unless a new tenant
+        adopts it. Requires an unrestricted API key.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: Tenant name.
+        """
+        self._call("DELETE", f"/tenants/{quote_segment(id)}")
+
+    def get_tenant(self, id: str) -> api.TenantDetails:
+        """Get a tenant
+
+        For its vaults and sites, use `GET /vaults?owner=NAME`. For its limits and usage, use `GET /usage?owner=NAME`.
+
+        Requires an API key with one of these scopes: `files:read`, `keys:admin`.
+
+        - `id`: Tenant name.
+        """
+        result: api.TenantDetails = self._call("GET", f"/tenants/{quote_segment(id)}")
+        return result
+
+    def list_trust_rules(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.TrustRule]:
+        """List trust rules
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list("GET", "/trust-rules", query={"cursor": cursor, "limit": limit})
+
+    def create_trust_rule(self, body: api.NewTrustRule) -> api.CreatedTrustRule:
+        """Create a trust rule
+
+        A CI job whose token matches the rule can exchange it for a session with `POST /sign-in/token`.
+
+        Requires an API key with the scope `keys:admin`.
+        """
+        result: api.CreatedTrustRule = self._call("POST", "/trust-rules", body=body)
+        return result
+
+    def delete_trust_rule(self, id: str) -> None:
+        """Delete a trust rule
+
+        Also ends its sessions.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: Name of the trust rule.
+        """
+        self._call("DELETE", f"/trust-rules/{quote_segment(id)}")
 
     def create_upload_url(self, body: api.NewUploadUrl) -> api.UploadUrl:
         """Create an upload URL

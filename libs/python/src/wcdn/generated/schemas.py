@@ -343,6 +343,10 @@ class Changed(TypedDict):
 class Deploy(TypedDict):
     """An immutable version of a site."""
 
+    branch: NotRequired[str]
+    """Branch that the preview was built from. Omitted if none was given."""
+    branchUrl: NotRequired[str]
+    """URL that serves the newest published preview of `branch`. Omitted without a `branch` or a `url`."""
     bytes: int
     """Total size of the files, in bytes."""
     costFrost: int
@@ -524,11 +528,64 @@ class ChangedFile(File):
     change: NotRequired[Change | None]
 
 
+class Key(TypedDict):
+    """An API key, without its secret."""
+
+    createdAt: NotRequired[str | None]
+    createdBy: NotRequired[str | None]
+    endsIfNotRotated: bool
+    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`)."""
+    expiresAt: NotRequired[str | None]
+    id: str
+    """Ten-character key ID, which is also part of the key's secret."""
+    maxBytes: NotRequired[int | None]
+    """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
+    maxFile: NotRequired[int | None]
+    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
+    memberOnly: bool
+    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    `owners` field remain accessible.
+    """
+    name: str
+    """Key name, unique among all API keys, including revoked and expired ones."""
+    networks: list[str]
+    owners: list[str]
+    perMinute: NotRequired[int | None]
+    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
+    previousUntil: NotRequired[str | None]
+    """Time when the key's old secret stops working after a rotation."""
+    revokedAt: NotRequired[str | None]
+    rotateAt: NotRequired[str | None]
+    """Time when the next rotation is due."""
+    rotateEveryDays: NotRequired[int | None]
+    """Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule."""
+    rotatedAt: NotRequired[str | None]
+    scopes: list[str]
+    uploadedBytes: int
+    """Total size of all file versions uploaded with this key, in bytes."""
+    usedAt: NotRequired[str | None]
+    usedFrom: NotRequired[str | None]
+    vaults: list[str]
+    """Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
+    plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
+    deleted.
+    """
+
+
+class ChangedKey(Key):
+    """An updated API key."""
+
+    warning: NotRequired[str]
+    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
+
+
 class ChangedLimits(TypedDict):
     """Changed limits, and the change that applies them on the edges."""
 
     change: Change
     limits: TenantLimits
+    warning: NotRequired[str]
+    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
 
 
 class Site(TypedDict):
@@ -759,11 +816,37 @@ class CreatedDeploy(Deploy):
     """Descriptions of the rules that have no effect, and of files that a password cannot protect."""
 
 
+class CreatedSite(Site):
+    """A new site."""
+
+    warning: NotRequired[str]
+    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
+
+
+class TrustRule(TypedDict):
+    """The conditions under which a CI job's token is exchanged for a session."""
+
+    audience: str
+    claims: dict[str, str]
+    """Claims that must all have exactly these values."""
+    issuer: str
+    key: Key
+    """The permissions of the rule's sessions, and their last use. This key has no secret."""
+    name: str
+
+
+class CreatedTrustRule(TrustRule):
+    """A new trust rule."""
+
+    warning: NotRequired[str]
+    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
+
+
 class CreatedVault(Vault):
     """A new vault."""
 
     warning: NotRequired[str]
-    """Present if the vault does not renew its storage. It states when the vault's files will disappear."""
+    """Present if the request created a tenant, or if the vault does not renew its storage, so that its files will disappear."""
 
 
 class DailyReport(TypedDict):
@@ -1147,6 +1230,16 @@ class FileResults(TypedDict):
     results: list[FileResult]
 
 
+class FinishedSignIn(TypedDict):
+    """The result of a sign-in."""
+
+    roles: list[str]
+    """All roles of the person. To use one, start a new sign-in and name it."""
+    session: NotRequired[Session | None]
+    token: NotRequired[str | None]
+    """The session's token, to send like an API key. Null if the person must choose one of `roles`."""
+
+
 class Funding(TypedDict):
     """The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included."""
 
@@ -1450,53 +1543,13 @@ class KeepWarmStatus(TypedDict):
     """The part of the allowance that all of the owner's vaults use."""
 
 
-class Key(TypedDict):
-    """An API key, without its secret."""
-
-    createdAt: NotRequired[str | None]
-    createdBy: NotRequired[str | None]
-    endsIfNotRotated: bool
-    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`)."""
-    expiresAt: NotRequired[str | None]
-    id: str
-    """Ten-character key ID, which is also part of the key's secret."""
-    maxBytes: NotRequired[int | None]
-    """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
-    maxFile: NotRequired[int | None]
-    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
-    memberOnly: bool
-    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
-    `owners` field remain accessible.
-    """
-    name: str
-    """Key name, unique among all API keys, including revoked and expired ones."""
-    networks: list[str]
-    owners: list[str]
-    perMinute: NotRequired[int | None]
-    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
-    previousUntil: NotRequired[str | None]
-    """Time when the key's old secret stops working after a rotation."""
-    revokedAt: NotRequired[str | None]
-    rotateAt: NotRequired[str | None]
-    """Time when the next rotation is due."""
-    rotateEveryDays: NotRequired[int | None]
-    """Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule."""
-    rotatedAt: NotRequired[str | None]
-    scopes: list[str]
-    uploadedBytes: int
-    """Total size of all file versions uploaded with this key, in bytes."""
-    usedAt: NotRequired[str | None]
-    usedFrom: NotRequired[str | None]
-    vaults: list[str]
-    """Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
-    plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
-    deleted.
-    """
-
-
 class KeyImpact(TypedDict):
     """The consequences of revoking an API key."""
 
+    historyStartsAt: NotRequired[str | None]
+    """Time of the oldest audit entry, if the key is older. Signed URLs, secrets, domains and site passwords are found in
+    the audit log, so those from before that time are missing.
+    """
     remains: list[KeyImpactItem]
     """Access that stays valid after the key is revoked."""
     stops: list[KeyImpactItem]
@@ -1515,9 +1568,9 @@ class KeyImpactItem(TypedDict):
     expiresAt: NotRequired[str | None]
     """Time when the access expires by itself. Null if it never does, or the time is unknown."""
     kind: str
-    """In `stops`: "webhook", "hook", "invitation" or "membership". In `remains`: "child_key", "alert_channel",
-    "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret", "member", "vault_keys" or
-    "file_keys". Later versions may add kinds.
+    """In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
+    "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
+    "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
     """
     name: str
     """Name of the resource, or of its vault if it has none."""
@@ -1666,6 +1719,19 @@ class LogEvent(TypedDict):
     """New revision number of the origin pool, if the event type is "origins"."""
 
 
+class LoginApproval(TypedDict):
+    """A person's response to a login."""
+
+    approve: bool
+    """True to approve the login, and false to deny it."""
+
+
+class LoginPoll(TypedDict):
+    """The login to poll."""
+
+    deviceCode: str
+
+
 class MadeHook(TypedDict):
     """A new purge hook. Save the hook's URL path and signing secret, because they cannot be retrieved later."""
 
@@ -1690,6 +1756,8 @@ class MadeKey(TypedDict):
     id: str
     key: str
     """The secret to send with API requests."""
+    warning: NotRequired[str]
+    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
 
 
 class MadeWebhook(TypedDict):
@@ -1727,6 +1795,8 @@ class Me(TypedDict):
     key: NotRequired[Key | None]
     keyRoles: NotRequired[list[KeyRole]]
     """Presets for the `scopes` of an API key. Older servers omit this field."""
+    session: NotRequired[Session]
+    """The session that authenticated the request. Omitted if the client sent an API key."""
 
 
 class Member(TypedDict):
@@ -1792,6 +1862,8 @@ class NewDeploy(TypedDict):
 
     allow: NotRequired[list[str]]
     """Files or folders to publish although they look like server code, such as `_worker.js`."""
+    branch: NotRequired[str | None]
+    """Branch that the preview was built from, which gets a stable URL. Requires `preview`."""
     files: list[DeployFile]
     """Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`."""
     headers: NotRequired[str | None]
@@ -2012,6 +2084,14 @@ class NewSecret(TypedDict):
     """Public key for the vault's recovery code, a backup key that can decrypt every file in the vault."""
 
 
+class NewSession(TypedDict):
+    """A new session. Both fields are null while a login is pending."""
+
+    session: NotRequired[Session | None]
+    token: NotRequired[str | None]
+    """The session's token, to send like an API key. It is only returned in this response."""
+
+
 NewSilence = TypedDict(
     "NewSilence",
     {
@@ -2038,6 +2118,45 @@ class NewSite(TypedDict):
     """Owner (tenant) of the site. Default: the API key's owner if the key is restricted to one owner, or the key's
     name if it is unrestricted. Required if the key has several owners.
     """
+
+
+class NewTenant(TypedDict):
+    """Settings for a new tenant."""
+
+    adopt: NotRequired[bool]
+    """Take over everything that has this name: the vaults of an unrestricted API key, or the usage history and reserved
+    names of a deleted tenant. Requires the `keys:admin` scope.
+    """
+    name: str
+    """Name: 1 to 100 visible characters."""
+
+
+class NewTrustRule(TypedDict):
+    """Settings for a new trust rule."""
+
+    allTenants: NotRequired[bool]
+    """Whether sessions are unrestricted. Required if `vaults` and `owners` are empty."""
+    audience: str
+    """The audience that jobs request for their tokens. Use the URL with which they log in."""
+    claims: dict[str, str]
+    """Up to 20 claims, by name or JSON pointer, with their exact values. They must include `repository_id` and
+    `repository_owner_id` for GitHub, and otherwise `project_id` or `sub`. A rule for a repository or project that allows
+    more than previews also needs `ref` (`ref_path` for GitLab) or `environment`.
+    """
+    expiresAt: NotRequired[str | None]
+    """Time when the rule expires. Null for no expiry."""
+    issuer: str
+    """The token's issuer URL."""
+    name: str
+    """Name: 1 to 60 letters, digits, "-" and "_"."""
+    networks: NotRequired[list[str]]
+    """IP ranges that sessions can be used from. Empty for any address."""
+    owners: NotRequired[list[str]]
+    """Tenants whose vaults sessions can access."""
+    scopes: list[str]
+    """Scopes to grant."""
+    vaults: NotRequired[list[str]]
+    """IDs or names of the vaults that sessions can access. For a site, use its `vaultId`."""
 
 
 class NewUploadUrl(TypedDict):
@@ -2260,6 +2379,13 @@ class NotServed(TypedDict):
     ipns: int
 
 
+class Offboarding(TypedDict):
+    """Options for offboarding a person."""
+
+    reason: NotRequired[str]
+    """Reason, recorded in the audit log."""
+
+
 class Origin(TypedDict):
     """An origin: a server that reads from Walrus (an aggregator) or writes to Walrus (a publisher)."""
 
@@ -2350,6 +2476,31 @@ class Outcome(TypedDict):
     """Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the edge does not use Redis)."""
     redisRemoved: int
     """Number of blobs that this edge removed from the region's Redis cache."""
+
+
+class PendingLogin(TypedDict):
+    """A login that a person is asked to approve."""
+
+    address: NotRequired[str | None]
+    """IP address from which the login was started."""
+    expiresAt: NotRequired[str | None]
+
+
+class Person(TypedDict):
+    """Someone who has signed in."""
+
+    id: str
+    issuer: str
+    """The provider's issuer URL."""
+    name: str
+    """Name at the last sign-in, usually an email address."""
+    offboardedAt: NotRequired[str | None]
+    """Null if the person can sign in."""
+    roles: list[str]
+    """Roles with which the person has signed in."""
+    signedInAt: NotRequired[str | None]
+    subject: str
+    """The provider's `sub` claim."""
 
 
 class Pin(TypedDict):
@@ -2704,7 +2855,7 @@ class RollbackTarget(TypedDict):
     """The target of a rollback."""
 
     deploy: NotRequired[str | None]
-    """ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live."""
+    """ID of the deploy to make live. Default: the newest predecessor of the live deploy that has other files or rules."""
     makePublic: NotRequired[bool]
     """Whether the switch may make password-protected content public. If false, such a request fails with `DEPLOY_PROTECTED`."""
 
@@ -2789,6 +2940,26 @@ class SentEvent(TypedDict):
     webhooks: int
 
 
+class Session(TypedDict):
+    """A session of a person or a CI job, without its token."""
+
+    address: NotRequired[str | None]
+    """IP address from which the session was started."""
+    createdAt: NotRequired[str | None]
+    expiresAt: NotRequired[str | None]
+    id: str
+    keyName: str
+    """Name under which the audit log records the session's requests."""
+    kind: str
+    """`dashboard`, `cli` or `ci`. Later versions may add kinds."""
+    personId: NotRequired[str | None]
+    """ID of the person. Null for a CI job."""
+    role: NotRequired[str | None]
+    """The person's role. Null for a CI job."""
+    trustRule: NotRequired[str | None]
+    """Name of the CI job's trust rule. Null for a person."""
+
+
 class SetPool(TypedDict):
     """The result of replacing the origin pool."""
 
@@ -2807,6 +2978,28 @@ class ShrunkBudget(TypedDict):
     """The owner that has the budget. Null for the deployment's budget."""
     since: NotRequired[str | None]
     """Time when the budget was set."""
+
+
+class SignInCallback(TypedDict):
+    """The provider's response to a sign-in."""
+
+    code: str
+    """The `code` parameter of the URL to which the provider returned the browser."""
+    role: NotRequired[str | None]
+    """Role to use. Optional if the person has only one."""
+    secret: str
+    """The secret from the start of the sign-in."""
+    state: str
+    """The `state` parameter of that URL."""
+
+
+class SignInOptions(TypedDict):
+    """The ways to sign in, besides an API key."""
+
+    dashboardUrl: NotRequired[str | None]
+    """URL of the dashboard, to which the provider returns the browser. Null if there is no provider."""
+    provider: NotRequired[str | None]
+    """Host name of the provider at which people sign in. Null if there is none."""
 
 
 class Silence(TypedDict):
@@ -2860,6 +3053,29 @@ class Standing(TypedDict):
     - `degraded`: an edge has lost its copy of the blob, or cannot fetch the blob.
     - `over_budget`: the blob does not fit in an edge's memory reserved for pins.
     """
+
+
+class StartedLogin(TypedDict):
+    """A login that waits for a person's approval."""
+
+    deviceCode: str
+    """Secret with which to poll."""
+    expiresAt: NotRequired[str | None]
+    intervalMs: int
+    """Time to wait between two polls, in milliseconds."""
+    url: str
+    """Dashboard page on which to type it."""
+    userCode: str
+    """Code that the person types in the dashboard."""
+
+
+class StartedSignIn(TypedDict):
+    """A sign-in that waits for the provider."""
+
+    secret: str
+    """Secret that ties the sign-in to this browser tab. Keep it until the browser returns, and never put it in a URL."""
+    url: str
+    """The provider's page to open."""
 
 
 StateChange = TypedDict(
@@ -2923,6 +3139,39 @@ class Suspension(TypedDict):
     """The name or ID of a vault, or a named, signed or S3 URL in it."""
 
 
+class Tenant(TypedDict):
+    """A customer or team that owns vaults and sites. The totals cover the vaults that the caller can access."""
+
+    bytes: int
+    """Total size of all versions, in bytes."""
+    createdAt: NotRequired[str | None]
+    """Time when the tenant was created, or first found in use."""
+    createdBy: NotRequired[str | None]
+    """Name of the API key that created the tenant. Null if unknown, or if the caller's key is restricted."""
+    files: int
+    """Number of files, including those in the trash."""
+    name: str
+    """Unique name. Other endpoints call it `owner`."""
+    sites: int
+    state: str
+    """`active`; `api_key` if this is not a tenant, but the owner of an unrestricted API key's own vaults; or `ambiguous` if
+    an earlier version gave such vaults to this tenant. Later versions may add states.
+    """
+    vaults: int
+    """Number of vaults, including those of sites."""
+
+
+class TenantDetails(Tenant):
+    """A tenant, and who has access to it. The lists are empty unless the caller may list API keys."""
+
+    keys: list[str]
+    """Names of the tenant's API keys that are not revoked."""
+    people: list[str]
+    """People who have signed in with a role for the tenant, each as "NAME (ROLE)"."""
+    trustRules: list[str]
+    """Names of the trust rules that cover the whole tenant."""
+
+
 class TenantLimits(TypedDict):
     """The limits of one site, vault or owner, and their use."""
 
@@ -2958,6 +3207,15 @@ class TermSaving(TypedDict):
     """Name of the vault."""
     yearFrost: int
     """The estimated saving in an average year, in FROST."""
+
+
+class TokenExchange(TypedDict):
+    """A CI job's token."""
+
+    token: str
+    """The job's OpenID Connect token."""
+    trustRule: str
+    """Name of the trust rule that the token matches."""
 
 
 class Top(TypedDict):

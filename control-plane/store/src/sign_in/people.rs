@@ -1,0 +1,142 @@
+//! The people who have signed in.
+
+use serde_json::json;
+
+use crate::{
+    Commit, Store, StoreError,
+    audit::{
+        self,
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
+    db::row::from_row,
+    now_ms, number, sql,
+    vaults::model::id,
+};
+
+id! {
+    /// The ID of a person.
+    PersonId, "per"
+}
+
+/// Someone who has signed in. The issuer and the subject identify them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Person {
+    pub id: String,
+    pub issuer: String,
+    pub subject: String,
+    /// For display. It is neither unique nor stable.
+    pub name: String,
+    pub signed_in_at_ms: u64,
+    /// 0 if the person may sign in.
+    pub offboarded_at_ms: u64,
+}
+
+from_row! {
+    struct Row {
+        id: String,
+        issuer: String,
+        subject: String,
+        name: String,
+        signed_in_at_ms: i64,
+        offboarded_at_ms: i64,
+    }
+}
+
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT id, issuer, subject, name, signed_in_at_ms, offboarded_at_ms FROM people ",
+            $rest
+        )
+    };
+}
+
+impl From<Row> for Person {
+    fn from(row: Row) -> Self {
+        Self {
+            id: row.id,
+            issuer: row.issuer,
+            subject: row.subject,
+            name: row.name,
+            signed_in_at_ms: number(row.signed_in_at_ms),
+            offboarded_at_ms: number(row.offboarded_at_ms),
+        }
+    }
+}
+
+impl Store {
+    /// Adds a person, or records their new name and sign-in. An offboarded person is returned unchanged.
+    pub async fn save_person(
+        &self,
+        issuer: &str,
+        subject: &str,
+        name: &str,
+    ) -> Result<Person, StoreError> {
+        self.transaction(None, |mut tx| async {
+            let now = now_ms();
+            sqlx::query(
+                "INSERT INTO people (id, issuer, subject, name, signed_in_at_ms, \
+                 offboarded_at_ms) VALUES ($1, $2, $3, $4, $5, 0) ON CONFLICT (issuer, subject) \
+                 DO UPDATE SET name = $4, signed_in_at_ms = $5 WHERE people.offboarded_at_ms = 0",
+            )
+            .bind(PersonId::new(now).as_str())
+            .bind(issuer)
+            .bind(subject)
+            .bind(name)
+            .bind(sql(now))
+            .execute(&mut *tx)
+            .await?;
+            let select = sqlx::query_as(select!("WHERE issuer = $1 AND subject = $2"));
+            let row: Row = select.bind(issuer).bind(subject).fetch_one(&mut *tx).await?;
+            Ok(Commit(tx, row.into()))
+        })
+        .await
+    }
+
+    /// Finds people by ID, or else by name in any case.
+    pub async fn find_people(&self, id_or_name: &str) -> Result<Vec<Person>, StoreError> {
+        // A person could choose another one's ID as their name.
+        let select = match id_or_name.parse::<PersonId>() {
+            Ok(_) => select!("WHERE id = $1"),
+            Err(()) => select!("WHERE LOWER(name) = LOWER($1) ORDER BY id"),
+        };
+        let rows: Vec<Row> =
+            sqlx::query_as(select).bind(id_or_name).fetch_all(&self.readers).await?;
+        Ok(rows.into_iter().map(Person::from).collect())
+    }
+
+    /// Lists the people whose IDs sort after `after`.
+    pub async fn list_people(&self, after: &str, limit: u32) -> Result<Vec<Person>, StoreError> {
+        let select = sqlx::query_as(select!("WHERE id > $1 ORDER BY id LIMIT $2"));
+        let rows: Vec<Row> =
+            select.bind(after).bind(i64::from(limit)).fetch_all(&self.readers).await?;
+        Ok(rows.into_iter().map(Person::from).collect())
+    }
+
+    /// Rejects a person's sign-ins from `at_ms` on, or accepts them again if it is 0. The caller revokes their keys.
+    pub async fn set_offboarded(
+        &self,
+        person: &Person,
+        at_ms: u64,
+        reason: &str,
+        author: &Author,
+    ) -> Result<(), StoreError> {
+        self.transaction(None, |mut tx| async {
+            let update = sqlx::query("UPDATE people SET offboarded_at_ms = $1 WHERE id = $2");
+            update.bind(sql(at_ms)).bind(&person.id).execute(&mut *tx).await?;
+            let action = match at_ms {
+                0 => AuditAction::PERSON_RESTORE,
+                _ => AuditAction::PERSON_OFFBOARD,
+            };
+            let entry = AuditDraft {
+                target: person.id.clone(),
+                detail: json!({"name": person.name, "reason": reason}),
+                ..AuditDraft::new_successful(AuditCategory::Operation, action, author.clone())
+            };
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+}
