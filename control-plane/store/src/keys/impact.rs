@@ -17,7 +17,11 @@ pub enum ImpactKind {
     Invitation,
     /// A vault that is shared with the key.
     Membership,
+    Session,
+    /// Unused upload URLs for a vault.
+    UploadUrls,
     ChildKey,
+    TrustRule,
     AlertChannel,
     SignedUrls,
     SigningSecret,
@@ -31,6 +35,16 @@ pub enum ImpactKind {
     VaultKeys,
     /// Exported keys of files with server-side encryption.
     FileKeys,
+    /// A custom domain that the key added. Its holder may control the DNS records.
+    Domain,
+    /// An uploaded TLS certificate, whose private key the key's holder has.
+    Certificate,
+    /// The password of a whole site.
+    SitePassword,
+    /// The password of a site's previews.
+    PreviewPassword,
+    /// The passwords in the `_headers` file of a site's live deploy.
+    RulePasswords,
 }
 
 /// A resource that depends on an API key, or outlives it. A resource without a name has the ID and name of its vault.
@@ -39,7 +53,7 @@ pub struct Impact {
     pub kind: ImpactKind,
     pub id: String,
     pub name: String,
-    /// The vault of a member; otherwise empty.
+    /// The vault of a member, or the site of a domain; otherwise empty. A Walrus Site has only an ID.
     pub vault_id: String,
     pub vault_name: String,
     /// 0 if it never expires, or the time is unknown.
@@ -62,10 +76,10 @@ impl Impact {
 
 /// Builds a query for the columns of an [`Impact`], whose resource is `r`. The row `me` has the key's ID and name, and the time.
 macro_rules! select {
-    ($from:literal) => {
+    ($from:expr) => {
         select!("'', '', CAST(0 AS BIGINT)", $from)
     };
-    ($vault_and_expiry:literal, $from:literal) => {
+    ($vault_and_expiry:literal, $from:expr) => {
         concat!(
             "SELECT DISTINCT r.id, r.name, ",
             $vault_and_expiry,
@@ -73,6 +87,41 @@ macro_rules! select {
             $from,
             " ORDER BY r.name LIMIT $3"
         )
+    };
+}
+
+/// Builds a query for the domains whose last entry with an audit action was written by the key.
+macro_rules! domains {
+    ($action:literal, $condition:literal) => {
+        select!(
+            "r.vault, COALESCE(r.site, ''), CAST(0 AS BIGINT)",
+            concat!(
+                "(SELECT d.host AS id, d.host AS name, d.vault, s.name AS site, \
+                 '%\"host\":\"' || d.host || '\"%' AS pattern \
+                 FROM domains d LEFT JOIN sites s ON s.vault = d.vault) r, audit a WHERE a.action = '",
+                $action,
+                "' AND a.key_id || '' = me.id AND a.target || '' = r.vault AND a.detail LIKE r.pattern \
+                 AND NOT EXISTS (SELECT 1 FROM audit b WHERE b.action = '",
+                $action,
+                "' AND b.target || '' = r.vault AND b.detail LIKE r.pattern AND b.seq > a.seq \
+                 AND b.outcome || '' = a.outcome)",
+                $condition
+            )
+        )
+    };
+}
+
+/// Builds a query for the sites whose current password the key has set.
+macro_rules! passwords {
+    ($previews_only:literal) => {
+        select!(concat!(
+            "(SELECT vault AS id, name FROM sites WHERE password_hash <> '' AND previews_only = ",
+            $previews_only,
+            ") r, audit a WHERE a.action = 'site.update' AND a.key_id || '' = me.id \
+             AND a.target || '' = r.id AND a.detail LIKE '%\"passwordChanged\":true%' \
+             AND NOT EXISTS (SELECT 1 FROM audit b WHERE b.action = 'site.update' \
+             AND b.target || '' = r.id AND b.detail LIKE '%\"passwordChanged\":true%' AND b.seq > a.seq)"
+        ))
     };
 }
 
@@ -114,7 +163,7 @@ const QUERIES: &[(ImpactKind, &str)] = &[
     (
         ImpactKind::WebhookSecret,
         select!(
-            "audit a, webhooks r WHERE a.action IN ('webhook.create', 'webhook.rotate') \
+            "audit a, webhooks r WHERE a.action IN ('webhook.create', 'webhook.rotate', 'webhook.update') \
              AND a.key_id || '' = me.id AND r.id = a.target || '' \
              AND NOT EXISTS (SELECT 1 FROM audit b WHERE b.action = 'webhook.rotate' \
              AND b.target || '' = r.id AND b.seq > a.seq)"
@@ -155,11 +204,46 @@ const QUERIES: &[(ImpactKind, &str)] = &[
              WHERE f.vault = r.id AND n.key_id IS NOT NULL)"
         ),
     ),
+    (
+        ImpactKind::Session,
+        select!(
+            "'', '', r.expires_at_ms",
+            "(SELECT id, id AS name, key, expires_at_ms FROM sessions) r \
+             WHERE r.key = me.id AND r.expires_at_ms > me.now_ms"
+        ),
+    ),
+    (
+        ImpactKind::UploadUrls,
+        select!(
+            "upload_urls u, vaults r WHERE u.key = me.id AND u.expires_at_ms > me.now_ms \
+             AND u.file = '' AND r.id = u.vault"
+        ),
+    ),
+    (ImpactKind::Domain, domains!("domain.add", "")),
+    (
+        ImpactKind::Certificate,
+        domains!("domain.certificate", " AND a.detail LIKE '%\"uploaded\":true%'"),
+    ),
+    (ImpactKind::SitePassword, passwords!("0")),
+    (ImpactKind::PreviewPassword, passwords!("1")),
+    (
+        ImpactKind::RulePasswords,
+        select!(
+            "(SELECT vault AS id, name, live FROM sites) r, deploys d \
+             WHERE d.id = r.live AND d.has_passwords = 1 AND d.created_by = me.name"
+        ),
+    ),
 ];
 
+/// Returns the kinds that [`Store::key_impact`] looks for.
+pub fn reported_kinds() -> impl Iterator<Item = ImpactKind> {
+    let queried = QUERIES.iter().map(|(kind, _)| *kind);
+    queried.chain([ImpactKind::SignedUrls, ImpactKind::SigningSecret])
+}
+
 impl Store {
-    /// Returns the impact of revoking a key, except for child keys and alert channels. Each query returns at most `limit` resources,
-    /// but signed URLs and signing secrets are reported for every vault.
+    /// Returns the impact of revoking a key, except for child keys, trust rules and alert channels. Each query returns at most `limit`
+    /// resources, but signed URLs and signing secrets are reported for every vault.
     pub async fn key_impact(&self, key: &KeyId, limit: usize) -> Result<Vec<Impact>, StoreError> {
         self.chain_audit_unless_damaged().await?;
         let now = now_ms();
@@ -183,6 +267,15 @@ impl Store {
             }
         }
         Ok(found)
+    }
+
+    /// Returns the time of the oldest audit entry, if older ones were pruned.
+    pub async fn audit_pruned_before_ms(&self) -> Result<Option<u64>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT a.at_ms FROM audit_head h, audit a WHERE h.floor_seq > 0 AND a.seq = h.floor_seq + 1",
+        );
+        let at_ms: Option<i64> = select.fetch_optional(&self.readers).await?;
+        Ok(at_ms.map(number))
     }
 }
 

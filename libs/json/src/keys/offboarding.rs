@@ -8,6 +8,7 @@ use crate::{some, time};
 
 /// The consequences of revoking an API key.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct KeyImpact {
     /// Resources that stop working when the key is revoked.
     pub stops: Vec<KeyImpactItem>,
@@ -15,15 +16,19 @@ pub struct KeyImpact {
     pub remains: Vec<KeyImpactItem>,
     /// Whether items were omitted, because there are more than 500 of one kind.
     pub truncated: bool,
+    /// Time of the oldest audit entry, if the key is older. Signed URLs, secrets, domains and site passwords are found in
+    /// the audit log, so those from before that time are missing.
+    #[schema(format = DateTime)]
+    pub history_starts_at: Option<String>,
 }
 
 /// A resource or secret that depends on an API key, or outlives it.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyImpactItem {
-    /// In `stops`: "webhook", "hook", "invitation" or "membership". In `remains`: "child_key", "alert_channel",
-    /// "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret", "member", "vault_keys" or
-    /// "file_keys". Later versions may add kinds.
+    /// In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
+    /// "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
+    /// "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
     #[schema(example = "signed_urls")]
     pub kind: String,
     /// Name of the resource, or of its vault if it has none.
@@ -69,6 +74,7 @@ impl From<admin::GetKeyImpactResponse> for KeyImpact {
             stops: response.stops.into_iter().map(Into::into).collect(),
             remains: response.remains.into_iter().map(Into::into).collect(),
             truncated: response.truncated,
+            history_starts_at: time(response.history_starts_at_ms),
         }
     }
 }
