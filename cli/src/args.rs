@@ -63,6 +63,7 @@ mod pins;
 pub(crate) mod regions;
 pub(crate) mod sites;
 mod stats;
+pub(crate) mod team;
 pub(crate) mod tenants;
 #[cfg(test)]
 mod tests;
@@ -144,7 +145,9 @@ pub(crate) struct OutputArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Save a control plane's address and your API key: login URL
+    /// Sign in to a control plane, or save an API key for it: login URL
+    ///
+    /// People sign in with --sso, and CI jobs with --trust-rule. Both get a session, which expires.
     ///
     /// If the URL ends in #key=API_KEY, that API key is used. Otherwise, the API key comes from --api-key-file or,
     /// without that flag, from the WCDN_API_KEY environment variable. If no API key is given, the command prompts for
@@ -159,17 +162,19 @@ pub(crate) enum Command {
     /// in with the control plane's gRPC address (port 4501 by default).
     #[command(after_long_help = examples(&[
         "wcdn login http://127.0.0.1:4500",
+        "wcdn login https://control.example.com --sso",
+        "wcdn login https://control.example.com --trust-rule blog",
         "wcdn login 'http://127.0.0.1:4500/#key=wcdn_...'",
         "wcdn login https://control.example.com:4501 --profile prod --api-key-file prod.key",
     ]) + help::LOGIN)]
     Login(LoginArgs),
-    /// Remove the saved API key from this computer
+    /// End your session, or remove the saved API key from this computer
     ///
-    /// The key stays valid until you revoke it with `wcdn keys delete`. The profile's settings, other profiles and
+    /// An API key stays valid until you revoke it with `wcdn keys delete`. The profile's settings, other profiles and
     /// your private key for encrypted vaults are kept. Until the next login, the profile needs WCDN_API_KEY or --api-key-file.
     #[command(after_long_help = examples(&["wcdn logout --profile prod"]) + help::LOGOUT)]
     Logout,
-    /// Show the API key that you are using, and its permissions
+    /// Show the session or API key that you are using, and its permissions
     #[command(after_long_help = examples(&["wcdn whoami"]))]
     Whoami,
     #[command(flatten)]
@@ -268,6 +273,9 @@ pub(crate) enum Command {
         "wcdn keys create ci --scope files:write --vault site",
     ]) + help::KEYS)]
     Keys(KeysArgs),
+    /// People and CI: people VERB, sessions VERB, trust VERB (keyless CI), offboard
+    #[command(subcommand, after_long_help = examples(&["wcdn team people list", "wcdn team offboard ann@example.com"]))]
+    Team(Box<team::TeamCommand>),
     /// Edge caches: explain URL, preload URL, pins VERB (keep cached), hooks VERB (purge hooks)
     #[command(after_long_help = examples(&["wcdn cache explain photos/cat.jpg"]))]
     #[command(subcommand)]

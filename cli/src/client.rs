@@ -25,7 +25,8 @@ use wcdn_proto::pb::admin::v1::{
     import_service_client::ImportServiceClient, keep_warm_service_client::KeepWarmServiceClient,
     key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
     member_service_client::MemberServiceClient, region_service_client::RegionServiceClient,
-    site_service_client::SiteServiceClient, tenant_service_client::TenantServiceClient,
+    sign_in_service_client::SignInServiceClient, site_service_client::SiteServiceClient,
+    team_service_client::TeamServiceClient, tenant_service_client::TenantServiceClient,
     upload_url_service_client::UploadUrlServiceClient, vault_service_client::VaultServiceClient,
     walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
@@ -62,6 +63,8 @@ pub(crate) struct Admin {
     pub(crate) vaults: VaultServiceClient<Keyed>,
     pub(crate) members: MemberServiceClient<Keyed>,
     pub(crate) tenants: TenantServiceClient<Keyed>,
+    pub(crate) sign_in: SignInServiceClient<Keyed>,
+    pub(crate) team: TeamServiceClient<Keyed>,
     pub(crate) sites: SiteServiceClient<Keyed>,
     pub(crate) walrus_sites: WalrusSiteServiceClient<Keyed>,
     pub(crate) domains: DomainServiceClient<Keyed>,
@@ -92,6 +95,9 @@ impl Admin {
             imports: ImportServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             tenants: TenantServiceClient::with_interceptor(channel.clone(), key.clone())
+                .max_decoding_message_size(MAX_ANSWER),
+            sign_in: SignInServiceClient::with_interceptor(channel.clone(), key.clone()),
+            team: TeamServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             members: MemberServiceClient::with_interceptor(channel.clone(), key.clone()),
             vaults: VaultServiceClient::with_interceptor(channel.clone(), key.clone())

@@ -36,6 +36,7 @@ mod keys;
 mod limits;
 mod links;
 mod login;
+mod logout;
 mod members;
 mod nodes;
 mod origins;
@@ -52,6 +53,7 @@ mod site_option;
 mod sites;
 mod stats;
 mod status;
+mod team;
 mod tenants;
 mod upload;
 mod usage;
@@ -83,7 +85,7 @@ async fn dispatch(
     let output = &output;
     match command {
         Command::Login(args) => Box::pin(login::run(&connection, output, args)).await,
-        Command::Logout => login::log_out(&connection, output),
+        Command::Logout => Box::pin(logout::run(&connection, output)).await,
         Command::Whoami => keys::whoami(&mut connect().await?, output).await,
         Command::Hosting(command) => Box::pin(sites::run(connect, output, command)).await,
         // What can be wrong with the arguments is told before there is a connection.
@@ -109,6 +111,9 @@ async fn dispatch(
             origins::run(&mut connect().await?, output, asked).await
         }
         Command::Keys(args) => keys::run(&mut connect().await?, output, args).await,
+        Command::Team(command) => {
+            Box::pin(team::run(&mut connect().await?, &connection, output, *command)).await
+        }
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
         Command::Usage(args) => Box::pin(usage::show(&mut connect().await?, output, args)).await,

@@ -25,7 +25,7 @@ pub(crate) mod project;
 mod tests;
 
 /// All that a connection needs.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Connection {
     /// To control planes of one network, at least one, in the order in which they are tried.
     pub(crate) ways: Vec<Way>,
@@ -372,6 +372,11 @@ impl ApiKey {
         let mut value = value.ok_or(ConfigError::Key { place })?;
         value.set_sensitive(true);
         Ok(Self(value))
+    }
+
+    /// Returns a placeholder for the calls that lead to a session, which need no key.
+    pub(crate) fn anonymous() -> Self {
+        Self(MetadataValue::from_static("anonymous"))
     }
 
     /// As it is sent.

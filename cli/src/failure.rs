@@ -3,6 +3,7 @@
 mod catalog;
 mod encryption;
 mod fetch;
+mod login;
 mod pool;
 mod site;
 #[cfg(test)]
@@ -21,6 +22,7 @@ pub(crate) use self::{
     catalog::CatalogError,
     encryption::EncryptionError,
     fetch::{FetchError, SignedUrlFallbackError},
+    login::JobTokenError,
     pool::OriginPoolError,
     site::SiteError,
     upload::UploadError,
@@ -54,6 +56,8 @@ pub(crate) enum Failure {
     Upload(#[from] UploadError),
     #[error(transparent)]
     Site(#[from] SiteError),
+    #[error(transparent)]
+    JobToken(#[from] JobTokenError),
     #[error(transparent)]
     Verify(#[from] AuditVerifyError),
     #[error("cannot reach {address}")]
@@ -102,6 +106,7 @@ impl Failure {
                 return failure.exit_code();
             }
             Self::Config(_) | Self::Ids(_) | Self::List(_) | Self::Catalog(_) => USAGE,
+            Self::JobToken(JobTokenError::Missing) => USAGE,
             Self::Pool(error) if error.is_usage_error() => USAGE,
             Self::Upload(error) if error.is_usage_error() => USAGE,
             Self::Site(error) if error.is_usage_error() => USAGE,
@@ -110,6 +115,7 @@ impl Failure {
             Self::Pool(_)
             | Self::Upload(_)
             | Self::Site(_)
+            | Self::JobToken(_)
             | Self::Fetch(_)
             | Self::Secrecy(_)
             | Self::Verify(_)
@@ -260,6 +266,11 @@ impl Failure {
     /// Whether the key may not do it.
     pub(crate) fn is_forbidden(&self) -> bool {
         matches!(self, Self::Refused { status, .. } if status.code() == Code::PermissionDenied)
+    }
+
+    /// Returns whether the control plane does not accept the key or session at all.
+    pub(crate) fn is_unauthenticated(&self) -> bool {
+        matches!(self, Self::Refused { status, .. } if status.code() == Code::Unauthenticated)
     }
 
     /// Whether there is no such thing.

@@ -77,7 +77,7 @@ pub(crate) enum RulesCommand {
     ]))]
     Update(Box<RuleArgs>),
     /// Create an alert rule, or update it if it exists
-    #[command(after_long_help = examples(&["wcdn alerts rules set few-edges --metric nodes_live --below 3"]))]
+    #[command(hide = true, after_long_help = examples(&["wcdn alerts rules set few-edges --metric nodes_live --below 3"]))]
     Set(Box<RuleArgs>),
     /// Delete an alert rule, or reset a built-in rule to its defaults
     #[command(after_long_help = examples(&["wcdn alerts rules delete few-edges"]))]
@@ -194,7 +194,7 @@ pub(crate) enum ChannelsCommand {
     #[command(after_long_help = examples(&["wcdn alerts channels update ops --min-severity warning"]))]
     Update(ChannelArgs),
     /// Create a notification channel, or update it if it exists
-    #[command(after_long_help = examples(&[
+    #[command(hide = true, after_long_help = examples(&[
         "wcdn alerts channels set ops --kind webhook url=https://ops.example.com/alerts",
     ]))]
     Set(ChannelArgs),

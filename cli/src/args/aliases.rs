@@ -50,6 +50,7 @@ const REWRITES: &[(&str, &[&str])] = &[
     ("sites download * *", &["*", "*", "*", "--deploy"]),
     ("unblock", &["blocks delete"]),
     ("unpin", &["cache pins delete"]),
+    ("walrus-sites", &["sites walrus"]),
     // Spellings that the grammar suggests.
     ("cache purge", &["purge", ""]),
     ("files download", &["download", ""]),

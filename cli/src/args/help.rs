@@ -42,7 +42,7 @@ Values and output:
 
 pub(super) const LOGIN: &str = "\
 JSON output:
-  {profile, endpoint, keyName, path}";
+  {profile, endpoint, keyName, path}, and for a session also `session`, as in `wcdn team sessions list`";
 
 pub(super) const LOGOUT: &str = "\
 JSON output:
@@ -321,7 +321,7 @@ JSON output:
   createdBy, rotatedAt, rotateEveryDays, endsIfNotRotated, rotateAt, previousUntil, revokedAt, usedAt, usedFrom}
   list: {keys: [KEY]}
   create, rotate: {key: SECRET, about: KEY}
-  delete --dry-run: {stops: [ITEM], remains: [ITEM], truncated, transfer}
+  delete --dry-run: {stops: [ITEM], remains: [ITEM], truncated, historyStartsAt, transfer}
   An item: {kind, name, description, command, expiresAt}
   transfer: {webhooks, disabledWebhooks, hooks}";
 

@@ -87,7 +87,7 @@ pub(crate) enum KeysCommand {
     /// Permanently revoke an API key on all control planes and edges
     ///
     /// First lists what stops with the key, such as its webhooks, and the access that stays valid, such as its signed
-    /// URLs, with the commands that revoke that access.
+    /// URLs, with the commands that revoke that access. `wcdn team offboard --key` also runs those commands.
     #[command(name = "delete", alias = "revoke")]
     #[command(after_long_help = examples(&[
         "wcdn keys delete ann --dry-run",
@@ -216,7 +216,7 @@ fn roles() -> PossibleValuesParser {
     )
 }
 
-fn scope(text: &str) -> Result<String, wcdn_proto::InvalidScope> {
+pub(super) fn scope(text: &str) -> Result<String, wcdn_proto::InvalidScope> {
     if text != "*" {
         text.parse::<Scope>()?;
     }

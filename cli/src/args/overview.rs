@@ -11,10 +11,10 @@ use crate::fit::terminal_width;
 pub(super) const MAX_WIDTH: usize = 100;
 
 const GROUPS: [(&str, &str); 5] = [
-    ("Site commands", "deploy promote rollback sites deploys domains walrus-sites"),
+    ("Site commands", "deploy promote rollback sites deploys domains"),
     ("File commands", "upload download files vaults links"),
     ("Cache commands", "purge blocks cache"),
-    ("Account commands", "login logout whoami keys usage stats webhooks completions"),
+    ("Account commands", "login logout whoami team keys usage stats webhooks completions"),
     ("Network commands", "status doctor edges origins alerts tenants audit"),
 ];
 

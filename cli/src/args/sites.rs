@@ -63,38 +63,27 @@ pub(crate) enum HostingCommand {
     /// A site's deploy history: list, show ID, delete ID
     #[command(after_long_help = examples(&["wcdn deploys list --site blog"]) + deploys::HELP)]
     Deploys(DeploysArgs),
-    /// Make a preview deploy live: promote ID
+    /// Make a preview or an earlier deploy live: promote ID
     ///
     /// Nothing is uploaded. The exit code is 5 if an edge has not confirmed the change. With --quiet, only the deploy
     /// ID is printed.
     #[command(after_long_help = examples(&["wcdn promote k3v9q2m7x4ab --site blog"]) + ROLLBACK_HELP)]
     Promote(PromoteArgs),
-    /// Switch a site to its previous deploy, or to another with --to ID
+    /// Switch a site to its previous deploy
+    ///
+    /// Deploys with the same files and rules as the live one are skipped. To choose a deploy, use `wcdn promote`.
     ///
     /// Nothing is uploaded. The exit code is 5 if an edge has not confirmed the rollback. With --quiet, only the deploy
     /// ID is printed.
-    #[command(after_long_help = examples(&["wcdn rollback --site blog", "wcdn rollback --site blog --to k3v9q2m7x4ab"]) + ROLLBACK_HELP)]
+    #[command(after_long_help = examples(&["wcdn rollback --site blog"]) + ROLLBACK_HELP)]
     Rollback(RollbackArgs),
-    /// Websites; also protect (password), unprotect, download, suspend, resume, limit
+    /// Websites; also protect (password), unprotect, download, suspend, resume, limit, walrus VERB
     ///
     /// Without a subcommand, lists sites.
     #[command(after_long_help = examples(&["wcdn sites list"]) + SITES_HELP)]
     Sites {
         #[command(subcommand)]
         command: Option<SitesCommand>,
-    },
-    /// Sites published on Sui with site-builder: list, refresh, preload
-    ///
-    /// Without a subcommand, lists the sites that viewers requested, that walrus_sites.allow names, or that have a custom
-    /// domain. SIZE is the total size of the blobs and quilts that contain a site's files. EXPIRES is the estimated date
-    /// when the first of them expires. Your API key must not be restricted to owners or vaults.
-    #[command(after_long_help = examples(&[
-        "wcdn walrus-sites list",
-        "wcdn walrus-sites refresh docs.sui",
-    ]) + walrus_sites::HELP)]
-    WalrusSites {
-        #[command(subcommand)]
-        command: Option<WalrusSitesCommand>,
     },
     /// A site's custom domains: list, show, create HOST, check (DNS), certificate, delete
     ///
@@ -247,6 +236,19 @@ pub(crate) enum SitesCommand {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
     },
+    /// Sites published on Sui with site-builder: list, refresh, preload
+    ///
+    /// Without a subcommand, lists the sites that viewers requested, that walrus_sites.allow names, or that have a custom
+    /// domain. SIZE is the total size of the blobs and quilts that contain a site's files. EXPIRES is the estimated date
+    /// when the first of them expires. Your API key must not be restricted to tenants or vaults.
+    #[command(after_long_help = examples(&[
+        "wcdn sites walrus list",
+        "wcdn sites walrus refresh docs.sui",
+    ]) + walrus_sites::HELP)]
+    Walrus {
+        #[command(subcommand)]
+        command: Option<WalrusSitesCommand>,
+    },
 }
 
 impl SitesCommand {
@@ -264,9 +266,11 @@ impl SitesCommand {
             | Self::Suspend { site, .. }
             | Self::Resume { site, .. }
             | Self::Limit { site, .. } => Some(site),
-            Self::List | Self::Reserved { .. } | Self::Reserve { .. } | Self::Release { .. } => {
-                None
-            }
+            Self::List
+            | Self::Reserved { .. }
+            | Self::Reserve { .. }
+            | Self::Release { .. }
+            | Self::Walrus { .. } => None,
         }
     }
 }

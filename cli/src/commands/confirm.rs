@@ -14,16 +14,18 @@ pub(super) fn can_prompt() -> bool {
 /// # Errors
 /// [`Failure::Declined`] with `decline_message` if the user declines.
 pub(super) fn confirm(question: &str, decline_message: &str) -> Result<(), Failure> {
-    if !can_prompt() {
-        return Ok(());
+    match !can_prompt() || ask(&format!("{question} Continue?"))? {
+        true => Ok(()),
+        false => Err(Failure::Declined { told: decline_message.to_owned() }),
     }
+}
+
+/// Asks a question on the terminal, and returns whether the answer is yes.
+pub(super) fn ask(question: &str) -> io::Result<bool> {
     let mut stderr = io::stderr();
-    write!(stderr, "{} Continue? [y/N] ", plain(question))?;
+    write!(stderr, "{} [y/N] ", plain(question))?;
     stderr.flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Failure::Declined { told: decline_message.to_owned() }),
-    }
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }

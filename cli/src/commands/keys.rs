@@ -1,6 +1,6 @@
 //! API keys: listed, made, changed, rotated and ended.
 
-mod offboarding;
+pub(super) mod offboarding;
 mod s3;
 
 use std::collections::HashSet;
@@ -19,7 +19,7 @@ use wcdn_proto::{
     },
 };
 
-use super::sites::fetch_site;
+use super::{login::describe_identity, sites::fetch_site};
 use crate::{
     args::{KeysArgs, KeysCommand, SettingsArgs},
     client::{Admin, Client},
@@ -86,7 +86,8 @@ pub(super) async fn whoami(
     let response = client.call(KEY, GetCallerRequest {}, rpc).await?;
     let key = client.present(KEY, response.key, "no key")?;
     if !output.is_json() {
-        output.remark(&format!("using API key {:?} at {}", key.name, client.address()))?;
+        let identity = describe_identity(output, &key.name, response.session.as_ref());
+        output.remark(&format!("using {identity} at {}", client.address()))?;
     }
     show(output, key)
 }
@@ -143,7 +144,7 @@ async fn list(
 }
 
 /// Describes the tenants and vaults that a key is restricted to.
-fn describe_access(key: &Key) -> String {
+pub(super) fn describe_access(key: &Key) -> String {
     let owners = key.owners.iter().map(|owner| format!("tenant {owner}"));
     let vaults = key.vaults.iter().map(|vault| format!("vault {vault}"));
     let shared = key.member_only.then(|| "shared vaults".to_owned());

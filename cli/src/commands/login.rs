@@ -1,4 +1,7 @@
-//! `wcdn login` and `wcdn logout`: save a verified API key in a profile, and remove it.
+//! `wcdn login`: saves a verified API key or session in a profile.
+
+mod approval;
+mod job;
 
 use std::{
     env,
@@ -10,7 +13,8 @@ use percent_encoding::percent_decode_str;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
-use wcdn_proto::pb::admin::v1::GetCallerRequest;
+use wcdn_json::sign_in::Session;
+use wcdn_proto::pb::admin::v1::{self as admin, GetCallerRequest};
 
 use crate::{
     args::{ConnectionArgs, LoginArgs},
@@ -19,9 +23,12 @@ use crate::{
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
+    text::plain,
 };
 
 const LOGIN_LABEL: &str = "the login";
+const SESSION_PLACE: &str = "the control plane's response";
+const STDIN_PLACE: &str = "standard input";
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -30,6 +37,8 @@ struct LoginJson<'a> {
     endpoint: &'a str,
     key_name: &'a str,
     path: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session: Option<Session>,
 }
 
 pub(super) async fn run(
@@ -41,15 +50,15 @@ pub(super) async fn run(
     let profile = Profile::locate(name, |name| env::var_os(name))?;
     let ca_file = flags.ca_file.clone().or_else(|| env_var("WCDN_CA_FILE").map(PathBuf::from));
     let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
-    let (endpoint, link_key) = split_login_url(&args.url);
-    let saved_ca_file = profile.ca_file(&endpoint)?;
-    let Some(key) = read_api_key(link_key, flags.api_key_file.as_deref()).await? else {
+    let (endpoint, _) = split_login_url(&args.url);
+    let trusted_ca = ca_file.clone().or(profile.ca_file(&endpoint)?);
+    let timeout = flags.call_timeout.duration();
+    let anonymous = Connection::new(&endpoint, trusted_ca, ApiKey::anonymous(), timeout)?;
+    let Some(key) = obtain_key(args, flags.api_key_file.as_deref(), &anonymous).await? else {
         return Ok(CommandOutcome::Interrupted);
     };
 
-    let (trusted_ca, timeout) = (ca_file.clone().or(saved_ca_file), flags.call_timeout.duration());
-    let connection = Connection::new(&endpoint, trusted_ca, key.clone(), timeout)?;
-    let mut client = Client::connect(connection).await?;
+    let mut client = Client::connect(Connection { key: key.clone(), ..anonymous }).await?;
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
     let caller = client.call(LOGIN_LABEL, GetCallerRequest {}, rpc).await?;
     let key_name = &client.present(LOGIN_LABEL, caller.key, "no key")?.name;
@@ -62,9 +71,11 @@ pub(super) async fn run(
             endpoint: &endpoint,
             key_name,
             path,
+            session: caller.session.map(Session::from),
         })?;
     } else {
-        output.remark(&format!("logged in to {endpoint} with API key {key_name:?}"))?;
+        let identity = describe_identity(output, key_name, caller.session.as_ref());
+        output.remark(&format!("logged in to {endpoint} with {identity}"))?;
         output.remark(&format!("saved profile {name:?} in {path}"))?;
     }
     if name == DEFAULT_PROFILE {
@@ -74,27 +85,21 @@ pub(super) async fn run(
     Ok(CommandOutcome::Done)
 }
 
-pub(super) fn log_out(flags: &ConnectionArgs, output: &Output) -> Result<CommandOutcome, Failure> {
-    let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
-    let from_env = env_var("WCDN_ENDPOINT").filter(|_| flags.profile.is_none());
-    let endpoint = flags.endpoint.clone().or(from_env).map(|url| split_login_url(&url).0);
-    let removed =
-        Profile::locate(name, |name| env::var_os(name))?.remove_key(endpoint.as_deref())?;
-    if output.is_json() {
-        output.document(&serde_json::json!({"profile": name, "removed": removed}))?;
-    } else if removed {
-        output.remark(&format!("logged out: removed the saved API key of profile {name:?}"))?;
-        output.remark("the key stays valid until it is revoked with `wcdn keys delete NAME`; an operator may have to do that")?;
-    } else {
-        output.remark(&format!("profile {name:?} has no API key that `wcdn login` saved"))?;
+/// Describes the API key or session with which requests are sent.
+pub(super) fn describe_identity(
+    output: &Output,
+    key_name: &str,
+    session: Option<&admin::Session>,
+) -> String {
+    match session {
+        Some(session) => {
+            format!("a session of {key_name:?}, valid until {}", output.time(session.expires_at_ms))
+        }
+        None => format!("API key {key_name:?}"),
     }
-    if env_var("WCDN_API_KEY").is_some() {
-        complain("WCDN_API_KEY is set and still applies; run `unset WCDN_API_KEY`");
-    }
-    Ok(CommandOutcome::Done)
 }
 
-fn env_var(name: &str) -> Option<String> {
+pub(super) fn env_var(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
 }
 
@@ -105,7 +110,7 @@ fn warn_if_env_overrides_login(name: &str, saved: &[u8]) {
 }
 
 /// Splits a URL into its addresses, without path or query, and the API key in its `#key=` fragment.
-fn split_login_url(url: &str) -> (String, Option<String>) {
+pub(super) fn split_login_url(url: &str) -> (String, Option<String>) {
     let (url, fragment) = url.trim().split_once('#').unwrap_or((url.trim(), ""));
     let key = fragment.split('&').find_map(|field| field.strip_prefix("key="));
     let url = url.split_once('?').map_or(url, |(before, _)| before);
@@ -118,30 +123,57 @@ fn split_login_url(url: &str) -> (String, Option<String>) {
     (addresses.collect::<Vec<_>>().join(","), key)
 }
 
-/// Reads the key from the first source that has one. Returns `None` if the user interrupts the prompt.
+/// Returns an API key or a session's token from the first source that has one, or `None` if the user interrupts the prompt.
 ///
 /// Saved keys are never used: they belong to other control planes.
-async fn read_api_key(
-    link: Option<String>,
-    file: Option<&Path>,
+async fn obtain_key(
+    args: LoginArgs,
+    key_file: Option<&Path>,
+    anonymous: &Connection,
 ) -> Result<Option<ApiKey>, Failure> {
-    let key = match (link, file, env_var("WCDN_API_KEY")) {
-        (Some(text), ..) => ApiKey::parse(&text, "the URL".to_owned()),
-        (None, Some(path), _) => ApiKey::read(path),
-        (None, None, Some(text)) => ApiKey::parse(&text, "WCDN_API_KEY".to_owned()),
-        (None, None, None) => {
-            let line = if io::stdin().is_terminal() {
-                prompt_without_echo("API key").await
-            } else {
-                read_line().map(Some)
-            };
-            let path = PathBuf::from("standard input");
-            let line = line.map_err(|cause| ConfigError::Unreadable { path, cause })?;
-            let Some(text) = line else { return Ok(None) };
-            ApiKey::parse(&text, "standard input".to_owned())
-        }
+    let (endpoint, link_key) = split_login_url(&args.url);
+    let connect = async || Client::connect(anonymous.clone()).await;
+    let (text, place) = if let Some(rule) = args.trust_rule {
+        let token = job::read_token(args.token_file.as_deref(), &endpoint).await?;
+        (job::exchange(&mut connect().await?, rule, &token).await?, SESSION_PLACE)
+    } else if args.sso {
+        (approval::wait_for_session(&mut connect().await?).await?, SESSION_PLACE)
+    } else if let Some(text) = link_key {
+        (text, "the URL")
+    } else if let Some(path) = key_file {
+        return Ok(Some(ApiKey::read(path)?));
+    } else if let Some(text) = env_var("WCDN_API_KEY") {
+        (text, "WCDN_API_KEY")
+    } else if io::stdin().is_terminal() {
+        let Some(text) = prompt_for_key(&mut connect().await?).await? else { return Ok(None) };
+        (text, STDIN_PLACE)
+    } else {
+        (read_line().map_err(unreadable_stdin)?, STDIN_PLACE)
     };
-    Ok(Some(key?))
+    Ok(Some(ApiKey::parse(&text, place.to_owned())?))
+}
+
+/// Prompts for an API key, and offers to sign in instead if the control plane has an identity provider.
+async fn prompt_for_key(client: &mut Client) -> Result<Option<String>, Failure> {
+    let provider = approval::find_provider(client).await;
+    let label = match &provider {
+        Some(host) => format!("Press Enter to sign in with {}, or paste an API key", plain(host)),
+        None => "API key".to_owned(),
+    };
+    match prompt_without_echo(&label).await.map_err(unreadable_stdin)? {
+        Some(line) if provider.is_some() && line.trim().is_empty() => {
+            // The prompt has replaced the default handler of Ctrl-C.
+            tokio::select! {
+                token = approval::wait_for_session(client) => token.map(Some),
+                _ = tokio::signal::ctrl_c() => Ok(None),
+            }
+        }
+        line => Ok(line),
+    }
+}
+
+fn unreadable_stdin(cause: io::Error) -> ConfigError {
+    ConfigError::Unreadable { path: PathBuf::from(STDIN_PLACE), cause }
 }
 
 /// Reads a line from the terminal without echo, and restores the terminal, also after Ctrl-C.

@@ -81,9 +81,6 @@ pub(super) async fn run(
             }
             domains::run(&mut connect().await?, output, args).await
         }
-        C::WalrusSites { command } => {
-            walrus_sites::run(&mut connect().await?, output, command).await
-        }
         C::Sites { command } => {
             let command = command.unwrap_or(SitesCommand::List);
             let name = match command.site() {
@@ -158,6 +155,7 @@ async fn run_sites(
             reserved_names::reserve(client, output, names, owner.unwrap_or_default()).await
         }
         C::Release { names } => reserved_names::release(client, output, "site", names).await,
+        C::Walrus { command } => walrus_sites::run(client, output, command).await,
     }
 }
 

@@ -159,6 +159,8 @@ async fn show(
     fields.extend((!note.is_empty()).then(|| ("note", note.to_owned())));
     fields.extend([
         ("keys", details.keys.join(", ")),
+        ("people", details.people.join(", ")),
+        ("CI rules", details.trust_rules.join(", ")),
         ("vaults", vault_names.join(", ")),
         ("sites", site_names.join(", ")),
         (

@@ -10,6 +10,7 @@ use std::{
 
 use tempfile::NamedTempFile;
 use toml::{Value, de::DeTable};
+use wcdn_proto::SESSION_TOKEN_PREFIX;
 
 use super::{ApiKey, ConfigError, ConfigFile, DEFAULT_PROFILE, file_path, nonsense};
 use crate::files;
@@ -102,6 +103,12 @@ impl Profile {
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => Ok(false),
             removed => removed.map(|()| true).map_err(write_error_mapper(&path)),
         }
+    }
+
+    /// Returns whether [`Self::save`] wrote a session's token, and not an API key.
+    pub(crate) fn has_session(&self) -> bool {
+        let path = self.path.with_file_name("").join(key_file_path(&self.name));
+        fs::read_to_string(path).is_ok_and(|key| key.starts_with(SESSION_TOKEN_PREFIX))
     }
 
     fn read_config_file(&self) -> Result<(String, ConfigFile), ConfigError> {

@@ -1,4 +1,4 @@
-//! `wcdn walrus-sites`, and the `--walrus-site` option of `wcdn domains`.
+//! `wcdn sites walrus`, and the `--walrus-site` option of `wcdn domains`.
 
 use serde_json::{Value, json};
 use wcdn_proto::pb::{
@@ -158,7 +158,7 @@ async fn a_domain_needs_either_a_site_name_or_an_object_id() {
     for (options, expected) in [
         ("", "--site <NAME>|--walrus-site <ID>"),
         (&format!("--site blog --walrus-site {ID}"), "cannot be used with"),
-        ("--walrus-site docs.sui", "wcdn walrus-sites refresh docs.sui"),
+        ("--walrus-site docs.sui", "wcdn sites walrus refresh docs.sui"),
         ("--walrus-site 0xzz", "expected a Sui object ID"),
     ] {
         let ran = shell.run(&format!("domains add a.test {options}")).await;

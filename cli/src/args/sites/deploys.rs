@@ -188,8 +188,8 @@ pub(crate) struct RollbackArgs {
     /// Name of the site [default: `site` in wcdn.toml]
     #[arg(long, value_name = "NAME")]
     pub(crate) site: Option<String>,
-    /// ID of the deploy to make live, from `wcdn deploys list` [default: the last earlier one with other files or rules]
-    #[arg(long, alias = "deploy", value_name = "DEPLOY", value_parser = NonEmptyStringValueParser::new())]
+    /// ID of the deploy to make live, as for `wcdn promote`
+    #[arg(long, hide = true, alias = "deploy", value_name = "DEPLOY", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) to: Option<String>,
     /// Roll back even if that makes password-protected content public
     #[arg(long)]
@@ -206,7 +206,7 @@ pub(crate) struct PromoteArgs {
     /// Name of the site [default: the site in the preview's URL, or `site` in wcdn.toml]
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
-    /// Promote the preview even if that makes password-protected content public
+    /// Promote the deploy even if that makes password-protected content public
     #[arg(long)]
     make_public: bool,
     #[command(flatten)]

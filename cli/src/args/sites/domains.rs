@@ -110,7 +110,7 @@ pub(crate) struct DomainArgs {
     /// Name of the site [default: `site` in wcdn.toml]
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     site: Option<String>,
-    /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn walrus-sites list` lists the IDs
+    /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn sites walrus list` lists the IDs
     #[arg(long, value_name = "ID", value_parser = parse_walrus_site)]
     walrus_site: Option<ObjectId>,
 }
@@ -153,12 +153,12 @@ fn parse_walrus_site(text: &str) -> Result<ObjectId, String> {
     match first_label.unwrap_or(text).parse() {
         Ok(WalrusSiteName::Object(id)) => Ok(id),
         Ok(WalrusSiteName::SuiNs(_)) => Err(format!(
-            "a custom domain needs the site's object ID, not a SuiNS name; to find the ID, run: wcdn walrus-sites \
+            "a custom domain needs the site's object ID, not a SuiNS name; to find the ID, run: wcdn sites walrus \
              refresh {}",
             quoted(text.trim())
         )),
         Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; \
-                       `wcdn walrus-sites list` lists the IDs"
+                       `wcdn sites walrus list` lists the IDs"
             .to_owned()),
     }
 }

@@ -1,4 +1,4 @@
-//! Arguments of `wcdn walrus-sites`.
+//! Arguments of `wcdn sites walrus`.
 
 use clap::{Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::{Region, Span};
@@ -16,12 +16,12 @@ const REFRESH_HELP: &str = "\
 JSON output:
   {sites: [SITE], change, receipt}
 
-  `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. `wcdn walrus-sites --help` lists the fields of a site.";
+  `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. `wcdn sites walrus --help` lists the fields of a site.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WalrusSitesCommand {
     /// List the Walrus Sites that this network serves
-    #[command(after_long_help = examples(&["wcdn walrus-sites list"]))]
+    #[command(after_long_help = examples(&["wcdn sites walrus list"]))]
     List,
     /// Read a site from Sui now, and wait until every edge serves its current version
     ///
@@ -31,9 +31,9 @@ pub(crate) enum WalrusSitesCommand {
     /// The exit code is 5 if an edge has not confirmed the change, or if a site's newer version cannot be served. With
     /// --quiet, only the change ID is printed.
     #[command(after_long_help = examples(&[
-        "wcdn walrus-sites refresh docs.sui",
-        "wcdn walrus-sites refresh https://docs.wal.example.com/",
-        "wcdn walrus-sites refresh --no-wait",
+        "wcdn sites walrus refresh docs.sui",
+        "wcdn sites walrus refresh https://docs.wal.example.com/",
+        "wcdn sites walrus refresh --no-wait",
     ]) + REFRESH_HELP)]
     Refresh {
         /// SuiNS name, object ID in hexadecimal or base36, or URL of the site [default: all listed sites]
@@ -52,7 +52,7 @@ pub(crate) enum WalrusSitesCommand {
     /// run `wcdn cache preload --job JOB`. With --wait, the exit code is 5 if a blob could not be fetched or the preload is
     /// incomplete.
     #[command(after_long_help = examples(&[
-        "wcdn walrus-sites preload docs.sui --region eu-west --wait",
+        "wcdn sites walrus preload docs.sui --region eu-west --wait",
     ]) + help::PRELOAD)]
     Preload {
         /// SuiNS name, object ID in hexadecimal or base36, or URL of the site

@@ -15,6 +15,7 @@ alerts test list => alerts channels test list
 barrier --wait => edges ping --wait
 block --reason list a/b => blocks create a/b --reason list
 unblock a/b => blocks delete a/b
+walrus-sites refresh docs.sui --no-wait => sites walrus refresh docs.sui --no-wait
 deployments list => deploys --site list
 deployments list delete d -y => deploys delete d --site list -y
 deployments --profile p blog --json rm d => deploys delete d --site blog --profile p --json

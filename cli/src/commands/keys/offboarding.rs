@@ -135,7 +135,7 @@ fn also_prevents_revocation(failure: &Failure) -> bool {
 
 impl Preview {
     fn lines(&self, key: &str) -> Vec<String> {
-        let KeyImpact { stops, remains, truncated } = &self.impact;
+        let stops = &self.impact.stops;
         let mut lines = Vec::new();
         if let Some(moved) = &self.transfer {
             lines.extend(transfer_lines("Moves to the new key:", moved));
@@ -151,22 +151,33 @@ impl Preview {
             );
             lines.push(format!("    wcdn keys transfer --to KEY {}", last_argument(key)));
         }
-        if !remains.is_empty() {
-            lines.push("Stays valid; revoke these after the key:".to_owned());
-        }
-        for item in remains {
-            let expiry = item.expires_at.as_ref().map(|time| format!(", until {time}"));
-            lines.push(format!("  {}{}", item.description, expiry.unwrap_or_default()));
-            lines.extend(item.command.iter().map(|command| format!("    {command}")));
-        }
-        if *truncated {
-            lines.push(
-                "The list is incomplete. Revoke these, then list the rest with --dry-run."
-                    .to_owned(),
-            );
-        }
+        lines.extend(remaining_lines("Stays valid; revoke these after the key:", &self.impact));
         lines
     }
+}
+
+/// Lists the access that outlives a key, with the commands that revoke it, and says what the list may lack.
+pub(crate) fn remaining_lines(heading: &str, impact: &KeyImpact) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !impact.remains.is_empty() {
+        lines.push(heading.to_owned());
+    }
+    for item in &impact.remains {
+        let expiry = item.expires_at.as_ref().map(|time| format!(", until {time}"));
+        lines.push(format!("  {}{}", item.description, expiry.unwrap_or_default()));
+        lines.extend(item.command.iter().map(|command| format!("    {command}")));
+    }
+    if impact.truncated {
+        lines.push(
+            "The list is incomplete. Revoke these, then list the rest with --dry-run.".to_owned(),
+        );
+    }
+    if let Some(start) = &impact.history_starts_at {
+        lines.push(format!(
+            "The audit log starts at {start}. Older signed URLs, secrets, domains and site passwords are not listed."
+        ));
+    }
+    lines
 }
 
 fn transfer_lines(heading: &str, moved: &KeyTransfer) -> Vec<String> {
@@ -212,7 +223,7 @@ fn last_argument(name: &str) -> String {
 }
 
 /// Joins lines without wrapping them, so that commands can be copied.
-fn join_lines(lines: &[String]) -> String {
+pub(crate) fn join_lines(lines: &[String]) -> String {
     lines.iter().map(|line| plain(line) + "\n").collect()
 }
 

@@ -1,4 +1,4 @@
-//! `wcdn walrus-sites`: list, refresh and preload Walrus Sites.
+//! `wcdn sites walrus`: list, refresh and preload Walrus Sites.
 
 use std::{cell::RefCell, io, time::Duration};
 
@@ -90,7 +90,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
         )?;
     } else if sites.is_empty() {
         output.remark(&format!(
-            "no Walrus Sites yet; open NAME.{domain} in a browser, or run: wcdn walrus-sites refresh NAME.sui"
+            "no Walrus Sites yet; open NAME.{domain} in a browser, or run: wcdn sites walrus refresh NAME.sui"
         ))?;
     } else {
         print_table(output, &sites)?;

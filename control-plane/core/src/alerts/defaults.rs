@@ -139,14 +139,14 @@ fn operation_rules() -> Vec<Rule> {
             "walrus-site-expiring",
             Warning,
             threshold_above(AlertMetric::WalrusSitesExpiring, GroupBy::Site, 0.0, 0),
-            "Run `wcdn walrus-sites list` to see the expiry date. The site's owner must extend its storage with \
+            "Run `wcdn sites walrus list` to see the expiry date. The site's owner must extend its storage with \
              `site-builder`, or publish it again if it has expired.",
         ),
         build_rule(
             "visited-walrus-sites-expiring",
             Notice,
             threshold_above(AlertMetric::VisitedWalrusSitesExpiring, GroupBy::Ungrouped, 0.0, 0),
-            "Run `wcdn walrus-sites list` to see the expiry dates. Any viewer can add a site to this list by \
+            "Run `wcdn sites walrus list` to see the expiry dates. Any viewer can add a site to this list by \
              requesting it. A site on the allow list or with a custom domain gets its own alert.",
         ),
         build_rule(

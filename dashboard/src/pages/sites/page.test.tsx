@@ -296,7 +296,7 @@ it("reports a missing site without showing the previous one", async () => {
 
 it.each([
   ["Promote", "Promote preview", "9c2hx5d7f9h2", "wcdn promote 9c2hx5d7f9h2 --site blog"],
-  ["Roll back", "Roll back site", "7b1n3p5s8v0w", "wcdn rollback --site blog --to 7b1n3p5s8v0w"],
+  ["Roll back", "Roll back site", "7b1n3p5s8v0w", "wcdn promote 7b1n3p5s8v0w --site blog"],
 ])("switches the live deploy with %s", async (action, confirm, id, command) => {
   await visitPage("/sites?site=blog");
   await press(action);
@@ -316,7 +316,7 @@ it("makes a protected deploy public only after a separate choice", async () => {
   const choice = await screen.findByLabelText("Make the protected content public");
   await press("Roll back site");
   await userEvent.click(choice);
-  await screen.findByText(/^wcdn rollback .* --make-public$/);
+  await screen.findByText(/^wcdn promote .* --make-public$/);
   await press("Roll back site");
   await waitFor(() => expect(screen.queryByRole("dialog", { name: /^Roll blog/ })).toBeNull());
   expect(rollBackSite.mock.calls.map(([{ body }]) => body?.makePublic)).toEqual([undefined, true]);

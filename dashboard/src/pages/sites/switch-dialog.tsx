@@ -44,11 +44,7 @@ export function SwitchDialog({ deploy, close }: { deploy: Deploy; close: () => v
       onConfirm={confirm}
       isRunning={rollBack.isPending || (isProtected && !makePublic)}
       isDestructive={isProtected}
-      command={
-        deploy.state === "preview"
-          ? wcdnCommand("promote", [id], { site, "make-public": makePublic })
-          : wcdnCommand("rollback", [], { site, to: id, "make-public": makePublic })
-      }
+      command={wcdnCommand("promote", [id], { site, "make-public": makePublic })}
     >
       {isProtected ? (
         <div className="grid gap-3">

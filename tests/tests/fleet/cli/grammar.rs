@@ -93,7 +93,7 @@ async fn every_noun_lists_and_files_are_filtered_by_expiry() {
     user.write("a.txt", "a");
     user.succeed("vaults create list").await;
     user.succeed("upload a.txt --vault list --wait").await;
-    let nouns = "sites,domains,walrus-sites,files,vaults,blocks,cache pins,cache hooks,keys,webhooks,edges,origins,\
+    let nouns = "sites,domains,sites walrus,files,vaults,blocks,cache pins,cache hooks,keys,webhooks,edges,origins,\
                  alerts,alerts rules,alerts channels,alerts silences,audit,vaults members --vault list,\
                  vaults invitations --vault list";
     for noun in nouns.split(',') {

@@ -54,7 +54,7 @@ impl Explainer<'_> {
         report
             .note("The host serves a Walrus Site, whose owner manages its files and rules on Sui.");
         if report.routed.status >= 400 {
-            report.suggest_command("Check the site's state and expiry", "wcdn walrus-sites list");
+            report.suggest_command("Check the site's state and expiry", "wcdn sites walrus list");
         }
         Ok(())
     }

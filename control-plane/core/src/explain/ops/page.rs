@@ -175,9 +175,8 @@ fn similar_paths<'a>(files: &'a DeployFiles, path: &str) -> Vec<&'a str> {
 pub(super) fn suggest_switch(report: &mut Report, deploy: &Deploy) {
     let Deploy { id, is_preview, is_protected, .. } = deploy;
     if !is_protected {
-        let verb = if *is_preview { "promote" } else { "rollback --to" };
         let kind = if *is_preview { "preview" } else { "deploy" };
-        let command = format!("wcdn {verb} {id} --site {}", report.response.site);
+        let command = format!("wcdn promote {id} --site {}", report.response.site);
         let effect = match report.response.deploy.is_empty() {
             true => "",
             false => ". This replaces the whole live deploy, not only this file",

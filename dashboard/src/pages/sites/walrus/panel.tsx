@@ -29,7 +29,7 @@ interface Props {
 export function WalrusSitesPanel({ sites, domains, filter, open }: Props) {
   const canAdd = useCanCall("refreshWalrusSites");
   const emptyState = sites.domain ? (
-    <EmptyState icon={Globe} title={words.none} command="wcdn walrus-sites refresh NAME.sui">
+    <EmptyState icon={Globe} title={words.none} command="wcdn sites walrus refresh NAME.sui">
       {words.noneDetail}
     </EmptyState>
   ) : (

@@ -26,7 +26,7 @@ const UNUSED_HOST: &str = "is not on a deployed site, so edges serve nothing the
                            path or the blob ID";
 
 const UNKNOWN_WALRUS_SITE: &str = "is not on a Walrus Site that this API key can access; use a key without owner or vault restrictions, and \
-     check the host with `wcdn walrus-sites list`";
+     check the host with `wcdn sites walrus list`";
 
 /// The manifest of one host.
 pub(super) enum LoadedSite {
