@@ -38,6 +38,9 @@ mod links;
 mod live;
 #[path = "rest/members.rs"]
 mod members;
+#[path = "../../dev/src/oidc.rs"]
+#[allow(dead_code, unreachable_pub, reason = "the simulator is also part of a library")]
+mod oidc;
 #[path = "rest/pages.rs"]
 mod pages;
 #[path = "rest/s3_credentials.rs"]
@@ -56,6 +59,12 @@ mod sites_fixture;
 mod sqlite_template;
 #[path = "rest/stage.rs"]
 mod stage;
+#[path = "rest/team.rs"]
+mod team;
+#[path = "rest/team_ci.rs"]
+mod team_ci;
+#[path = "rest/team_fixture.rs"]
+mod team_fixture;
 #[path = "rest/tenant_directory.rs"]
 mod tenant_directory;
 #[path = "rest/tenants.rs"]

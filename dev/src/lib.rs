@@ -7,6 +7,7 @@
 //! - [`tusky`]: a Tusky of each dialect, which stores into it
 //! - [`ipfs`]: gateways of IPFS
 //! - [`dns`]: a DNS server for custom domains
+//! - [`oidc`]: an issuer of OpenID Connect tokens, such as those of GitHub Actions
 //! - [`faulty_disk`]: a file system that hangs, is slow or fails on request
 //! - [`topology`]: how many of what, and on which ports
 //! - [`redis`]: a `redis-server` for each region
@@ -28,6 +29,7 @@ mod gossip_socket;
 pub mod ipfs;
 pub mod latency;
 pub mod network_check;
+pub mod oidc;
 mod old_names;
 mod origins;
 pub mod process;

@@ -112,6 +112,8 @@ mod sources;
 mod split_files;
 #[path = "fleet/standin.rs"]
 mod standin;
+#[path = "fleet/team.rs"]
+mod team;
 #[path = "fleet/tenants.rs"]
 mod tenants;
 #[path = "fleet/tusky.rs"]

@@ -34,6 +34,12 @@ async fn every_call_needs_a_key_and_the_scope_that_it_is_described_with() {
             assert_eq!(nobody.status, 200, "{name}");
             continue;
         }
+        let is_public = path.starts_with("/sign-in/");
+        assert_eq!(call["security"] == json!([{}]), is_public, "{name}");
+        if is_public {
+            assert_ne!(nobody.status, 401, "{name}");
+            continue;
+        }
         assert_eq!(
             (nobody.status.as_u16(), nobody.code()),
             (401, "API_KEY_MISSING".into()),
@@ -46,6 +52,11 @@ async fn every_call_needs_a_key_and_the_scope_that_it_is_described_with() {
         let answer = stage.ask(&method, &path).header("x-api-key", key).send().await;
         if path == "/me" || path == "/sign-in" {
             assert_eq!(answer.status, 200, "{name}");
+            continue;
+        }
+        // Everybody may manage their own sessions and logins.
+        if path.starts_with("/sessions") || path.starts_with("/logins/") {
+            assert!(scopes.is_empty() && answer.code() != "SCOPE_MISSING", "{name}");
             continue;
         }
         // It needs no scope, and this control plane has no S3 listener.

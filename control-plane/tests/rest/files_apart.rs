@@ -13,11 +13,14 @@ use tonic::Code;
 
 use crate::{
     files::upload,
+    oidc::Issuer,
     sites_fixture::{manifest, success},
     stage::{Asking, PATIENCE, Stage},
+    team_fixture::{self, sign_in},
 };
 
 /// Somebody with a key that may do everything, but with vaults of their own only.
+#[derive(Clone)]
 struct Customer<'a> {
     stage: &'a Stage,
     name: &'static str,
@@ -37,14 +40,16 @@ struct Customer<'a> {
 }
 
 /// Starts a control plane whose DNS checks go to the returned socket, which never responds.
-async fn start() -> (Stage, UdpSocket) {
+async fn start() -> (Stage, UdpSocket, Issuer) {
+    let issuer = Issuer::start().await.unwrap();
     let dns = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let address = dns.local_addr().unwrap();
     let stage = Stage::with(|config| {
+        team_fixture::configure(config, &issuer);
         config.sites.dns_servers = vec![address];
         config.listen.s3 = Some(([127, 0, 0, 1], 0).into());
     });
-    (stage.await, dns)
+    (stage.await, dns, issuer)
 }
 
 impl<'a> Customer<'a> {
@@ -80,6 +85,11 @@ impl<'a> Customer<'a> {
         let host = format!("{name}.example.com");
         post(&format!("/sites/{name}/domains"), json!({"host": host})).await;
         Self { stage, name, key, vault, file, blob, change, upload, webhook, deploy, host }
+    }
+
+    /// Returns the same tenant with a person's session instead of its API key.
+    async fn signed_in(&self, issuer: &Issuer) -> Self {
+        Self { key: sign_in(self.stage, issuer, self.name, self.name).await, ..self.clone() }
     }
 
     fn ask(&self, method: &str, path: &str) -> Asking<'a> {
@@ -168,8 +178,14 @@ async fn call(customer: &Customer<'_>, method: &str, request: &[u8]) -> (Code, S
 
 #[tokio::test]
 async fn no_grpc_call_reaches_another_tenants_resources() {
-    let (stage, _dns) = start().await;
+    let (stage, _dns, issuer) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
+    assert_grpc_isolation(&ann, &bob).await;
+    assert_grpc_isolation(&ann, &bob.signed_in(&issuer).await).await;
+}
+
+async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
+    let is_session = bob.key.starts_with(wcdn_proto::SESSION_TOKEN_PREFIX);
     let before = ann.standing().await;
     let described = FileDescriptorSet::decode(wcdn_proto::pb::DESCRIPTORS).unwrap();
     let files = described.file.iter().filter(|file| file.package() == "wcdn.admin.v1");
@@ -179,11 +195,15 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
         for method in &service.method {
             let path = format!("{}/{}", service.name(), method.name());
             let request = ann.request(&messages, method.input_type());
-            let (code, told) = call(&bob, &path, &request).await;
+            let (code, told) = call(bob, &path, &request).await;
             let expected = match method.name() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
                 | "GetUsage" | "ListWebhooks" | "ListSites" | "ListTenants" => Code::Ok,
+                "GetSignInOptions" | "StartSignIn" | "StartLogin" | "ListSessions" => Code::Ok,
+                "FinishSignIn" => Code::Unauthenticated,
+                "PollLogin" | "ExchangeToken" | "RevokeSession" => Code::NotFound,
+                "GetLogin" | "ApproveLogin" if is_session => Code::NotFound,
                 "Purge" | "CreateWebhook" | "SetLimits" | "ExplainUrl" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
@@ -268,8 +288,14 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
 
 #[tokio::test]
 async fn other_tenants_files_are_unreachable_on_every_route() {
-    let (stage, _dns) = start().await;
+    let (stage, _dns, issuer) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
+    assert_rest_isolation(&ann, &bob).await;
+    assert_rest_isolation(&ann, &bob.signed_in(&issuer).await).await;
+}
+
+async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
+    let stage = ann.stage;
     let before = ann.standing().await;
     let described = stage.bare("GET", "/api/v1/openapi.json").send().await.json();
     for (path, methods) in described["paths"].as_object().unwrap() {
@@ -290,6 +316,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
                 _ if path.starts_with("/invitations") => json!({}),
                 ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
                 (_, "/current" | "/export-key") => json!({"version": 1}),
+                (_, "/approval") => json!({"approve": true}),
                 (_, "/export") => json!({}),
                 (_, "/keep-warm") => json!({"enabled": true}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
@@ -332,7 +359,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
 
 #[tokio::test]
 async fn each_tenant_lists_only_its_own_resources() {
-    let (stage, _dns) = start().await;
+    let (stage, _dns, _issuer) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     for customer in [&ann, &bob] {
         for (path, field, thing) in [
@@ -361,7 +388,7 @@ async fn each_tenant_lists_only_its_own_resources() {
 
 #[tokio::test]
 async fn tenant_cannot_write_to_another_tenants_vault_or_act_as_its_owner() {
-    let (stage, _dns) = start().await;
+    let (stage, _dns, _issuer) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let refused = async |asking: Asking<'_>, asked: Value| {
         let answer = asking.header("if-match", "*").json(&asked).send().await;

@@ -47,7 +47,8 @@ pub(crate) fn about() -> OpenApi {
         .description(Some(
             "Use this API to upload files to a WCDN network, manage cached content (purge, block and pin), \
              and configure origins and API keys.\n\nEvery endpoint except `/health` and those below `/sign-in/` \
-             requires an API key or a session token, sent as `X-API-Key` or as `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
+             requires an API key or a session token, sent as `X-API-Key` or as \
+             `Authorization: Bearer …`. Timestamps use RFC 3339. A position in the event \
              log has the form `epoch:seq`. In a log position, `epoch` is the log's generation number (unrelated \
              to Walrus epochs) and `seq` is the event's sequence number. \
              A Walrus ID identifies stored content, and is either a blob ID or a quilt patch ID. Walrus gives a \
@@ -115,6 +116,9 @@ fn finish(path: &str, method: &str, call: &mut Value, schemas: &Value) {
     tell_patterns(call);
     if let Some((operation, endpoint)) = row {
         tell_scopes(operation, call);
+        if operation.is_public() {
+            call["security"] = json!([{}]);
+        }
         if endpoint.accepts_idempotency_key {
             add_idempotency_key(call);
         }
