@@ -34,6 +34,7 @@ pub(crate) mod replicas;
 pub(crate) mod resize;
 pub(crate) mod s3;
 pub(crate) mod scale;
+pub(crate) mod sessions;
 pub(crate) mod sites;
 pub(crate) mod storm;
 pub(crate) mod traffic;

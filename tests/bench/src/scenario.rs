@@ -48,6 +48,8 @@ pub(crate) enum Scenario {
     Storm,
     /// Purge latency with two control planes on PostgreSQL.
     Replicas,
+    /// API calls with a session compared with an API key, and the time that a revocation takes.
+    Sessions,
     /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
     Names,
     /// Time and memory needed to compute a blob ID.
@@ -191,6 +193,7 @@ impl Scenario {
             Self::Flood => claims::flood::measure,
             Self::Journal => claims::flood::journal::measure,
             Self::Replicas => claims::replicas::measure,
+            Self::Sessions => claims::sessions::measure,
             Self::Audit => claims::audit::measure,
             Self::Events => claims::events::measure,
             Self::Uploads => claims::uploads::measure,

@@ -12,6 +12,8 @@ mod keys;
 mod one_vault;
 #[path = "backups/selection.rs"]
 mod selection;
+#[path = "backups/sessions.rs"]
+mod sessions;
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
