@@ -9,7 +9,7 @@ network: mainnet
 # -- URL that all regions share, such as `https://cdn.example.com`. The control plane uses it in file URLs, signed URLs and S3
 # redirects. Every region's certificate, Ingress or route must include its host. If empty, URLs name one region.
 publicUrl: ""
-# -- Keep live sites warm in a new release: enable `edge.diskCache` and `sites.keep_warm`, and allow each owner a tenth of
+# -- Keep live sites warm in a new release: enable `edge.diskCache` and `sites.keep_warm`, and allow each tenant a tenth of
 # `edge.diskCache.size`. A release that was installed without this value ignores it. Argo CD and `helm template` treat every
 # release as new.
 warmNewInstall: false
