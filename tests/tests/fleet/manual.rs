@@ -187,6 +187,7 @@ pages! {
     keep_warm: "docs/guides/keep-warm.md",
     takedowns: "docs/guides/takedowns.md",
     budgets: "docs/guides/budgets.md",
+    teams: "docs/guides/teams.md",
     api: "docs/guides/api.md",
     alerts: "docs/guides/alerts.md",
     webhooks: "docs/guides/webhooks.md",
