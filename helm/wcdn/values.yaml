@@ -244,7 +244,8 @@ controlPlane:
   endpoints: []
   # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`. To host sites, set
   # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`. To renew the files of
-  # new vaults and watch the publisher's balance, set `{storing: {renew_by_default: true, wallets: ["0x…"]}}`.
+  # new vaults and watch the publisher's balance, set `{storing: {renew_by_default: true, wallets: ["0x…"]}}`. For single
+  # sign-on, set `sso`, and mount the client secret with `controlPlane.extraVolumes` and `controlPlane.extraVolumeMounts`.
   config: {}
   # -- Resource requests and limits.
   resources:

@@ -1,4 +1,4 @@
-# Images pinned by digest, dual-stack Services, a gateway for the control plane, and extra pod settings.
+# Images pinned by digest, dual-stack Services, a gateway for the control plane, single sign-on, and extra pod settings.
 region: us-west
 image:
   digests:
@@ -25,6 +25,19 @@ controlPlane:
     parentRefs: [{name: public}]
     hostnames: [control.example.com]
     grpcHostnames: [grpc.example.com]
-  config: {proxy: {trusted: [10.244.0.0/16]}}
+  config:
+    proxy: {trusted: [10.244.0.0/16]}
+    sso:
+      issuer: https://id.example.com:8443/realms/staff
+      client_id: wcdn
+      client_secret_file: /run/secrets/sso/password
+      ca_file: /run/secrets/sso/ca.crt
+      allow_private: true
+      dashboard_url: https://control.example.com
+      role:
+        - {name: web, claims: {hd: acme.example, /org/id: "7"}, scopes: ["files:write"], tenants: [acme]}
+        - {name: admin, groups: [cdn-admins], scopes: ["*"], all_tenants: true}
+  extraVolumes: [{name: sso, secret: {secretName: wcdn-sso, defaultMode: 0440}}]
+  extraVolumeMounts: [{name: sso, mountPath: /run/secrets/sso, readOnly: true}]
 networkPolicy:
   controlPlaneFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: gateways}}}]

@@ -6,7 +6,8 @@ with a point, and the programs want whole ones.
 {{- $at := .at | default "" -}}
 {{- range $key, $value := .table }}
 {{- if not (or (kindIs "invalid" $value) (kindIs "map" $value) (include "wcdn.toml.isTables" $value)) }}
-{{ $key }} = {{ toJson $value }}
+{{- /* A region's name can have dots, and a claim's can be a URL. */}}
+{{ regexMatch "^[A-Za-z0-9_-]+$" $key | ternary $key (toJson $key) }} = {{ toJson $value }}
 {{- end }}
 {{- end }}
 {{- range $key, $value := .table }}

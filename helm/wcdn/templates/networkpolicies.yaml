@@ -47,6 +47,7 @@ spec:
 {{- $urls = concat $origins (list .Values.controlPlane.postgres.url (dig "limits" "redis_url" "" $config) (dig "walrus" "full_node" "" $config)) | compact }}
 {{- range dig "walrus_sites" "full_nodes" list $config }}{{ $urls = append $urls .url }}{{ end }}
 {{- $urls = append $urls (include "wcdn.backup.endpoint" .) }}
+{{- $urls = append $urls (dig "sso" "issuer" "" $config) }}
 {{- /* The certificate authority and the DNS servers for custom domains may be private too. */}}
 {{- $urls = concat $urls (list (dig "sites" "acme" "directory" "" $config)) (dig "sites" "dns_servers" list $config) | compact }}
 ---

@@ -195,6 +195,22 @@ fn sites_get_their_wildcard_certificate_and_egress_for_custom_domains() {
 }
 
 #[test]
+fn single_sign_on_gets_its_roles_and_egress_to_the_issuer() {
+    let release = Release::of(&helm::file("wcdn/ci/extras-values.yaml"));
+    let plane = programs(&release).into_iter().find(|one| one.image == "wcdn-control-plane");
+    let config: Table = plane.unwrap().config().parse().unwrap();
+    let roles = json!(config["sso"]["role"]);
+    assert_eq!(roles[0]["claims"], json!({"hd": "acme.example", "/org/id": "7"}));
+    assert_eq!(roles[1]["groups"], json!(["cdn-admins"]));
+    for (name, is_allowed) in [("wcdn-control-plane", true), ("wcdn-edge", false)] {
+        let policy = release.find("NetworkPolicy", name).unwrap();
+        let rule = policy["spec"]["egress"].as_array().unwrap().last().unwrap();
+        let ports = rule["ports"].as_array().unwrap();
+        assert_eq!(ports.contains(&json!({"port": 8443})), is_allowed, "{name}: {rule}");
+    }
+}
+
+#[test]
 fn the_s3_api_gets_its_port_host_names_key_and_shared_spool() {
     let values = helm::file("wcdn/ci/s3-values.yaml");
     let release = Release::of(&values);

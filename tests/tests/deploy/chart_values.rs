@@ -174,7 +174,10 @@ fn let_through(part: &str) -> BTreeSet<String> {
         let names = table["propertyNames"]["enum"].as_array().unwrap();
         for name in names.iter().map(|name| name.as_str().unwrap()) {
             let key = format!("{section}.{name}");
-            if let Some(nested) = table["properties"][name]["propertyNames"]["enum"].as_array() {
+            let nested = &table["properties"][name];
+            // The example has a section for roles, but writes other arrays of tables as one value.
+            let nested = if key == "sso.role" { &nested["items"] } else { nested };
+            if let Some(nested) = nested["propertyNames"]["enum"].as_array() {
                 keys.extend(nested.iter().map(|name| format!("{key}.{}", name.as_str().unwrap())));
             } else {
                 keys.insert(key);

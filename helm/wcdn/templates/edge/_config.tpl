@@ -48,11 +48,8 @@
       "gossip" (dict "listen" (include "wcdn.everywhere" (dict "root" . "port" 4519)) "seeds" (concat $seeds .Values.gossip.seeds))
       "limits" (dict "drain_delay" (printf "%vs" $values.drain.delay) "drain_timeout" (printf "%vs" $values.drain.timeout)) -}}
 {{- with include "wcdn.edge.regionFills" . | fromJson -}}
-{{- $regions := dict -}}
-{{- /* A region's name may contain dots, so its TOML key needs quotes. */ -}}
-{{- range $name, $addresses := .regions }}{{ $_ := set $regions (quote $name) $addresses }}{{ end -}}
 {{- $address := include "wcdn.everywhere" (dict "root" $ "port" 4515 "values" $values) -}}
-{{- $_ := set $own "region_fills" (dict "listen" $address "regions" $regions) -}}
+{{- $_ := set $own "region_fills" (dict "listen" $address "regions" .regions) -}}
 {{- end -}}
 {{- /* Kubernetes may kill the whole container at its limit, so a worker must reach its own limit first. */ -}}
 {{- if lt (int64 $memory.worker) 512 -}}
