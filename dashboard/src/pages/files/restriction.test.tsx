@@ -5,7 +5,7 @@ import { visitPage } from "@/demo/visit";
 
 it.each([
   ["vault", "docs", "TRAFFIC_CAP", /^Vault docs has reached its monthly traffic cap/],
-  ["owner", "acme", "OWNER_TRAFFIC_CAP", /^The owner of vault docs has reached/],
+  ["owner", "acme", "OWNER_TRAFFIC_CAP", /^The tenant of vault docs has reached/],
   ["vault", "docs", "SUSPENDED", /^An operator suspended vault docs/],
 ])("the Files page explains that %s %s has %s", async (kind, name, restriction, text) => {
   const limits = [

@@ -28,9 +28,9 @@ export const words = selectTranslation({
     manageSite: "Manage site",
     restriction: {
       capped: (vault: string, isOwnerCap: boolean) =>
-        `${isOwnerCap ? "The owner of vault" : "Vault"} ${vault} has reached its monthly traffic cap. Edges return HTTP 429, so thumbnails, previews and downloads do not work until the cap is raised or the month ends.`,
+        `${isOwnerCap ? "The tenant of vault" : "Vault"} ${vault} has reached its monthly traffic cap. Edges return HTTP 429, so thumbnails, previews and downloads do not work until the cap is raised or the month ends.`,
       suspended: (vault: string) =>
-        `An operator suspended vault ${vault} or its owner. Edges return HTTP 451, so thumbnails, previews and downloads do not work.`,
+        `An operator suspended vault ${vault} or its tenant. Edges return HTTP 451, so thumbnails, previews and downloads do not work.`,
       viewLimits: "View limits",
     },
     siteIgnoresAccess: (site: string) =>

@@ -241,11 +241,11 @@ export const words = selectTranslation({
       deployed: (relative: string) => `Deployed ${relative}`,
       suspended: "Suspended",
       suspendedDetail: (reason: string) =>
-        `An operator suspended this site or its owner, so viewers get HTTP 451.${reason && ` Reason: ${reason}`}`,
+        `An operator suspended this site or its tenant, so viewers get HTTP 451.${reason && ` Reason: ${reason}`}`,
       storageProblem: "Storage problem",
       capped: "Cap reached",
       cappedDetail: (isOwnerCap: boolean) =>
-        `${isOwnerCap ? "This site's owner" : "This site"} has reached its monthly traffic cap. Viewers get HTTP 429 until the cap is raised or the month ends.`,
+        `${isOwnerCap ? "This site's tenant" : "This site"} has reached its monthly traffic cap. Viewers get HTTP 429 until the cap is raised or the month ends.`,
       sites: (count: number) => plural(count, "1 site", "# sites"),
       moreSites: (count: number) => plural(count, "More than 1 site", "More than # sites"),
       walrusSites: (count: number) => plural(count, "1 Walrus Site", "# Walrus Sites"),

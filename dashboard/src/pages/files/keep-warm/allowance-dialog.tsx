@@ -33,7 +33,7 @@ export function AllowanceDialog({ owner, close }: { owner: string; close: () => 
       onSubmit={() => update.mutate({ body }, { onSuccess: close })}
       mutation={update}
       isReady={bytes !== undefined}
-      command={wcdnCommand("owners limit", [owner], {
+      command={wcdnCommand("tenants limit", [owner], {
         "warm-allowance": bytes === undefined ? "SIZE" : input.replace(/[\s,]/g, ""),
       })}
     >
