@@ -23,5 +23,6 @@ export function plural(count: number, singular: string, pluralForm: string): str
 
 /** Turns a message of the API, which starts in lowercase and has no full stop, into a sentence. */
 export function formatSentence(message: string): string {
-  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+  const fullStop = message.endsWith("?") ? "" : ".";
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}${fullStop}`;
 }
