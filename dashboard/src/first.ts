@@ -5,10 +5,13 @@
 
 import "./api/take-link-key";
 import { getSignInLinkKey, isAutoSignInHost } from "./api/link-key";
+import { getProviderResponse, takeProviderResponse } from "./api/provider-response";
 import { storedKey } from "./api/stored-key";
 import { applyTheme } from "./shell/theme";
 
+takeProviderResponse();
 applyTheme();
 
 const hasUsableApiKey = getSignInLinkKey() ? isAutoSignInHost() : storedKey() !== undefined;
-document.documentElement.classList.toggle("has-key", hasUsableApiKey);
+const isSigningIn = hasUsableApiKey || getProviderResponse() !== undefined;
+document.documentElement.classList.toggle("has-key", isSigningIn);

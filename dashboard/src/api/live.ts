@@ -3,7 +3,7 @@
 import { ApiError, type LogEvent, Unreachable } from "@wcdn/client";
 import { create } from "zustand";
 import { invalidateOperations, queryClient } from "./queries";
-import { canCall, type Operation, signOut, useSession } from "./session";
+import { canCall, type Operation, signOutIfRejected, useSession } from "./session";
 
 export interface LiveConnectionStatus {
   state: "live" | "paused" | "reconnecting" | "stale";
@@ -76,7 +76,7 @@ export async function followEventLog(signal: AbortSignal): Promise<void> {
         handleEvent(JSON.parse(message.data), pending);
       }
     } catch (error) {
-      if (error instanceof ApiError && error.status === 401) return signOut();
+      if (signOutIfRejected(error)) return;
       // The log no longer holds our position. Restart from its head and refetch everything.
       if (error instanceof ApiError && error.status === 410) {
         after = "";

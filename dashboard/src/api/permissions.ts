@@ -10,6 +10,7 @@ const VAULT_SCOPES = /^(files:|sites:|analytics:|hooks:|cache:purge$)/;
 const OPERATOR_OPERATIONS: readonly (keyof Operations)[] = [
   "beginImport",
   "createHook",
+  "createTenant",
   "deleteHook",
   "getImport",
   "listAlerts",

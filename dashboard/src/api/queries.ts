@@ -1,14 +1,14 @@
 /** The query cache and its invalidation. */
 
-import { QueryCache, QueryClient } from "@tanstack/react-query";
-import { ApiError, Unreachable } from "@wcdn/client";
-import { type Operation, signOut, useSession } from "./session";
+import { MutationCache, QueryCache, QueryClient } from "@tanstack/react-query";
+import { Unreachable } from "@wcdn/client";
+import { isSessionEnded, type Operation, signOutIfRejected, useSession } from "./session";
 
 export const queryClient = new QueryClient({
-  queryCache: new QueryCache({
+  queryCache: new QueryCache({ onError: (error) => void signOutIfRejected(error) }),
+  mutationCache: new MutationCache({
     onError: (error) => {
-      // The key was revoked or has expired.
-      if (error instanceof ApiError && error.status === 401) signOut();
+      if (isSessionEnded(error)) signOutIfRejected(error);
     },
   }),
   defaultOptions: {

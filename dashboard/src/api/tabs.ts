@@ -1,6 +1,7 @@
 /** Shares the sign-in between open tabs of the same origin, without storing the API key permanently. */
 
 import { getSignInLinkKey } from "./link-key";
+import { getProviderResponse } from "./provider-response";
 import { signIn, signOut, storedKey, useSession } from "./session";
 
 export const SESSION_CHANNEL_NAME = "wcdn-session";
@@ -17,8 +18,10 @@ export function shareSession(): () => void {
   const send = (message: TabMessage) => channel.postMessage(message);
   const isSignedIn = () => useSession.getState().key !== undefined;
 
-  // A key in the link takes priority. Replies count only until the first sign-in, so a tab never changes identity unasked.
-  let requestId = getSignInLinkKey() || storedKey() ? undefined : Math.random();
+  // A key in the link and a provider's response take priority. Replies count only until the first sign-in, so a tab never
+  // changes identity unasked.
+  const hasCredentials = getSignInLinkKey() || getProviderResponse() || storedKey();
+  let requestId = hasCredentials ? undefined : Math.random();
   const unsubscribe = useSession.subscribe(({ key }) => {
     if (key) requestId = undefined;
   });

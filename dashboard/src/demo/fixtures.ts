@@ -1,6 +1,6 @@
 /** Key, vault and file fixtures for mock handlers and tests. */
 
-import type { File, Key, Vault } from "@wcdn/client";
+import type { File, Key, Session, Vault } from "@wcdn/client";
 import { isoTimeAgo, MINUTE_MS, NOW, REGIONS } from "./scenario";
 
 export const DAY = 1_440 * MINUTE_MS;
@@ -23,6 +23,26 @@ export const mockCaller = (overrides: Partial<Key> = {}) => ({
     ...overrides,
   },
 });
+
+export const mockSession = (overrides: Partial<Session> = {}): Session => ({
+  id: "ses_dashboard",
+  kind: "dashboard",
+  keyName: "ann@example.com (acme-developer)",
+  personId: "per_ann",
+  role: "acme-developer",
+  trustRule: null,
+  address: "203.0.113.7",
+  createdAt: isoTimeAgo(30 * MINUTE_MS),
+  expiresAt: isoTimeAgo(-450 * MINUTE_MS),
+  ...overrides,
+});
+
+/** Builds the `getCaller` response for a person whose role is restricted to the tenant acme. */
+export function mockPersonCaller() {
+  const session = mockSession();
+  const key = { name: session.keyName, scopes: ["files:write"], owners: ["acme"] };
+  return { ...mockCaller(key), session };
+}
 
 export const vault = (
   name: string,

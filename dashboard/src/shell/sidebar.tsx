@@ -1,11 +1,12 @@
-/** The navigation sidebar and the signed-in key. Pages that the key may not view are hidden. */
+/** The navigation sidebar and the signed-in key or person. Pages that the key may not view are hidden. */
 
 import { Link } from "@tanstack/react-router";
-import { KeyRound, LogOut } from "lucide-react";
+import { KeyRound, LogOut, UserRound } from "lucide-react";
 import { minimalScopes } from "@/api/scopes";
 import { signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { FormattedTimestamp } from "@/ui/value";
 import { NAV_GROUPS, type NavSection, visibleSections } from "./sections";
 import { SidebarWarning } from "./sidebar-warning";
 import { words } from "./words";
@@ -64,13 +65,15 @@ function SidebarLink({
 
 function SignedInKeySummary() {
   const key = useSession((session) => session.key);
+  const session = useSession((state) => state.session);
   if (!key) return null;
+  const Icon = session ? UserRound : KeyRound;
   const scopeSummary = key.scopes.includes("*")
     ? words.allScopes
     : words.scopes(minimalScopes(key.scopes).length);
   return (
     <div className="sticky bottom-0 mt-auto grid grid-cols-[16px_1fr_auto] items-center gap-x-2 border-t bg-sidebar px-4 pt-2 pb-3">
-      <KeyRound aria-hidden className="text-muted-foreground" />
+      <Icon aria-hidden className="text-muted-foreground" />
       <UntrustedText truncate="line" className="font-semibold" text={key.name} />
       <Button
         kind="ghost"
@@ -85,6 +88,11 @@ function SignedInKeySummary() {
         <UntrustedText text={[...key.owners, ...key.vaults].join(", ") || key.id} /> ·{" "}
         {scopeSummary}
       </small>
+      {session && (
+        <small className="col-start-2 -col-end-1 text-xs text-muted-foreground">
+          {words.sessionExpires} <FormattedTimestamp at={session.expiresAt} relative />
+        </small>
+      )}
     </div>
   );
 }

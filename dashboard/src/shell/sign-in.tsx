@@ -1,25 +1,51 @@
-/** The sign-in form, which takes an API key and explains why one is rejected. */
+/** The sign-in form, which offers the identity provider, takes an API key, and explains why either failed. */
 
-import { ApiError } from "@wcdn/client";
-import { type FormEvent, useCallback, useEffect, useState } from "react";
+import { type FormEvent, useCallback, useEffect, useRef, useState } from "react";
 import { clearSignInLinkKey, getSignInLinkKey, isAutoSignInHost } from "@/api/link-key";
-import { signIn, signOut, storedKey } from "@/api/session";
+import { finishProviderSignIn } from "@/api/provider";
+import { clearProviderResponse, getProviderResponse } from "@/api/provider-response";
+import { isSessionEnded, signIn, signOutIfRejected, storedKey, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { CopyableCommand } from "@/ui/copy";
+import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input } from "@/ui/field";
+import { Notice } from "@/ui/notice";
+import { ProviderSignIn, useSignInOptions } from "./provider-sign-in";
 import { words } from "./words";
 
 /** Focuses the input, which is the only field on the page. */
 const focusOnMount = (input: HTMLInputElement | null) => input?.focus();
 
+/** Finishes the sign-in if the provider has just returned the browser. */
+function useProviderResponse() {
+  const [response] = useState(getProviderResponse);
+  const [result, setResult] = useState<{ roles?: string[]; error?: Error }>();
+  // A code is valid once, and strict mode runs effects twice.
+  const hasStarted = useRef(false);
+  useEffect(() => {
+    if (!response || hasStarted.current) return;
+    hasStarted.current = true;
+    clearProviderResponse();
+    finishProviderSignIn(response).then(
+      (roles) => setResult({ roles }),
+      (error) => setResult({ error }),
+    );
+  }, [response]);
+  const hasResponse = response !== undefined;
+  return { hasResponse, isPending: hasResponse && !result, ...result };
+}
+
 export function SignIn() {
+  const provider = useProviderResponse();
+  const { hasResponse } = provider;
+  const hasSessionEnded = useSession((state) => state.hasSessionEnded);
   // A key from an untrusted link, which the user must confirm. After a reload, the tab uses its previous key.
   const [untrustedKey] = useState(() => (isAutoSignInHost() ? undefined : getSignInLinkKey()));
   const [text, setText] = useState(untrustedKey ?? "");
   const [problem, setProblem] = useState<string>();
   // Sign-in starts automatically with a key from a link, or with the stored key after a reload.
   const [isSigningIn, setSigningIn] = useState(
-    () => !untrustedKey && (getSignInLinkKey() ?? storedKey()) !== undefined,
+    () => !untrustedKey && !hasResponse && (getSignInLinkKey() ?? storedKey()) !== undefined,
   );
   const attemptSignIn = useCallback(async (key: string, operation: "signIn" | "getCaller") => {
     const isFromLink = key === getSignInLinkKey();
@@ -27,19 +53,22 @@ export function SignIn() {
     try {
       await signIn(key, operation);
     } catch (error) {
-      if (error instanceof ApiError && error.status === 401) signOut();
+      const isStoredSession = isSessionEnded(error) && key === storedKey();
+      signOutIfRejected(error);
       const reason = error instanceof Error ? error.message : words.signIn.rejected;
-      setProblem(isFromLink ? words.signIn.linkFailed(reason) : reason);
+      if (!isStoredSession) setProblem(isFromLink ? words.signIn.linkFailed(reason) : reason);
       setSigningIn(false);
     }
   }, []);
   useEffect(() => {
-    if (untrustedKey) return clearSignInLinkKey();
+    if (untrustedKey || hasResponse) return clearSignInLinkKey();
     const [keyFromLink, stored] = [getSignInLinkKey(), storedKey()];
     if (keyFromLink) void attemptSignIn(keyFromLink, "signIn");
     else if (stored) void attemptSignIn(stored, "getCaller");
-  }, [attemptSignIn, untrustedKey]);
-  if (isSigningIn && !text) return null;
+  }, [attemptSignIn, untrustedKey, hasResponse]);
+  const isHidden = provider.isPending || (isSigningIn && !text);
+  const options = useSignInOptions(!isHidden);
+  if (isHidden) return null;
   const submit = (event: FormEvent) => {
     event.preventDefault();
     void attemptSignIn(text.trim(), "signIn");
@@ -48,6 +77,11 @@ export function SignIn() {
     <main className="mx-auto grid max-w-[440px] gap-6 px-4 pt-[18vh]">
       <form onSubmit={submit} className="grid gap-4 rounded-md border bg-card p-6">
         <h1 className="logo text-xl">WCDN</h1>
+        {hasSessionEnded && <Notice tone="warn">{words.signIn.sessionEnded}</Notice>}
+        {provider.error && (
+          <ErrorNotice title={words.signIn.provider.failed} error={provider.error} />
+        )}
+        <ProviderSignIn options={options} roles={provider.roles} />
         <Field
           label={words.signIn.label}
           hint={untrustedKey ? words.signIn.untrustedLinkHint : words.signIn.hint}
@@ -66,7 +100,11 @@ export function SignIn() {
             />
           )}
         </Field>
-        <Button kind="primary" type="submit" disabled={isSigningIn || text.trim() === ""}>
+        <Button
+          kind={options?.provider ? "default" : "primary"}
+          type="submit"
+          disabled={isSigningIn || text.trim() === ""}
+        >
           {words.signIn.action}
         </Button>
       </form>

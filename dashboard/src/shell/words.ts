@@ -18,6 +18,8 @@ export const words = selectTranslation({
       blocks: "Blocks",
       nodes: "Edges",
       origins: "Origins",
+      tenants: "Tenants",
+      team: "Team",
       keys: "API keys",
       webhooks: "Webhooks",
       audit: "Audit log",
@@ -30,6 +32,7 @@ export const words = selectTranslation({
     searchPlaceholder: "Search sites and files",
     theme: "Toggle dark mode",
     signOut: "Sign out",
+    sessionExpires: "Session expires",
     allScopes: "all scopes",
     scopes: (count: number) => `${count} ${count === 1 ? "scope" : "scopes"}`,
     live: {
@@ -69,6 +72,17 @@ export const words = selectTranslation({
         "Ask the operator of this network for one. If you are the operator and installed with Helm, your first API key is in the api.key field of the Kubernetes Secret wcdn-keys. Without Helm, find the first API key in the control plane's terminal output or its first.key file. To create a new API key, run this command on the control plane's host:",
       rejected: "The control plane rejected this API key",
       linkFailed: (reason: string) => `Could not sign in with the link: ${reason}`,
+      sessionEnded: "Your session has expired or was revoked. Sign in again.",
+      provider: {
+        action: (host: string) => `Sign in with ${host}`,
+        otherOrigin: (origin: string) =>
+          `This opens the dashboard at ${origin}, where you can sign in.`,
+        chooseRole: "Choose a role",
+        chooseRoleDetail:
+          "A session has one role. To use another one later, sign out and sign in again.",
+        startFailed: "Could not start the sign-in",
+        failed: "Sign-in failed",
+      },
     },
     shortcuts: {
       title: "Keyboard shortcuts",

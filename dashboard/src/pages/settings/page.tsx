@@ -16,6 +16,7 @@ import { words } from "./words";
 
 export function SettingsPage() {
   const key = useSession((session) => session.key);
+  const hasSession = useSession(({ session }) => session !== undefined);
   const canReadKeys = useCanCall("getKey");
   if (!key) return null;
   const { tone, summary, detail } = settingsStatus(key);
@@ -36,14 +37,16 @@ export function SettingsPage() {
           </>
         }
       >
-        <Panel title={words.key.title}>
+        <Panel title={hasSession ? words.key.roleTitle : words.key.title}>
           <PanelBody className="grid gap-4">
             <KeyProperties apiKey={key} />
-            <div>
-              <S3CredentialsButton apiKey={key} />
-            </div>
+            {!hasSession && (
+              <div>
+                <S3CredentialsButton apiKey={key} />
+              </div>
+            )}
           </PanelBody>
-          {canReadKeys && (
+          {canReadKeys && !hasSession && (
             <PanelFoot>
               <Link to="/keys" search={{ id: key.id }} className="link">
                 {words.key.details}

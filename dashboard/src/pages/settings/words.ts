@@ -15,6 +15,7 @@ export const words = selectTranslation({
     },
     key: {
       title: "Your API key",
+      roleTitle: "Your role",
       scopes: "Scopes",
       details: "Manage API key",
       signOut: "Sign out",
