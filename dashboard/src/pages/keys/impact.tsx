@@ -1,4 +1,4 @@
-/** Lists what stops with an API key, and the access that outlives it. */
+/** Lists what stops with an API key or a person, and the access that outlives it. */
 
 import type { KeyImpact, KeyImpactItem } from "@wcdn/client";
 import { CopyableCommand } from "@/ui/copy";
@@ -10,15 +10,29 @@ import { words } from "./words";
 /** Returns whether another key can take the item over. */
 export const isTransferable = ({ kind }: KeyImpactItem) => kind === "webhook" || kind === "hook";
 
-export function ImpactLists({ impact, hasEnded }: { impact: KeyImpact; hasEnded?: boolean }) {
-  const { stops, remains, truncated } = impact;
-  if (stops.length + remains.length === 0)
-    return <p className="text-muted-foreground">{words.impact.none}</p>;
+interface Props {
+  impact: KeyImpact;
+  hasEnded?: boolean;
+  /** The text that names the subject. Defaults to that for an API key. */
+  labels?: Record<"stops" | "stopped" | "none", string>;
+}
+
+export function ImpactLists({ impact, hasEnded, labels = words.impact }: Props) {
+  const { stops, remains, truncated, historyStartsAt } = impact;
   return (
     <>
-      <ImpactList title={hasEnded ? words.impact.stopped : words.impact.stops} items={stops} />
+      {stops.length + remains.length === 0 && (
+        <p className="text-muted-foreground">{labels.none}</p>
+      )}
+      <ImpactList title={hasEnded ? labels.stopped : labels.stops} items={stops} />
       <ImpactList title={words.impact.remains} items={remains} />
       {truncated && <Notice tone="warn">{words.impact.truncated}</Notice>}
+      {historyStartsAt && (
+        <Notice tone="warn">
+          {words.impact.historyStarts} <FormattedTimestamp at={historyStartsAt} />.{" "}
+          {words.impact.historyDetail}
+        </Notice>
+      )}
     </>
   );
 }
@@ -29,8 +43,8 @@ function ImpactList({ title, items }: { title: string; items: readonly KeyImpact
     <div className="min-w-0">
       <p className="mb-1 font-medium">{title}</p>
       <ul aria-label={title} className="grid grid-cols-1 gap-2">
-        {items.map(({ description, expiresAt, command }) => (
-          <li key={description}>
+        {items.map(({ name, description, expiresAt, command }) => (
+          <li key={`${name} ${description}`}>
             <UntrustedText text={description} />
             {expiresAt && (
               <span className="text-muted-foreground">

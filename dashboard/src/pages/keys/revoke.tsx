@@ -7,7 +7,7 @@ import { signOut, useSession } from "@/api/session";
 import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { Field, Input } from "@/ui/field";
+import { ReasonField } from "@/ui/reason-field";
 import { QueryStateView } from "@/ui/state-view";
 import { FormattedTimestamp } from "@/ui/value";
 import { ImpactLists, isTransferable } from "./impact";
@@ -73,16 +73,12 @@ export function RevokeKeyDialog({ apiKey: key, keys, close }: Props) {
         {impact.data?.stops.some(isTransferable) && (
           <SuccessorField apiKey={key} keys={keys} value={successor} onChange={setSuccessor} />
         )}
-        <Field label={revoke.reason} hint={revoke.reasonHint}>
-          {(control) => (
-            <Input
-              {...control}
-              value={reason}
-              onChange={(event) => setReason(event.target.value)}
-              autoComplete="off"
-            />
-          )}
-        </Field>
+        <ReasonField
+          label={revoke.reason}
+          hint={revoke.reasonHint}
+          value={reason}
+          onChange={setReason}
+        />
       </div>
     </ConfirmDialog>
   );

@@ -190,6 +190,9 @@ export const words = selectTranslation({
       until: "until",
       none: "Found nothing that depends on this key or outlives it.",
       truncated: "The list is incomplete. Revoke these items to see the rest.",
+      historyStarts: "The audit log starts at",
+      historyDetail:
+        "Signed URLs, secrets, domains and site passwords from before that time are not listed.",
     },
     transfer: {
       to: "Transfer webhooks and purge hooks to",
