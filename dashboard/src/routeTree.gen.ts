@@ -14,6 +14,7 @@ import { Route as AlertsRouteImport } from "./routes/alerts";
 import { Route as AnalyticsRouteImport } from "./routes/analytics";
 import { Route as AuditRouteImport } from "./routes/audit";
 import { Route as BlocksRouteImport } from "./routes/blocks";
+import { Route as DeviceRouteImport } from "./routes/device";
 import { Route as ExplorerRouteImport } from "./routes/explorer";
 import { Route as FilesRouteImport } from "./routes/files";
 import { Route as KeysRouteImport } from "./routes/keys";
@@ -24,6 +25,8 @@ import { Route as PinsRouteImport } from "./routes/pins";
 import { Route as PurgesRouteImport } from "./routes/purges";
 import { Route as SettingsRouteImport } from "./routes/settings";
 import { Route as SitesRouteImport } from "./routes/sites";
+import { Route as TeamRouteImport } from "./routes/team";
+import { Route as TenantsRouteImport } from "./routes/tenants";
 import { Route as UploadsRouteImport } from "./routes/uploads";
 import { Route as UsageRouteImport } from "./routes/usage";
 import { Route as WallRouteImport } from "./routes/wall";
@@ -52,6 +55,11 @@ const AuditRoute = AuditRouteImport.update({
 const BlocksRoute = BlocksRouteImport.update({
   id: "/blocks",
   path: "/blocks",
+  getParentRoute: () => rootRouteImport,
+} as any);
+const DeviceRoute = DeviceRouteImport.update({
+  id: "/device",
+  path: "/device",
   getParentRoute: () => rootRouteImport,
 } as any);
 const ExplorerRoute = ExplorerRouteImport.update({
@@ -104,6 +112,16 @@ const SitesRoute = SitesRouteImport.update({
   path: "/sites",
   getParentRoute: () => rootRouteImport,
 } as any);
+const TeamRoute = TeamRouteImport.update({
+  id: "/team",
+  path: "/team",
+  getParentRoute: () => rootRouteImport,
+} as any);
+const TenantsRoute = TenantsRouteImport.update({
+  id: "/tenants",
+  path: "/tenants",
+  getParentRoute: () => rootRouteImport,
+} as any);
 const UploadsRoute = UploadsRouteImport.update({
   id: "/uploads",
   path: "/uploads",
@@ -131,6 +149,7 @@ export interface FileRoutesByFullPath {
   "/analytics": typeof AnalyticsRoute;
   "/audit": typeof AuditRoute;
   "/blocks": typeof BlocksRoute;
+  "/device": typeof DeviceRoute;
   "/explorer": typeof ExplorerRoute;
   "/files": typeof FilesRoute;
   "/keys": typeof KeysRoute;
@@ -141,6 +160,8 @@ export interface FileRoutesByFullPath {
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
+  "/team": typeof TeamRoute;
+  "/tenants": typeof TenantsRoute;
   "/uploads": typeof UploadsRoute;
   "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
@@ -152,6 +173,7 @@ export interface FileRoutesByTo {
   "/analytics": typeof AnalyticsRoute;
   "/audit": typeof AuditRoute;
   "/blocks": typeof BlocksRoute;
+  "/device": typeof DeviceRoute;
   "/explorer": typeof ExplorerRoute;
   "/files": typeof FilesRoute;
   "/keys": typeof KeysRoute;
@@ -162,6 +184,8 @@ export interface FileRoutesByTo {
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
+  "/team": typeof TeamRoute;
+  "/tenants": typeof TenantsRoute;
   "/uploads": typeof UploadsRoute;
   "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
@@ -174,6 +198,7 @@ export interface FileRoutesById {
   "/analytics": typeof AnalyticsRoute;
   "/audit": typeof AuditRoute;
   "/blocks": typeof BlocksRoute;
+  "/device": typeof DeviceRoute;
   "/explorer": typeof ExplorerRoute;
   "/files": typeof FilesRoute;
   "/keys": typeof KeysRoute;
@@ -184,6 +209,8 @@ export interface FileRoutesById {
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
+  "/team": typeof TeamRoute;
+  "/tenants": typeof TenantsRoute;
   "/uploads": typeof UploadsRoute;
   "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
@@ -197,6 +224,7 @@ export interface FileRouteTypes {
     | "/analytics"
     | "/audit"
     | "/blocks"
+    | "/device"
     | "/explorer"
     | "/files"
     | "/keys"
@@ -207,6 +235,8 @@ export interface FileRouteTypes {
     | "/purges"
     | "/settings"
     | "/sites"
+    | "/team"
+    | "/tenants"
     | "/uploads"
     | "/usage"
     | "/wall"
@@ -218,6 +248,7 @@ export interface FileRouteTypes {
     | "/analytics"
     | "/audit"
     | "/blocks"
+    | "/device"
     | "/explorer"
     | "/files"
     | "/keys"
@@ -228,6 +259,8 @@ export interface FileRouteTypes {
     | "/purges"
     | "/settings"
     | "/sites"
+    | "/team"
+    | "/tenants"
     | "/uploads"
     | "/usage"
     | "/wall"
@@ -239,6 +272,7 @@ export interface FileRouteTypes {
     | "/analytics"
     | "/audit"
     | "/blocks"
+    | "/device"
     | "/explorer"
     | "/files"
     | "/keys"
@@ -249,6 +283,8 @@ export interface FileRouteTypes {
     | "/purges"
     | "/settings"
     | "/sites"
+    | "/team"
+    | "/tenants"
     | "/uploads"
     | "/usage"
     | "/wall"
@@ -261,6 +297,7 @@ export interface RootRouteChildren {
   AnalyticsRoute: typeof AnalyticsRoute;
   AuditRoute: typeof AuditRoute;
   BlocksRoute: typeof BlocksRoute;
+  DeviceRoute: typeof DeviceRoute;
   ExplorerRoute: typeof ExplorerRoute;
   FilesRoute: typeof FilesRoute;
   KeysRoute: typeof KeysRoute;
@@ -271,6 +308,8 @@ export interface RootRouteChildren {
   PurgesRoute: typeof PurgesRoute;
   SettingsRoute: typeof SettingsRoute;
   SitesRoute: typeof SitesRoute;
+  TeamRoute: typeof TeamRoute;
+  TenantsRoute: typeof TenantsRoute;
   UploadsRoute: typeof UploadsRoute;
   UsageRoute: typeof UsageRoute;
   WallRoute: typeof WallRoute;
@@ -312,6 +351,13 @@ declare module "@tanstack/react-router" {
       path: "/blocks";
       fullPath: "/blocks";
       preLoaderRoute: typeof BlocksRouteImport;
+      parentRoute: typeof rootRouteImport;
+    };
+    "/device": {
+      id: "/device";
+      path: "/device";
+      fullPath: "/device";
+      preLoaderRoute: typeof DeviceRouteImport;
       parentRoute: typeof rootRouteImport;
     };
     "/explorer": {
@@ -384,6 +430,20 @@ declare module "@tanstack/react-router" {
       preLoaderRoute: typeof SitesRouteImport;
       parentRoute: typeof rootRouteImport;
     };
+    "/team": {
+      id: "/team";
+      path: "/team";
+      fullPath: "/team";
+      preLoaderRoute: typeof TeamRouteImport;
+      parentRoute: typeof rootRouteImport;
+    };
+    "/tenants": {
+      id: "/tenants";
+      path: "/tenants";
+      fullPath: "/tenants";
+      preLoaderRoute: typeof TenantsRouteImport;
+      parentRoute: typeof rootRouteImport;
+    };
     "/uploads": {
       id: "/uploads";
       path: "/uploads";
@@ -421,6 +481,7 @@ const rootRouteChildren: RootRouteChildren = {
   AnalyticsRoute: AnalyticsRoute,
   AuditRoute: AuditRoute,
   BlocksRoute: BlocksRoute,
+  DeviceRoute: DeviceRoute,
   ExplorerRoute: ExplorerRoute,
   FilesRoute: FilesRoute,
   KeysRoute: KeysRoute,
@@ -431,6 +492,8 @@ const rootRouteChildren: RootRouteChildren = {
   PurgesRoute: PurgesRoute,
   SettingsRoute: SettingsRoute,
   SitesRoute: SitesRoute,
+  TeamRoute: TeamRoute,
+  TenantsRoute: TenantsRoute,
   UploadsRoute: UploadsRoute,
   UsageRoute: UsageRoute,
   WallRoute: WallRoute,

@@ -7,7 +7,7 @@ import { NAV_SECTIONS } from "@/shell/sections";
 /** Colours are not computed without a layout. */
 const rules = { "color-contrast": { enabled: false } };
 
-describe.each([...NAV_SECTIONS.map(({ to }) => to), "/wall"])("%s", (path) => {
+describe.each([...NAV_SECTIONS.map(({ to }) => to), "/wall", "/device"])("%s", (path) => {
   it("can be used by everybody", async () => {
     const { container } = await visitPage(path);
     const { violations } = await axe.run(container, { rules });

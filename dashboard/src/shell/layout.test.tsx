@@ -11,7 +11,7 @@ describe("the frame", () => {
     [{ scopes: ["sites:deploy"] }, "Overview Sites Settings"],
     [
       { owners: ["acme"] },
-      "Overview Sites Files Uploads Analytics Usage Purges Explorer Webhooks Settings",
+      "Overview Sites Files Uploads Analytics Usage Purges Explorer Tenants Webhooks Settings",
     ],
     [{ scopes: ["analytics:read"], memberOnly: true }, "Overview Analytics Usage Settings"],
   ])("lists only the pages that the key %j can use", async (key, expected) => {

@@ -4,6 +4,7 @@ import type { Key } from "@wcdn/client";
 import {
   Ban,
   Bell,
+  Building2,
   ChartLine,
   CreditCard,
   Eraser,
@@ -18,12 +19,13 @@ import {
   Server,
   Settings,
   Upload,
+  Users,
   Waypoints,
   Webhook,
 } from "lucide-react";
 import { rejectionCode } from "@/api/permissions";
 import { hasScope } from "@/api/scopes";
-import type { Operation } from "@/api/session";
+import { type Operation, useSession } from "@/api/session";
 import { words } from "./words";
 
 export interface NavSection {
@@ -35,6 +37,8 @@ export interface NavSection {
   requiredOperations: readonly Operation[];
   /** A scope that the key needs in addition. */
   requiredScope?: string;
+  /** Whether the page is also listed for everyone who has a session, whatever their scopes. */
+  isForSessions?: boolean;
 }
 
 /** Page paths. Each has its own file in `routes/`. */
@@ -52,6 +56,8 @@ const PAGE_PATHS = [
   "/blocks",
   "/nodes",
   "/origins",
+  "/tenants",
+  "/team",
   "/keys",
   "/webhooks",
   "/audit",
@@ -161,6 +167,21 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
     words.groups.account,
     [
       {
+        to: "/tenants",
+        name: pages.tenants,
+        icon: Building2,
+        letter: "d",
+        requiredOperations: ["listTenants"],
+      },
+      {
+        to: "/team",
+        name: pages.team,
+        icon: Users,
+        letter: "m",
+        requiredOperations: ["listPeople"],
+        isForSessions: true,
+      },
+      {
         to: "/keys",
         name: pages.keys,
         icon: KeyRound,
@@ -196,9 +217,12 @@ export const NAV_SECTIONS: readonly NavSection[] = NAV_GROUPS.flatMap(([, sectio
 
 /** Returns the sections that a key may view. */
 export function visibleSections(key: Key | undefined, sections = NAV_SECTIONS): NavSection[] {
-  return sections.filter(
-    ({ requiredOperations: operations, requiredScope }) =>
+  const hasSession = useSession.getState().session !== undefined;
+  return sections.filter(({ requiredOperations: operations, requiredScope, isForSessions }) => {
+    if (isForSessions && hasSession) return true;
+    return (
       (operations.length === 0 || operations.some((name) => !rejectionCode(key, name))) &&
-      (!requiredScope || hasScope(key?.scopes ?? [], requiredScope)),
-  );
+      (!requiredScope || hasScope(key?.scopes ?? [], requiredScope))
+    );
+  });
 }

@@ -93,8 +93,10 @@ const samplePurge = {
 };
 
 export const handlers: MockHandlers = {
-  listVaults: ({ excludeSites }) => ({
-    items: mockVaultStore.value.filter(({ hostedSite }) => !(excludeSites && hostedSite)),
+  listVaults: ({ excludeSites, owner }) => ({
+    items: mockVaultStore.value
+      .filter(({ hostedSite }) => !(excludeSites && hostedSite))
+      .filter((vault) => !owner || vault.owner === owner),
     next: null,
   }),
   getVault: ({ id }) => {

@@ -1,6 +1,13 @@
 /** Mock usage, limits, renewals and expiries. Some names contain injection attempts. */
 
-import type { Funding, NextExpiry, RenewalForecast, TenantLimits, Usage } from "@wcdn/client";
+import type {
+  Funding,
+  NextExpiry,
+  RenewalForecast,
+  Resumption,
+  TenantLimits,
+  Usage,
+} from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
 import { DAY } from "../fixtures";
 import { createMockState } from "../mock-state";
@@ -95,21 +102,42 @@ const mockFunding = (): Funding => ({
   ],
 });
 
+function findOrAddLimits(body: Resumption): TenantLimits {
+  const kind = (["site", "vault"] as const).find((kind) => body[kind]) ?? "owner";
+  const name = body[kind] ?? "";
+  const existing = store.value.find((item) => item.kind === kind && item.name === name);
+  const limits =
+    existing ??
+    mockLimits(kind, name, { trafficBytes: 0, ...(kind === "owner" && { owner: name }) });
+  if (!existing) store.value.push(limits);
+  return limits;
+}
+
 export const handlers: MockHandlers = {
   getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
     if (format === "csv") return "month,owner,vault,requests,bytes\n";
     return { month, usages: USAGE_ROWS, completeUntil: new Date(NOW).toISOString() };
   },
   setLimits: ({ body }) => {
-    const kind = (["site", "vault"] as const).find((kind) => body[kind]) ?? "owner";
-    const name = body[kind] ?? "";
-    const existing = store.value.find((item) => item.kind === kind && item.name === name);
-    const limits = existing ?? mockLimits(kind, name, { trafficBytes: 0 });
-    if (!existing) store.value.push(limits);
+    const limits = findOrAddLimits(body);
     limits.operatorCapBytes = body.trafficCapBytes ?? limits.operatorCapBytes;
     if (body.warmAllowanceBytes !== undefined) {
       limits.warmAllowanceBytes = body.warmAllowanceBytes ?? undefined;
     }
+    return { limits, change: recordCacheChange("names", 1) };
+  },
+  suspend: ({ body }) => {
+    const suspension = {
+      restriction: "SUSPENDED",
+      suspendedAt: isoTimeAgo(0),
+      reason: body.reason,
+    };
+    const limits = Object.assign(findOrAddLimits(body), suspension);
+    return { limits, change: recordCacheChange("names", 1) };
+  },
+  resume: ({ body }) => {
+    const suspension = { restriction: null, suspendedAt: null, reason: null };
+    const limits = Object.assign(findOrAddLimits(body), suspension);
     return { limits, change: recordCacheChange("names", 1) };
   },
   getUsageSummary: ({ owner }) => {

@@ -63,22 +63,30 @@ const COLUMNS: readonly Column<TenantLimits>[] = [
     id: "limits",
     header: text.limit,
     cell: (limits) => (
-      <div className="grid gap-3 py-2">
-        {hasProblem(limits) && (
-          <div>
-            <Badge tone="bad">{describeProblem(limits)}</Badge>{" "}
-            <UntrustedText text={limits.reason} />
-          </div>
-        )}
-        <CapMeter limits={limits} />
-        {limits.budget && <BudgetMeter label={text.budget} budget={limits.budget} />}
-        {limits.warmAllowanceBytes !== undefined && (
-          <p>{text.warmAllowance(formatQuantity(byteQuantity(limits.warmAllowanceBytes)))}</p>
-        )}
+      <div className="py-2">
+        <LimitDetails limits={limits} />
       </div>
     ),
   },
 ];
+
+/** Shows the suspension, cap, budget and warm allowance of one tenant, site or vault. */
+export function LimitDetails({ limits }: { limits: TenantLimits }) {
+  return (
+    <div className="grid gap-3">
+      {hasProblem(limits) && (
+        <div>
+          <Badge tone="bad">{describeProblem(limits)}</Badge> <UntrustedText text={limits.reason} />
+        </div>
+      )}
+      <CapMeter limits={limits} />
+      {limits.budget && <BudgetMeter label={text.budget} budget={limits.budget} />}
+      {limits.warmAllowanceBytes !== undefined && (
+        <p>{text.warmAllowance(formatQuantity(byteQuantity(limits.warmAllowanceBytes)))}</p>
+      )}
+    </div>
+  );
+}
 
 /** Shows the lower of the operator's cap and the tenant's own. */
 function CapMeter({ limits }: { limits: TenantLimits }) {
