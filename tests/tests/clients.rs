@@ -28,6 +28,8 @@ mod python;
 mod s3;
 #[path = "clients/sites.rs"]
 mod sites;
+#[path = "clients/team.rs"]
+mod team;
 #[path = "clients/tusky.rs"]
 mod tusky;
 #[path = "clients/typescript.rs"]

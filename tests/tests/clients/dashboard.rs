@@ -27,7 +27,7 @@ const TURNED_SHOWN: &str = "invoice_[U+202E]fdp.exe";
 const RIGHT_TO_LEFT: &str = "صورة الغلاف";
 
 /// Pages that the sidebar leads to.
-const PAGES: usize = 17;
+const PAGES: usize = 19;
 
 pub(crate) async fn has(uploader: &Uploader, method: Method, path: &str, what: Value) -> Value {
     let reply = uploader.ask(method, path, "application/json", what.to_string()).await;
@@ -64,6 +64,13 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
     });
     has(uploader, Method::POST, "/alert-rules", rule).await;
     has(uploader, Method::POST, "/silences", json!({"reason": note, "for": "1h"})).await;
+    let tenant = format!("tenant{MARKUP}");
+    has(uploader, Method::POST, "/tenants", json!({"name": tenant})).await;
+    let trust_rule = json!({
+        "name": "hostile", "issuer": "https://ci.invalid", "audience": "https://control.invalid",
+        "claims": {"sub": MARKUP}, "scopes": ["sites:preview"], "owners": [tenant],
+    });
+    has(uploader, Method::POST, "/trust-rules", trust_rule).await;
     for file in &files {
         let file = uploader.sees(file, "certified", 3).await;
         fleet.everywhere(&format!("/cdn/{}", file["blobId"].as_str().unwrap())).await;
@@ -79,6 +86,8 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
         format!("/keys?id={}", id(&key)),
         format!("/webhooks?id={}", id(&hook["webhook"])),
         format!("/audit?target={MARKUP}"),
+        format!("/tenants?name={tenant}"),
+        "/device".to_owned(),
         "/nodes?node=us-west-1".to_owned(),
         "/origins?name=aggregator-1".to_owned(),
     ]
@@ -161,7 +170,8 @@ async fn inspect_tenant_pages(depth: &str) {
     .await;
     browser.go_on().await;
 
-    let pages = "Overview Sites Files Uploads Analytics Usage Purges Explorer Webhooks Settings";
+    let pages =
+        "Overview Sites Files Uploads Analytics Usage Purges Explorer Tenants Webhooks Settings";
     assert_eq!(browser.tells("pages").await, pages.split(' ').collect::<Value>());
     browser.ends().await;
 }
