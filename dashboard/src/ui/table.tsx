@@ -5,6 +5,7 @@ import { cn } from "./classes";
 
 export interface Column<Item> {
   id: string;
+  /** The column's title. It is empty for a column of buttons, which screen readers announce as "Actions". */
   header: string;
   cell: (item: Item) => ReactNode;
   /** Returns the sort key. In a `DataTable`, only columns that have one are sortable. */
@@ -25,6 +26,11 @@ interface Props<Item> {
   getId: (item: Item) => string;
 }
 
+/** Returns the content of a column's header cell, which must not be empty. */
+export function headerText<Item>({ header }: Column<Item>): ReactNode {
+  return header || <span className="sr-only">Actions</span>;
+}
+
 export function Table<Item>({ label, items, columns, getId }: Props<Item>) {
   return (
     <table aria-label={label} className="w-full border-collapse">
@@ -37,7 +43,7 @@ export function Table<Item>({ label, items, columns, getId }: Props<Item>) {
               className={headClass(column)}
               style={{ width: column.width }}
             >
-              {column.header}
+              {headerText(column)}
             </th>
           ))}
         </tr>

@@ -4,7 +4,7 @@ import { ArrowDown, ArrowUp } from "lucide-react";
 import { selectTranslation } from "@/format/words";
 import { cn } from "../classes";
 import { Checkbox } from "../field";
-import { type Column, headClass } from "../table";
+import { type Column, headClass, headerText } from "../table";
 
 const words = selectTranslation({ en: { select: "Select", selectAll: "Select all" } });
 
@@ -83,7 +83,7 @@ function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableA
           {order === "desc" && <ArrowDown aria-hidden className="size-3" />}
         </button>
       ) : (
-        column.header
+        headerText(column)
       )}
     </th>
   );
