@@ -55,10 +55,10 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # The oldest supported version. Debian's is older still.
+      # Debian's version is too old.
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           package-manager-cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:

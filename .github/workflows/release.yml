@@ -51,7 +51,7 @@ jobs:
           fi
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Install the tools
         run: |

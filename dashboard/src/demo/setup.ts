@@ -2,7 +2,6 @@
 
 import { cleanup, configure, getConfig, prettyDOM } from "@testing-library/react";
 import { afterEach, vi } from "vitest";
-import { getCachedComputedStyle } from "./computed-style";
 
 // Simulates the widest viewport, with no user preferences.
 vi.stubGlobal("matchMedia", (query: string) => ({
@@ -11,7 +10,6 @@ vi.stubGlobal("matchMedia", (query: string) => ({
   removeEventListener() {},
 }));
 vi.stubGlobal("scrollTo", () => {});
-vi.stubGlobal("getComputedStyle", getCachedComputedStyle);
 // jsdom has no layout, and a virtual list would render any number of zero-height rows.
 Object.defineProperty(HTMLElement.prototype, "offsetHeight", { get: () => 33 });
 // Charts draw on a no-op canvas context.

@@ -127,6 +127,6 @@ fn without_node_the_dashboard_is_left_out_unless_it_is_needed() {
         let output = make.args(["build", needed]).env("PATH", programs.path()).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(end), "{needed}: {said}");
-        assert!(said.contains(&format!("{what}: Node 20.19+ or 22.12+ is required")), "{said}");
+        assert!(said.contains(&format!("{what}: Node.js 26+ is required")), "{said}");
     }
 }
