@@ -11,7 +11,7 @@
 # need no privileges, and write only to /var/lib/wcdn and the edge's disk cache, /var/cache/wcdn.
 
 # The pages of the control plane, by a Node that dashboard/package.json takes. They are the same for every architecture.
-FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS dashboard
+FROM --platform=$BUILDPLATFORM node:26-bookworm-slim AS dashboard
 WORKDIR /src/dashboard
 COPY dashboard/package.json dashboard/package-lock.json ./
 COPY dashboard/client/package.json client/
@@ -21,7 +21,7 @@ RUN npm run build
 
 # The toolchain of rust-toolchain.toml, on the oldest supported Debian; its binaries also run on the newer base image. It runs
 # on the machine's own architecture: emulated, it would take hours.
-FROM --platform=$BUILDPLATFORM rust:1.95.0-slim-bookworm AS build
+FROM --platform=$BUILDPLATFORM rust:1.100.1-slim-bookworm AS build
 ARG TARGETARCH
 # Python gathers the licences.
 # hadolint ignore=DL3008

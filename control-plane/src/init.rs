@@ -124,9 +124,9 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     // The simulator is a rehearsal's publisher.
     configs.retain(|(path, _)| !(is_rehearsal && path.ends_with(PUBLISHER_FILE)));
 
-    let private_database = Some(Path::new(PRIVATE_DATABASE)).filter(|_| is_system);
+    let private_database = is_system.then_some(Path::new(PRIVATE_DATABASE));
     // With any other --dir, `store.path` is the database of the system's installation.
-    let own_database = Some(config.store.path.as_path()).filter(|_| is_system || is_rehearsal);
+    let own_database = (is_system || is_rehearsal).then_some(config.store.path.as_path());
     let database = private_database.into_iter().chain(own_database).find(|path| path.exists());
     match database {
         Some(database) => args.check_database_network(database)?,

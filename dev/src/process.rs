@@ -130,15 +130,17 @@ fn says(line: &str, words: &str) -> Option<Value> {
     serde_json::from_str(line).ok().filter(|line: &Value| line["message"] == words)
 }
 
-/// Where a program of ours is: beside this one, or, for tests, one folder up.
+/// Finds a WCDN binary in the directory of the running one or, for a test, in that of the build profile, such as `target/debug`.
 ///
 /// # Errors
 /// When it is not built.
 pub fn find(program: &str) -> anyhow::Result<PathBuf> {
     let this =
         std::env::current_exe().context("cannot determine the path of the current executable")?;
-    let found = this.ancestors().skip(1).take(2).map(|folder| folder.join(program));
-    let found = found.into_iter().find(|path| path.exists());
+    // Cargo locks the folder of a profile with this file. How deep it puts the tests depends on its version.
+    let profile = this.ancestors().find(|folder| folder.join(".cargo-lock").exists());
+    let folders = this.parent().into_iter().chain(profile);
+    let found = folders.map(|folder| folder.join(program)).find(|path| path.is_file());
     found.with_context(|| {
         format!(
             "cannot find {program} next to {}; install it in the same directory, or in a \

@@ -211,6 +211,8 @@ impl Topology {
         let (ports, tusky, ipfs) = (Ports::Any, false, false);
         let mut topology =
             Self { ports, tusky, ipfs, redis, control_plane, peers, encoding, ..Self::default() };
+        // The image worker is not in the same directory as a test binary.
+        topology.edge.images.program = crate::process::find("wcdn-image").unwrap_or_default();
         // They ask as fast as they can.
         topology.control.limits.key_per_minute = 0;
         if !IS_BENCHMARK.load(Relaxed) {

@@ -21,10 +21,12 @@ impl Issued {
     /// # Panics
     /// When the system has no random bytes.
     pub fn new() -> Self {
-        let issued = rcgen::generate_simple_self_signed([Ipv4Addr::LOCALHOST.to_string()])
+        // Benchmarks use this certificate, so it has the curve of the edge's own.
+        let pair = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
+        let issued = rcgen::CertificateParams::new([Ipv4Addr::LOCALHOST.to_string()])
+            .and_then(|params| params.self_signed(&pair))
             .expect("a certificate can be made");
-        let (certificate, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
-        Self { certificate, key, der: issued.cert.der().clone() }
+        Self { certificate: issued.pem(), key: pair.serialize_pem(), der: issued.der().clone() }
     }
 }
 

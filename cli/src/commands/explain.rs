@@ -160,7 +160,7 @@ fn told(output: &Output, holding: &Holding) -> [Cell; 6] {
             Some(tier) => tier.into(),
             None => output.wording("none", "nothing").into(),
         },
-        of_held(Some(output.size(holding.length)).filter(|_| is_size_known)),
+        of_held(is_size_known.then(|| output.size(holding.length))),
         of_held(some(&holding.verified).map(str::to_owned)),
         of_held(wcdn_json::position(holding.token)),
         cell(wcdn_json::position(holding.removed)),

@@ -173,7 +173,7 @@ fn api_relative_path<'a>(
         Some((_, rest)) => {
             let (host, path) = rest.split_once('/')?;
             let is_api_host = status == StatusCode::CREATED || host == endpoint.api.authority();
-            Some(path).filter(|_| is_api_host)?
+            is_api_host.then_some(path)?
         }
         None => location.strip_prefix('/')?,
     };

@@ -33,7 +33,7 @@ use axum::{
     Router,
     http::Uri,
     middleware,
-    response::Redirect,
+    response::IntoResponse,
     routing::{MethodRouter, any, get, head, post},
 };
 use bytes::Bytes;
@@ -286,8 +286,10 @@ fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
 }
 
 /// Short paths lead to their home, with the same method and body.
-async fn redirect_to_api_prefix(uri: Uri) -> Redirect {
-    Redirect::permanent(&format!("{HOME}{}", uri.path_and_query().map_or("", |it| it.as_str())))
+async fn redirect_to_api_prefix(uri: Uri) -> impl IntoResponse {
+    let location = format!("{HOME}{}", uri.path_and_query().map_or("", |it| it.as_str()));
+    // A query can contain UTF-8, which a header value accepts only as bytes.
+    (http::StatusCode::PERMANENT_REDIRECT, [(http::header::LOCATION, location.into_bytes())])
 }
 
 #[cfg(test)]

@@ -82,7 +82,8 @@ pub(crate) fn promote_query_headers(headers: &mut HeaderMap, query: &Query) -> S
 
 /// Adds a query parameter or a form field to `headers`.
 pub(crate) fn insert_header(headers: &mut HeaderMap, name: &str, value: &str) -> S3Result<()> {
-    let header = HeaderName::try_from(name).ok().zip(HeaderValue::from_str(value).ok());
+    let header =
+        HeaderName::try_from(name).ok().zip(HeaderValue::from_bytes(value.as_bytes()).ok());
     let inserted = header.and_then(|(name, value)| headers.try_insert(name, value).ok());
     inserted.map(drop).ok_or_else(|| {
         let message = format!("the name or the value of {name:?} is not valid in an HTTP header");

@@ -79,7 +79,7 @@ pub(crate) async fn keep_alive(
 
 /// Sets a header. Text that a header cannot hold, such as a line break, is encoded as in RFC 2047.
 pub(crate) fn set_header(response: &mut Response, name: impl IntoHeaderName, value: &str) {
-    let value = HeaderValue::from_str(value).unwrap_or_else(|_| {
+    let value = HeaderValue::from_bytes(value.as_bytes()).unwrap_or_else(|_| {
         let encoded = format!("=?UTF-8?B?{}?=", STANDARD.encode(value));
         HeaderValue::try_from(encoded).expect("Base64 is visible ASCII")
     });

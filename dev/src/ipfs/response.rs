@@ -216,7 +216,7 @@ fn connection_abort_handle(request: &Parts) -> Cut {
 
 /// Sets a header, unless the value is invalid.
 fn set_header(response: &mut Response<Body>, name: HeaderName, value: &str) {
-    if let Ok(value) = HeaderValue::from_str(value) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         response.headers_mut().insert(name, value);
     }
 }

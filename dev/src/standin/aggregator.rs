@@ -230,7 +230,7 @@ fn success(body: Bytes, etag: &str, asked: &Parts, tags: &Tags) -> Response {
 
 /// Adds a header; a value that is none is left out, as the real daemons do.
 fn insert(response: &mut Response, name: HeaderName, value: &str) {
-    if let Ok(value) = HeaderValue::from_str(value) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         response.headers_mut().insert(name, value);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{io, sync::Arc};
 
-use rcgen::{CertificateParams, KeyPair};
+use rcgen::{CertificateParams, KeyPair, PKCS_ECDSA_P256_SHA256};
 use tokio_rustls::{
     TlsAcceptor,
     rustls::{
@@ -24,7 +24,7 @@ impl TlsIdentity {
     /// Generates a key and a self-signed certificate with two names, as a real node does if no certificate is
     /// configured.
     pub(super) fn new(host: &str) -> io::Result<Self> {
-        let pair = KeyPair::generate().map_err(io::Error::other)?;
+        let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(io::Error::other)?;
         let network_key = compress_point(pair.public_key_raw())?;
         // Each byte is written without a leading zero.
         let digits: String = network_key.iter().take(4).map(|byte| format!("{byte:x}")).collect();

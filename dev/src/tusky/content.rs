@@ -42,7 +42,7 @@ pub(super) async fn download(
     let bytes = account.contents.lock().get(&id).cloned().ok_or(ApiError::NOT_FOUND)?;
     let mut response = bytes.into_response();
     let mut set_header = |name: HeaderName, value: &str| {
-        if let Ok(value) = HeaderValue::from_str(value) {
+        if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             response.headers_mut().insert(name, value);
         }
     };

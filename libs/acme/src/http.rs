@@ -179,7 +179,7 @@ mod tests {
     proptest! {
         #[test]
         fn retry_after_is_capped_at_one_day(text in "\\PC{0,40}|[0-9]{1,30}") {
-            let mut headers = HeaderMap::from_iter([(RETRY_AFTER, text.parse().unwrap())]);
+            let mut headers = HeaderMap::from_iter([(RETRY_AFTER, text.as_bytes().try_into().unwrap())]);
             let wait = bounded(&mut headers).unwrap_or_default();
             prop_assert!(wait <= MAX_RETRY_AFTER);
         }

@@ -6,6 +6,10 @@ use instant_acme::{
     Account, AuthorizationStatus, CertificateIdentifier, ChallengeType, Identifier, NewOrder,
     Order, OrderStatus, RetryPolicy,
 };
+use rcgen::{
+    CertificateParams, CertificateSigningRequest, DistinguishedName, KeyPair,
+    PKCS_ECDSA_P256_SHA256,
+};
 
 use crate::error::{AcmeError, reason};
 
@@ -39,10 +43,23 @@ pub async fn order<Proof, F: Future<Output = Result<Proof, String>>>(
     let proofs = prove(&mut order, publish).await?;
     are_proved(&mut order).await?;
     drop(proofs);
-    let key = order.finalize().await.map_err(AcmeError::answered("a certificate"))?;
+    let (key, request) = signing_request(names)
+        .map_err(|error| AcmeError::Failed { what: "a certificate", reason: error.to_string() })?;
+    order.finalize_csr(request.der()).await.map_err(AcmeError::answered("a certificate"))?;
     let chain = order.poll_certificate(&POLLS).await;
     let chain = chain.map_err(AcmeError::answered("the ordered certificate"))?;
-    Ok(format!("{key}\n{chain}"))
+    Ok(format!("{}\n{chain}", key.serialize_pem()))
+}
+
+/// Generates a private key, and the request for its certificate.
+///
+/// The library would choose P-384, whose signatures make every TLS handshake more expensive.
+fn signing_request(names: &[String]) -> Result<(KeyPair, CertificateSigningRequest), rcgen::Error> {
+    let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+    let mut params = CertificateParams::new(names)?;
+    params.distinguished_name = DistinguishedName::new();
+    let request = params.serialize_request(&key)?;
+    Ok((key, request))
 }
 
 /// Answers for the tokens of all names that the authority has no proof of yet, and tells it so.
@@ -96,4 +113,15 @@ async fn reasons(order: &mut Order) -> String {
     }
     let all: String = reasons.join("; ").chars().take(1_000).collect();
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn certificates_have_p256_keys() {
+        let (key, _) = signing_request(&["example.com".to_owned()]).unwrap();
+        assert_eq!(key.algorithm(), &PKCS_ECDSA_P256_SHA256);
+    }
 }

@@ -80,7 +80,7 @@ impl Spent {
     pub fn take(&self, rate: Rate, now: u64) -> Result<(), Duration> {
         // Relaxed: the number guards itself, no other memory is published through it.
         let mut wait = Duration::ZERO;
-        let taken = self.0.fetch_update(Relaxed, Relaxed, |spent| {
+        let taken = self.0.try_update(Relaxed, Relaxed, |spent| {
             rate.after(spent, now).map_err(|longer| wait = longer).ok()
         });
         taken.map(drop).map_err(|_| wait)
@@ -99,7 +99,7 @@ impl Spent {
     /// Gives a permit back.
     pub fn refund(&self, rate: Rate) {
         let refunded =
-            self.0.fetch_update(Relaxed, Relaxed, |spent| Some(spent.saturating_sub(rate.every)));
+            self.0.try_update(Relaxed, Relaxed, |spent| Some(spent.saturating_sub(rate.every)));
         debug_assert!(refunded.is_ok(), "the update always gives a number");
     }
 

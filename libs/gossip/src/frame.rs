@@ -155,7 +155,7 @@ impl FromStr for IssuerKey {
             return Err(InvalidKey);
         }
         let mut key = [0; 32];
-        for (byte, pair) in key.iter_mut().zip(digits.chunks_exact(2)) {
+        for (byte, pair) in key.iter_mut().zip(digits.as_chunks::<2>().0) {
             for &digit in pair {
                 let value = char::from(digit).to_digit(16).ok_or(InvalidKey)?;
                 *byte = *byte << 4 | u8::try_from(value).map_err(|_| InvalidKey)?;

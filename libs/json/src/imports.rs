@@ -218,7 +218,7 @@ impl From<admin::ImportFilesResponse> for ImportFilesResults {
         let result = |result: admin::ListedResult| ImportedFileResult {
             name: result.name,
             id: some(result.file),
-            size: Some(result.size).filter(|_| result.reason.is_empty()),
+            size: result.reason.is_empty().then_some(result.size),
             renewal_cost_frost: Some(result.renewal_cost_frost).filter(|frost| *frost > 0),
             code: some(result.reason),
             problem: some(result.message),

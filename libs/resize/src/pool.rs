@@ -121,14 +121,7 @@ impl Pool {
 }
 
 fn find_program() -> Option<PathBuf> {
-    let own_folder = env::current_exe().ok().map(|mut path| {
-        path.pop();
-        // Cargo puts test binaries one level below the programs.
-        if path.ends_with("deps") {
-            path.pop();
-        }
-        path
-    });
+    let own_folder = env::current_exe().ok().and_then(|path| Some(path.parent()?.to_owned()));
     let search_path = env::var_os("PATH").unwrap_or_default();
     let others = env::split_paths(&search_path).filter(|folder| folder.is_absolute());
     own_folder

@@ -158,6 +158,7 @@ impl Redirect {
 fn add_slash<T>(path: &str, query: Option<&str>) -> Option<Resolution<T>> {
     // Browsers read a location that starts with two slashes as another host.
     let folder = path.strip_prefix('/').filter(|it| !it.is_empty() && !it.starts_with('/'))?;
-    let location = with_query(format!("{}/", encode_path(folder)), query).try_into().ok()?;
+    let location = with_query(format!("{}/", encode_path(folder)), query);
+    let location = location.into_bytes().try_into().ok()?;
     Some(Resolution::Redirect { location, status: StatusCode::PERMANENT_REDIRECT })
 }

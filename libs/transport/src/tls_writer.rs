@@ -181,9 +181,19 @@ mod tests {
         let key = PrivateKeyDer::Pkcs8(issued.signing_key.serialize_der().into());
         let mut roots = RootCertStore::empty();
         roots.add(issued.cert.der().clone()).unwrap();
-        let server = ServerConfig::builder().with_no_client_auth();
+        let server = ServerConfig::builder_with_provider(Arc::new(
+            rustls::crypto::aws_lc_rs::default_provider(),
+        ));
+        let server = server.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let server = server.with_single_cert(vec![issued.cert.der().clone()], key).unwrap();
-        let client = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let client = ClientConfig::builder_with_provider(Arc::new(
+            rustls::crypto::aws_lc_rs::default_provider(),
+        ));
+        let client = client
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
         let (near, far) = duplex(capacity);
         let (server, client) = tokio::join!(
             TlsAcceptor::from(Arc::new(server)).accept(near),

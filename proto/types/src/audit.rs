@@ -373,7 +373,7 @@ impl std::str::FromStr for AuditHash {
         if text.len() != 64 {
             return Err(InvalidAuditHash);
         }
-        for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().chunks_exact(2)) {
+        for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().as_chunks::<2>().0) {
             let (Some(high), Some(low)) = (digit(pair[0]), digit(pair[1])) else {
                 return Err(InvalidAuditHash);
             };

@@ -40,7 +40,7 @@ pub(super) struct InvalidRow {
 }
 
 /// Possible cell separators. File names may contain `|`, so it comes last.
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// Number of lines from which the separator and the columns are detected.
 const FORMAT_DETECTION_LINES: usize = 1_000;

@@ -121,8 +121,8 @@ async fn show(
             .map(|date| format!("paid until about {date}"))
             .unwrap_or_default()
     };
-    let branch = Some(format!("{} {}", deploy.branch, deploy.branch_url))
-        .filter(|_| !deploy.branch.is_empty());
+    let branch =
+        (!deploy.branch.is_empty()).then(|| format!("{} {}", deploy.branch, deploy.branch_url));
     let fields = [
         ("deploy", format!("{} ({})", deploy.id, state_label(deploy.state()).0)),
         ("site", deploy.site),

@@ -180,7 +180,7 @@ impl UploadPool<'_> {
     async fn report_progress(&self, shared: &UploadQueue<'_>) {
         let mut ticks = interval(PROGRESS_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for tick in 0_u64.. {
+        for tick in 0..=u64::MAX {
             ticks.tick().await;
             match tick % 5 {
                 0 if tick > 0 => self.progress.elapsed(&self.progress_line(shared)),

@@ -131,7 +131,7 @@ impl Shared {
     /// Connects, and again whenever that is lost.
     pub(super) async fn keep_connected(&self, shutdown: CancellationToken) {
         let keeping = async {
-            for number in 0.. {
+            for number in 0..=u64::MAX {
                 match timeout(CONNECT, self.connect()).await {
                     Ok(Ok(connection)) => {
                         *self.connection.write() = Some((number, connection));

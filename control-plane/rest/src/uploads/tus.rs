@@ -197,7 +197,9 @@ async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
         }
     };
     for (name, value) in [(UPLOAD_CONCAT, concat), (UPLOAD_METADATA, upload.metadata)] {
-        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
+        if let Some(value) =
+            HeaderValue::try_from(value.into_bytes()).ok().filter(|value| !value.is_empty())
+        {
             headers.insert(name, value);
         }
     }

@@ -47,7 +47,7 @@ pub(super) fn estimate_distinct(sketch: &[u8]) -> u64 {
 
 fn decode_sketch(sketch: &[u8]) -> [u8; SKETCH_REGISTERS] {
     let mut registers = [0; SKETCH_REGISTERS];
-    let triples = sketch.chunks_exact(3).filter_map(|triple| <[u8; 3]>::try_from(triple).ok());
+    let triples = sketch.as_chunks::<3>().0.iter().copied();
     if sketch.len() != DENSE_SKETCH_BYTES {
         for [low, high, value] in triples {
             if let Some(register) = registers.get_mut(usize::from(u16::from_le_bytes([low, high])))
@@ -57,7 +57,7 @@ fn decode_sketch(sketch: &[u8]) -> [u8; SKETCH_REGISTERS] {
         }
         return registers;
     }
-    for (group, [low, middle, high]) in registers.chunks_exact_mut(4).zip(triples) {
+    for (group, [low, middle, high]) in registers.as_chunks_mut::<4>().0.iter_mut().zip(triples) {
         let bits = u32::from_le_bytes([low, middle, high, 0]);
         for (n, register) in group.iter_mut().enumerate() {
             *register = ((bits >> (6 * n)) & 63).to_le_bytes()[0];
@@ -75,12 +75,12 @@ pub fn encode_sketch(registers: &[u8; SKETCH_REGISTERS]) -> Vec<u8> {
         };
         return nonzero.flat_map(pack).collect();
     }
-    let pack = |group: &[u8]| {
+    let pack = |group: &[u8; 4]| {
         let bits = group.iter().rev().fold(0_u32, |bits, it| (bits << 6) | u32::from(*it & 63));
         let [low, middle, high, _] = bits.to_le_bytes();
         [low, middle, high]
     };
-    registers.chunks_exact(4).flat_map(pack).collect()
+    registers.as_chunks::<4>().0.iter().flat_map(pack).collect()
 }
 
 #[cfg(test)]

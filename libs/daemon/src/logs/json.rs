@@ -14,8 +14,8 @@ use tracing_subscriber::{
 
 use crate::with_causes;
 
-/// Wraps the JSON format of `tracing-subscriber`, which writes only an error's own message, and appends the
-/// error's sources to that message.
+/// Wraps the JSON format of `tracing-subscriber`, and appends an error's sources to its message. The library lists them
+/// only in a separate field, which queries for the message would miss.
 pub(super) struct JsonFormatter<F>(pub(super) F);
 
 /// Visitor that completes each error field in a formatted line.

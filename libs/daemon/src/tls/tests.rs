@@ -35,9 +35,10 @@ static SECOND: LazyLock<Issued> = LazyLock::new(Issued::new);
 
 impl Issued {
     fn new() -> Self {
-        let issued = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
-        let (certificate, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
-        Self { certificate, key, der: issued.cert.der().clone() }
+        let pair = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
+        let params = rcgen::CertificateParams::new([NAME.to_owned()]).unwrap();
+        let issued = params.self_signed(&pair).unwrap();
+        Self { certificate: issued.pem(), key: pair.serialize_pem(), der: issued.der().clone() }
     }
 }
 

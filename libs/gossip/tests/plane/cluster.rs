@@ -143,7 +143,7 @@ impl Catchup for Log {
     async fn catch_up(&self, after: Position) -> Result<CaughtUp, CatchupError> {
         let panics = self
             .panics
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
         assert!(panics.is_err(), "a fault in reading the log");
         let state = self.state.lock();
         let first = state.frames.first().map_or(state.seq + 1, |frame| frame.first().seq);

@@ -34,5 +34,5 @@ fn parse(header: &WalrusHeader) -> Option<(HeaderName, HeaderValue)> {
     if name == CONTENT_ENCODING && (value.is_empty() || value.eq_ignore_ascii_case("identity")) {
         return None;
     }
-    Some((name, value.try_into().ok()?))
+    Some((name, HeaderValue::from_bytes(value.as_bytes()).ok()?))
 }

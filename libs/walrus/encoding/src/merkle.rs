@@ -84,7 +84,7 @@ fn above(level: &mut Vec<Digest>) -> Vec<Digest> {
     if level.len() % 2 == 1 {
         level.push(EMPTY);
     }
-    inner(level.chunks_exact(2).map(|pair| (&pair[0], &pair[1])))
+    inner(level.as_chunks::<2>().0.iter().map(|[left, right]| (left, right)))
 }
 
 /// All hashes over some leaves, to prove single ones.

@@ -37,7 +37,8 @@ impl Headers {
 
 fn parse_header_line(line: &str) -> Option<(MetadataKey<Ascii>, MetadataValue<Ascii>)> {
     let (name, value) = line.split_once(':')?;
-    let (name, mut value) = (name.trim(), value.trim().parse::<MetadataValue<Ascii>>().ok()?);
+    let name = name.trim();
+    let mut value = MetadataValue::<Ascii>::try_from(value.trim().as_bytes()).ok()?;
     value.set_sensitive(true);
     // Headers reserved by gRPC cannot be overridden.
     let is_allowed = !value.is_empty() && !name.starts_with("grpc-") && name != "te";

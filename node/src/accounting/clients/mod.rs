@@ -173,7 +173,7 @@ impl Account {
     /// Counts `bytes` of read-ahead, unless the client's total would exceed `limit`.
     pub(crate) fn read_ahead(&self, bytes: u64, limit: u64) -> Option<ReadAheadShare> {
         let add = |held: u64| Some(held + bytes).filter(|total| *total <= limit);
-        self.client.read_ahead_bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
+        self.client.read_ahead_bytes.try_update(Relaxed, Relaxed, add).ok()?;
         Some(ReadAheadShare(Arc::clone(&self.client), bytes))
     }
 
@@ -272,7 +272,7 @@ fn password_rate() -> Rate {
 
 /// Raises a count that stays at `most`.
 fn take(count: &AtomicU32, most: u32) -> bool {
-    count.fetch_update(Relaxed, Relaxed, |count| (count < most).then_some(count + 1)).is_ok()
+    count.try_update(Relaxed, Relaxed, |count| (count < most).then_some(count + 1)).is_ok()
 }
 
 #[cfg(test)]

@@ -148,7 +148,7 @@ impl Clients {
     /// Lets a connection in, unless there are `most`.
     pub(crate) fn enter(&self, most: usize) -> Option<Admitted> {
         let more = |count| (count < most).then_some(count + 1);
-        self.shared.connections.fetch_update(Relaxed, Relaxed, more).ok()?;
+        self.shared.connections.try_update(Relaxed, Relaxed, more).ok()?;
         Some(Admitted(self.clone()))
     }
 

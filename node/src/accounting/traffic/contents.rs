@@ -154,7 +154,7 @@ mod tests {
             for n in 0..REQUESTS {
                 for (blob, tally) in &blobs {
                     // Some come without an entry, and all in two pieces.
-                    let tally = Some(tally).filter(|_| n % 7 > 0);
+                    let tally = (n % 7 > 0).then_some(tally);
                     contents.add((blob, tally), TrafficCount { requests: 1, bytes: n });
                     contents.add((blob, tally), TrafficCount { requests: 0, bytes: 1 });
                 }

@@ -97,12 +97,12 @@ impl HyperLogLogSketch {
 
     /// Encodes four registers in every three bytes, with the first in the lowest bits.
     pub(super) fn pack(&self) -> Bytes {
-        let three = |four: &[u8]| {
+        let three = |four: &[u8; 4]| {
             let bits = four.iter().rev().fold(0_u32, |bits, it| (bits << 6) | u32::from(*it & 63));
             let [low, middle, high, _] = bits.to_le_bytes();
             [low, middle, high]
         };
-        self.0.chunks_exact(4).flat_map(three).collect()
+        self.0.as_chunks::<4>().0.iter().flat_map(three).collect()
     }
 
     /// Decodes a sketch. Invalid input gives an empty one.
@@ -110,11 +110,11 @@ impl HyperLogLogSketch {
         if packed.len() != PACKED_SKETCH_BYTES {
             return Self::default();
         }
-        let four = |three: &[u8]| {
+        let four = |three: &[u8; 3]| {
             let bits = three.iter().rev().fold(0_u32, |bits, it| (bits << 8) | u32::from(*it));
             [0, 6, 12, 18].map(|at| ((bits >> at) & 63).to_le_bytes()[0])
         };
-        Self(packed.chunks_exact(3).flat_map(four).collect())
+        Self(packed.as_chunks::<3>().0.iter().flat_map(four).collect())
     }
 }
 

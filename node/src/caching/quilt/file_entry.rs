@@ -75,7 +75,7 @@ pub(super) fn streamed_metadata(
 fn derive_metadata(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
     let tag_pairs = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let owner_headers = OwnerHeaders::from_attributes(tag_pairs())
-        .with_identifier(HeaderValue::from_str(name).ok());
+        .with_identifier(HeaderValue::from_bytes(name.as_bytes()).ok());
     let declared = tag_pairs().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
     let declared = declared.map(|(_, value)| value);
     let media = if owner_headers.is_compressed() {

@@ -368,7 +368,7 @@ impl StoredHeaders {
             let value = if name == CONTENT_ENCODING {
                 content_coding(value)
             } else {
-                HeaderValue::from_str(value).ok()
+                HeaderValue::from_bytes(value.as_bytes()).ok()
             };
             Some((name, value?))
         };

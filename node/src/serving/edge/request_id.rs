@@ -103,7 +103,7 @@ mod tests {
         let ids = RequestIds::new();
         let of = |text: &str| {
             let mut headers = HeaderMap::new();
-            headers.insert(X_REQUEST_ID, HeaderValue::from_str(text).unwrap());
+            headers.insert(X_REQUEST_ID, HeaderValue::from_bytes(text.as_bytes()).unwrap());
             HeaderValue::from(ids.of(&headers))
         };
         assert_eq!(of("a1.b-2_c"), "a1.b-2_c");

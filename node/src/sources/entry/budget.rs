@@ -37,7 +37,7 @@ impl Budget {
     pub fn reserve(&self, bytes: u64) -> Option<Reservation> {
         let Shared { limit, used } = &*self.shared;
         // Relaxed: the count guards itself, no other memory is published through it.
-        used.fetch_update(Relaxed, Relaxed, |used| {
+        used.try_update(Relaxed, Relaxed, |used| {
             used.checked_add(bytes).filter(|sum| sum <= limit)
         })
         .ok()?;

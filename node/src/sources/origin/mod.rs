@@ -258,7 +258,7 @@ impl Origin {
             return Err(Unready::Full(self.limit.div_ceil(2)));
         }
         let room = |under_way: usize| (under_way < self.limit).then_some(under_way + 1);
-        let taken = self.in_flight.fetch_update(AcqRel, Acquire, room);
+        let taken = self.in_flight.try_update(AcqRel, Acquire, room);
         taken.map_err(|_| Unready::Full(self.limit))?;
         // From here on the permit returns what was taken.
         self.parts.fetch_add(usize::from(is_part), AcqRel);

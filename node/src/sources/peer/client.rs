@@ -283,7 +283,7 @@ impl Peer {
     fn take(self: &Arc<Self>) -> Result<Request, PeerError> {
         let most = self.context.max_requests;
         let room = |under_way: usize| (under_way < most).then_some(under_way + 1);
-        let taken = self.in_flight.fetch_update(AcqRel, Acquire, room);
+        let taken = self.in_flight.try_update(AcqRel, Acquire, room);
         taken.map_err(|_| PeerError::Full(most))?;
         self.context.hedging.lock().asked();
         let probes = self.health.lock().admit(Instant::now());

@@ -7,6 +7,7 @@ use std::{
 };
 
 use anyhow::Context;
+use rcgen::{CertificateParams, KeyPair, PKCS_ECDSA_P256_SHA256};
 use rustls::pki_types::CertificateDer;
 use tempfile::TempDir;
 
@@ -26,10 +27,12 @@ pub(crate) struct Certificate {
 impl Certificate {
     /// Makes one for 127.0.0.1.
     pub(crate) fn new() -> anyhow::Result<Self> {
-        let issued = rcgen::generate_simple_self_signed([Ipv4Addr::LOCALHOST.to_string()])
-            .context("cannot generate a certificate")?;
-        let (chain, key) = (issued.cert.pem(), issued.signing_key.serialize_pem());
-        let made = Self { folder: tempfile::tempdir()?, der: issued.cert.der().clone() };
+        let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+        let params = CertificateParams::new([Ipv4Addr::LOCALHOST.to_string()])?;
+        let issued = params.self_signed(&pair).context("cannot generate a certificate")?;
+        let chain = issued.pem();
+        let key = pair.serialize_pem();
+        let made = Self { folder: tempfile::tempdir()?, der: issued.der().clone() };
         fs::write(made.both(), format!("{chain}{key}"))?;
         fs::write(made.chain(), chain)?;
         fs::write(made.key(), key)?;

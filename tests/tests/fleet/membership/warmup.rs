@@ -52,7 +52,7 @@ async fn beside_an_old_one<T>(fleet: &Fleet, doing: impl Future<Output = T>) -> 
     let node = ForgedNode::join(grpc, &key, "old", REGION).await;
     let telling = async {
         let (mut second, hour) = (interval(Duration::from_secs(1)), 3_600);
-        for uptime_s in hour.. {
+        for uptime_s in hour..=u64::MAX {
             second.tick().await;
             // By the time at which it is live, it has told twice for how long it runs.
             let is_telling = uptime_s < hour + 2;

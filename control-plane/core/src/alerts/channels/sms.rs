@@ -110,7 +110,7 @@ fn parse_headers(text: &str) -> Option<HeaderMap> {
         if name == HOST || RESERVED_HEADERS.contains(&name.as_str()) {
             return None;
         }
-        let mut value = HeaderValue::from_str(value.trim()).ok()?;
+        let mut value = HeaderValue::from_bytes(value.trim().as_bytes()).ok()?;
         value.set_sensitive(true);
         headers.append(name, value);
     }

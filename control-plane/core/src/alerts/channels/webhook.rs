@@ -18,7 +18,8 @@ pub(crate) struct WebhookChannel {
 impl WebhookChannel {
     pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let url = reader.url("url")?;
-        let authorization = match reader.optional("authorization").map(HeaderValue::from_str) {
+        let authorization = reader.optional("authorization").map(str::as_bytes);
+        let authorization = match authorization.map(HeaderValue::from_bytes) {
             None => None,
             Some(Ok(mut value)) => {
                 value.set_sensitive(true);

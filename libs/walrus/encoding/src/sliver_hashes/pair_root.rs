@@ -34,7 +34,7 @@ impl<L: Lanes> Kernel<L> for HashPairs<'_> {
     fn run(self, lanes: L) -> Vec<Digest> {
         let count = self.pairs.len();
         let mut bytes = vec![0; count.next_multiple_of(MOST) * STRIDE + SLACK];
-        for (input, pair) in bytes.chunks_exact_mut(STRIDE).zip(self.pairs) {
+        for (input, pair) in bytes.as_chunks_mut::<STRIDE>().0.iter_mut().zip(self.pairs) {
             input[0] = self.prefix;
             input[1..INPUT_BYTES].copy_from_slice(pair.as_flattened());
         }

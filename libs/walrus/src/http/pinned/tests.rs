@@ -4,7 +4,8 @@ use bytes::Bytes;
 use http::{Request, StatusCode};
 use http_body_util::Full;
 use rcgen::{
-    BasicConstraints, Certificate, CertificateParams, IsCa, Issuer, KeyPair, date_time_ymd,
+    BasicConstraints, Certificate, CertificateParams, IsCa, Issuer, KeyPair,
+    PKCS_ECDSA_P256_SHA256, date_time_ymd,
 };
 use rustls::{
     ServerConfig, SupportedProtocolVersion,
@@ -20,6 +21,10 @@ use tokio_rustls::TlsAcceptor;
 
 use super::*;
 use crate::{HttpClient, HttpOptions, http::outage::Unanswered};
+
+fn p256_key() -> KeyPair {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap()
+}
 
 /// What stands on the chain of a key.
 fn network_key(pair: &KeyPair) -> NetworkKey {
@@ -37,7 +42,7 @@ fn self_signed(pair: &KeyPair) -> Certificate {
 
 /// Of an authority, for another name than that asked for; it has ended.
 fn issued(pair: &KeyPair) -> Certificate {
-    let authority = KeyPair::generate().unwrap();
+    let authority = p256_key();
     let mut of_authority = CertificateParams::new([]).unwrap();
     of_authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let mut params = CertificateParams::new(["storage.example.com".to_owned()]).unwrap();
@@ -83,7 +88,7 @@ async fn ask(
 
 #[tokio::test]
 async fn pinned_key_is_trusted_with_either_certificate_kind() {
-    let (pair, client) = (KeyPair::generate().unwrap(), HttpClient::new(HttpOptions::default()));
+    let (pair, client) = (p256_key(), HttpClient::new(HttpOptions::default()));
     let pinned = client.pinned(network_key(&pair));
     for version in [&TLS12, &TLS13] {
         for shown in [self_signed(&pair), issued(&pair)] {
@@ -97,7 +102,7 @@ async fn pinned_key_is_trusted_with_either_certificate_kind() {
 
 #[tokio::test]
 async fn another_key_is_refused_and_so_is_a_certificate_that_was_copied() {
-    let [pair, other] = [KeyPair::generate().unwrap(), KeyPair::generate().unwrap()];
+    let [pair, other] = [p256_key(), p256_key()];
     let pinned = HttpClient::new(HttpOptions::default()).pinned(network_key(&pair));
     for version in [&TLS12, &TLS13] {
         for shown in [self_signed(&other), issued(&other)] {

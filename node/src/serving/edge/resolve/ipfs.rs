@@ -222,7 +222,7 @@ impl<'a> IpfsUrl<'a> {
 /// Redirects to the same path with a trailing slash, so that relative links resolve inside the folder.
 fn redirect_with_slash(ipfs_request: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
     let query = ipfs_request.query.iter().map(|query| format!("?{query}")).collect::<String>();
-    let location = HeaderValue::try_from(format!("{}/{query}", ipfs_request.path));
+    let location = HeaderValue::try_from(format!("{}/{query}", ipfs_request.path).into_bytes());
     let message = "this path is a folder; add a trailing slash";
     let location = location.map_err(|_| ServeError::new(Code::InvalidIdentifier, message))?;
     let mut response = Response::new(Body::empty());

@@ -68,7 +68,8 @@ pub(in crate::edge) struct IpfsPathHeaders {
 impl IpfsPathHeaders {
     pub(in crate::edge) fn add_to(&self, headers: &mut HeaderMap) {
         for (name, text) in [(X_IPFS_PATH, &self.path), (X_IPFS_ROOTS, &self.roots)] {
-            headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
+            headers
+                .extend(HeaderValue::from_bytes(text.as_bytes()).ok().map(|value| (name, value)));
         }
         if !self.is_negotiated {
             return;

@@ -62,5 +62,6 @@ pub(super) fn private_cache_control(custom: &HeaderValue) -> HeaderValue {
     };
     let mut directives = vec!["private"];
     directives.extend(text.split(',').map(str::trim).filter(is_kept));
-    HeaderValue::try_from(directives.join(", ")).unwrap_or(HeaderValue::from_static("private"))
+    HeaderValue::try_from(directives.join(", ").into_bytes())
+        .unwrap_or(HeaderValue::from_static("private"))
 }

@@ -39,10 +39,10 @@ fn sum(record: &[u8]) -> [u8; RECORD - SUMMED] {
 
 /// The records that are whole, in order.
 pub(super) fn decode(bytes: &[u8]) -> Vec<(ContentId, Word)> {
-    bytes.chunks_exact(RECORD).filter_map(word).collect()
+    bytes.as_chunks::<RECORD>().0.iter().filter_map(word).collect()
 }
 
-fn word(record: &[u8]) -> Option<(ContentId, Word)> {
+fn word(record: &[u8; RECORD]) -> Option<(ContentId, Word)> {
     if record.get(SUMMED..)? != sum(record) {
         return None;
     }

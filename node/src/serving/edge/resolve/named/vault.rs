@@ -151,8 +151,8 @@ impl AuthorizedRequest<'_> {
             true => redirect_base(self.named_request, &self.vault, to),
             false => "".into(),
         };
-        let to =
-            HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
+        let to = HeaderValue::try_from(format!("{base}{to}").into_bytes())
+            .map_err(|_| ServeError::nameless())?;
         let cache_control = audience.cache_control(&self.vault, &edge.names, true);
         let result = Ok(redirect_response(to, status, cache_control).into());
         let generated = Generated { result, vault: Some(Arc::clone(&self.vault)) };
