@@ -144,8 +144,11 @@ async fn a_new_edge_that_can_save_nothing_enforces_blocks() {
     let blob = node.store(1, 9_000).await;
     node.assert_from_origin(&blob).await;
     let block = node.fleet.operator().begin_block(&[blob.id]).await;
+    let url = format!("{}/cdn/{}", node.edge.url, blob.id);
     eventually("the block is enforced", async || {
-        status_of(&node, &blob.id.to_string()).await == 451
+        // The edge resets a response that is in progress when the block arrives.
+        let response = node.fleet.client.request(http::Method::GET, &url).response().await;
+        response.is_ok_and(|response| response.status() == 451)
     })
     .await;
 
