@@ -33,10 +33,14 @@ impl SignIn {
         }
     }
 
-    /// Loads the discovery document and the keys of the provider at which people sign in. Returns its issuer, or `None` if there is none.
-    pub(crate) async fn probe(&self) -> Option<Result<&str, Refusal>> {
-        let issuer = Some(self.config.issuer.as_str()).filter(|issuer| !issuer.is_empty())?;
-        Some(self.providers.reload(issuer).await.map(|_| issuer))
+    /// Returns the issuer at which people sign in, if there is one.
+    pub(crate) fn issuer(&self) -> Option<&str> {
+        Some(self.config.issuer.as_str()).filter(|issuer| !issuer.is_empty())
+    }
+
+    /// Loads the discovery document and the keys of an issuer.
+    pub(crate) async fn probe(&self, issuer: &str) -> Result<(), Refusal> {
+        self.providers.reload(issuer).await.map(drop)
     }
 
     /// Returns the URL of a page of the dashboard.

@@ -94,3 +94,18 @@ async fn a_rule_that_would_trust_too_much_is_rejected() {
     let again = send(&stage, &stage.key, "POST /trust-rules", previews).await;
     assert_eq!(again.code(), "TRUST_RULE_NAME_TAKEN");
 }
+
+#[tokio::test]
+async fn doctor_warns_about_a_rule_whose_issuer_is_mistyped() {
+    let (stage, issuer) = start().await;
+    let mut mistyped = rule(&issuer);
+    mistyped["name"] = json!("shop");
+    mistyped["issuer"] = json!(format!("{}/", issuer.url()));
+    for rule in [rule(&issuer), mistyped] {
+        success(&send(&stage, &stage.key, "POST /trust-rules", rule).await);
+    }
+    let diagnosis = success(&send(&stage, &stage.key, "POST /doctor", json!({})).await);
+    let checks = diagnosis["checks"].as_array().unwrap().iter();
+    let statuses = checks.filter(|it| it["name"] == "trust-rules").map(|it| text(&it["status"]));
+    assert_eq!(Vec::from_iter(statuses), ["pass", "warn"], "{diagnosis}");
+}

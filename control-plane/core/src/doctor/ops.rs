@@ -15,7 +15,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     renewal::RenewalPlanner,
-    sign_in::SignIn,
+    sign_in::{SignIn, ops::holder_keys::check_roles},
 };
 
 #[allow(
@@ -44,7 +44,10 @@ pub async fn diagnose(
     records.audit.note_often(draft, Instant::now());
     let (store, master_key) = (&records.store, &records.master_key);
     let deployment = Deployment { store, master_key, nodes, health, committees, planner, jobs };
-    let (checks, provider) =
-        tokio::join!(Box::pin(doctor.run(deployment, blob)), Box::pin(provider::check(sign_in)));
+    let roles = Box::pin(check_roles(records, sign_in)).await;
+    let (checks, provider) = tokio::join!(
+        Box::pin(doctor.run(deployment, blob)),
+        Box::pin(provider::check(store, sign_in, roles))
+    );
     Ok(admin::DiagnoseResponse { checks: checks?.into_iter().chain(provider).collect() })
 }

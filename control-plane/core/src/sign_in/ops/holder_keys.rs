@@ -57,6 +57,14 @@ pub async fn apply_roles(records: &Records, sign_in: &SignIn) -> Result<(), Refu
     Ok(())
 }
 
+/// Returns the error that a person would get with the first role that cannot be used.
+pub(crate) async fn check_roles(records: &Records, sign_in: &SignIn) -> Result<(), Refusal> {
+    for role in &sign_in.config.roles {
+        role_settings(records, role).await?;
+    }
+    Ok(())
+}
+
 /// Returns the permissions of a role.
 ///
 /// # Errors
