@@ -13,7 +13,10 @@ pub mod transfer;
 pub(crate) mod usage;
 mod vaults;
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use serde_json::json;
 use wcdn_proto::{KeyId, KeyState, Scopes};
@@ -198,15 +201,22 @@ impl Store {
         rows.into_iter().map(Row::into_key).collect()
     }
 
-    /// Returns the keys that have access to a tenant's vaults and are not revoked, in name order.
+    /// Returns the keys that are restricted to a tenant or to one of its vaults, and are not revoked, in name order.
     pub async fn keys_of_tenant(&self, tenant: &str) -> Result<Vec<Key>, StoreError> {
+        let vaults = sqlx::query_scalar("SELECT id FROM vaults WHERE owner = $1").bind(tenant);
+        let vaults: Vec<String> = vaults.fetch_all(&self.readers).await?;
+        let vaults = HashSet::<String>::from_iter(vaults);
         let select = sqlx::query_as(select!(
-            "WHERE k.revoked_at_ms = 0 AND k.owners LIKE $1 ESCAPE '\\' ORDER BY k.name"
+            "WHERE k.revoked_at_ms = 0 AND (k.owners LIKE $1 ESCAPE '\\' OR k.vaults <> '') \
+             ORDER BY k.name"
         ));
         let rows: Vec<Row> =
             select.bind(like_contains_pattern(tenant)).fetch_all(&self.readers).await?;
         let mut keys = rows.into_iter().map(Row::into_key).collect::<Result<Vec<_>, _>>()?;
-        keys.retain(|key| key.settings.owners.iter().any(|owner| owner == tenant));
+        keys.retain(|Key { settings, .. }| {
+            settings.owners.iter().any(|owner| owner == tenant)
+                || settings.vaults.iter().any(|vault| vaults.contains(vault))
+        });
         Ok(keys)
     }
 

@@ -113,8 +113,12 @@ async fn only_an_unused_tenant_can_be_deleted_and_its_name_does_not_return_by_it
     let stage = Stage::begin().await;
     let key = text(&success(&tenant_key(&stage, "app", "acme").await)["key"]);
     success(&post(&stage, &key, "/vaults", json!({"name": "photos"})).await);
+    let reader = json!({"name": "reader", "scopes": ["files:read"], "vaults": ["photos"]});
+    success(&post(&stage, &stage.key, "/keys", reader).await);
     let shown = success(&stage.ask("GET", "/tenants/acme").send().await);
-    assert_eq!((&shown["keys"], &shown["vaults"]), (&json!(["app"]), &json!(1)));
+    assert_eq!((&shown["keys"], &shown["vaults"]), (&json!(["app", "reader"]), &json!(1)));
+    let twin = post(&stage, &stage.key, "/tenants", json!({"name": "ACME"})).await;
+    assert_rejected(&twin, "INVALID_REQUEST", "only in case");
     let own = success(&stage.ask("GET", "/tenants/acme").header("x-api-key", &key).send().await);
     assert_eq!((&own["keys"], &own["createdBy"]), (&json!([]), &Value::Null));
     assert_rejected(&stage.ask("GET", "/tenants/acmee").send().await, "TENANT_UNKNOWN", "\"acme\"");

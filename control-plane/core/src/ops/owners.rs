@@ -92,7 +92,7 @@ impl Owner {
                 }
                 let suggestion = suggest(similar);
                 format!(
-                    "names {name:?}, which is not a tenant; create it with \
+                    "refers to the unknown tenant {name:?}; create it with \
                      `wcdn tenants create NAME`{suggestion}"
                 )
             }

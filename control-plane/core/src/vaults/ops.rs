@@ -73,7 +73,7 @@ pub async fn create_with_defaults(
         true => lifetime::expiry_warning(&vault, storing, committees),
         false => String::new(),
     };
-    let warning = join_warnings([expiry_warning, tenant_warning]);
+    let warning = join_warnings([tenant_warning, expiry_warning]);
     Ok(admin::CreateVaultResponse { vault: Some(vault), warning })
 }
 
@@ -232,7 +232,7 @@ pub async fn update(
     };
     let mut response = apply_change(records, caller, &before, revision, change).await?;
     if let Some(owner) = new_owner {
-        response.warning = join_warnings([response.warning, owner.register(records, caller).await]);
+        response.warning = join_warnings([owner.register(records, caller).await, response.warning]);
     }
     Ok(response)
 }

@@ -27,6 +27,11 @@ pub async fn create(
             return Err(Refusal::TenantNameTaken { name, state });
         }
         caller.needs(Scope::KeysAdmin)?;
+    } else if let Some(similar) = similar_tenant(records, &name).await?
+        && similar.to_lowercase() == name.to_lowercase()
+    {
+        let problem = format!("differs from the tenant {similar:?} only in case; choose another");
+        return Err(Refusal::invalid("name", problem));
     }
     if !store.create_tenant(&name, state, &caller.author()).await? {
         return Err(Refusal::TenantNameTaken { name, state: TenantState::Active });
