@@ -80,6 +80,10 @@ pub(crate) enum Failure {
     Partly { failure: Box<Self>, sent: usize, of: usize },
     #[error("{told}")]
     Declined { told: String },
+    #[error(
+        "cannot offboard {leaver}, whose access this command uses; log in as another administrator"
+    )]
+    OffboardsItself { leaver: String },
     #[error("{failed} of {of} {what}")]
     NotAll { failed: usize, of: usize, what: &'static str },
     #[error("cannot write the output")]
@@ -106,7 +110,7 @@ impl Failure {
                 return failure.exit_code();
             }
             Self::Config(_) | Self::Ids(_) | Self::List(_) | Self::Catalog(_) => USAGE,
-            Self::JobToken(JobTokenError::Missing) => USAGE,
+            Self::JobToken(JobTokenError::Missing) | Self::OffboardsItself { .. } => USAGE,
             Self::Pool(error) if error.is_usage_error() => USAGE,
             Self::Upload(error) if error.is_usage_error() => USAGE,
             Self::Site(error) if error.is_usage_error() => USAGE,
@@ -323,6 +327,10 @@ impl Failure {
             Self::Overdue { .. } => Some("try again, or raise --call-timeout"),
             Self::Refused { .. } if self.is_lost_connection() => Some("try again"),
             Self::Refused { status, what, .. } => match status.code() {
+                Code::Unauthenticated if self.is_refused_for("SIGN_IN_REJECTED") => None,
+                Code::Unauthenticated if self.is_refused_for("SESSION_ENDED") => {
+                    Some("run `wcdn login`")
+                }
                 Code::Unauthenticated => {
                     Some("check WCDN_API_KEY or --api-key-file, or run `wcdn login`")
                 }

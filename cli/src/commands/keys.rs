@@ -84,8 +84,11 @@ pub(super) async fn whoami(
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
     let response = client.call(KEY, GetCallerRequest {}, rpc).await?;
-    let key = client.present(KEY, response.key, "no key")?;
+    let mut key = client.present(KEY, response.key, "no key")?;
     if !output.is_json() {
+        if let (Some(session), Some(settings)) = (&response.session, &mut key.settings) {
+            settings.expires_at_ms = session.expires_at_ms;
+        }
         let identity = describe_identity(output, &key.name, response.session.as_ref());
         output.remark(&format!("using {identity} at {}", client.address()))?;
     }
@@ -353,7 +356,7 @@ fn show(output: &Output, key: ApiKey) -> Result<CommandOutcome, Failure> {
     };
     let no_vaults = match document.owners.is_empty() {
         true => others,
-        false => output.wording("all vaults of the owners below", others),
+        false => output.wording("all vaults of the tenants below", others),
     };
     for (what, value) in [
         ("id", document.id),

@@ -53,7 +53,7 @@ async fn an_owners_key_shows_that_it_covers_all_their_vaults() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.run("keys create web --scope files:read --owner acme").await.done();
-    assert!(shell.run("keys show web").await.done().contains("all vaults of the owners below"));
+    assert!(shell.run("keys show web").await.done().contains("all vaults of the tenants below"));
     assert!(shell.run("keys show web -q").await.done().contains("\nvaults          -\n"));
 }
 

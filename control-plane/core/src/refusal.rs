@@ -75,6 +75,10 @@ refusals! {
     AddressRefused { key: String, address: Option<IpAddr> } => PermissionDenied, "ADDRESS_NOT_ALLOWED",
     /// It has none of the scopes that admit.
     ScopeMissing { key: String, any_of: Vec<Scope> } => PermissionDenied, "SCOPE_MISSING",
+    /// The role of a person's session has none of these scopes.
+    RoleScopeMissing { role: String, any_of: Vec<Scope> } => PermissionDenied, "SCOPE_MISSING",
+    /// The trust rule of a CI job's session has none of these scopes.
+    RuleScopeMissing { rule: String, any_of: Vec<Scope> } => PermissionDenied, "SCOPE_MISSING",
     /// It is restricted to vaults.
     VaultsOnly { key: String } => PermissionDenied, "KEY_LIMITED_TO_VAULTS",
     /// A key would give what it does not have.

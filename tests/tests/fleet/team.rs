@@ -143,6 +143,7 @@ async fn offboarding_revokes_what_a_key_leaves_behind_only_on_request() {
         Vec::from_iter(kinds).join(" ")
     };
 
+    assert_eq!(leaver.run("team offboard --key leaver").await.status.code(), Some(2));
     assert_eq!(offboard("").await, "child_key trust_rule trust_rule domain");
     assert_eq!(leaver.run("whoami").await.status.code(), Some(3));
     assert_eq!(offboard("--revoke trust_rule").await, "child_key domain");

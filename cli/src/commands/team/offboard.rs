@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 
 use wcdn_json::keys::offboarding::KeyImpact;
 use wcdn_proto::pb::admin::v1::{
-    GetKeyImpactRequest, GetKeyImpactResponse, GetPersonImpactRequest, KeyImpactItem,
-    OffboardPersonRequest, RevokeKeyRequest,
+    GetCallerRequest, GetCallerResponse, GetKeyImpactRequest, GetKeyImpactResponse,
+    GetPersonImpactRequest, KeyImpactItem, OffboardPersonRequest, RevokeKeyRequest,
 };
 
 use crate::{
@@ -57,7 +57,13 @@ pub(super) async fn run(
         Some(key) => Leaver::Key(key.clone()),
         None => Leaver::Person(args.person.clone().unwrap_or_default()),
     };
-    let impact = KeyImpact::from(leaver.fetch_impact(client).await?);
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let caller = client.call(LABEL, GetCallerRequest {}, rpc).await?;
+    let impact = leaver.fetch_impact(client).await?;
+    if !args.dry_run && leaver.includes(&caller, &impact) {
+        return Err(Failure::OffboardsItself { leaver: leaver.label() });
+    }
+    let impact = KeyImpact::from(impact);
     if args.dry_run {
         print_report(output, &impact, &preview_lines(&impact))?;
         return Ok(CommandOutcome::Done);
@@ -72,7 +78,13 @@ pub(super) async fn run(
     }
 
     // The leaver could create more until now.
-    let remains = leaver.fetch_impact(client).await?.remains;
+    let mut remains = leaver.fetch_impact(client).await?.remains;
+    let own_key = caller.key.unwrap_or_default().name;
+    let is_own = |item: &KeyImpactItem| item.kind == "child_key" && item.name == own_key;
+    if let Some(index) = remains.iter().position(is_own) {
+        remains.remove(index);
+        complain(&format!("keeping the API key {own_key:?}, because this command uses it"));
+    }
     let revoked = revoke_items(connection, output, &args, &remains).await;
     let left = KeyImpact { stops: impact.stops, ..leaver.fetch_impact(client).await?.into() };
     let mut lines = stopping_lines("Stopped:", &left);
@@ -86,6 +98,17 @@ impl Leaver {
         match self {
             Self::Person(name) => format!("{name:?}"),
             Self::Key(name) => format!("API key {name:?}"),
+        }
+    }
+
+    /// Returns whether ending the leaver's access would end the caller's.
+    fn includes(&self, caller: &GetCallerResponse, impact: &GetKeyImpactResponse) -> bool {
+        match (self, &caller.session, &caller.key) {
+            (_, Some(session), _) => {
+                impact.stops.iter().any(|item| item.kind == "session" && item.name == session.id)
+            }
+            (Self::Key(key), None, Some(own)) => *key == own.id || *key == own.name,
+            _ => false,
         }
     }
 

@@ -47,12 +47,13 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<(), Fai
     if output.is_json() {
         return Ok(output.document(&json!({ "rules": rules }))?);
     }
-    let mut table = Table::new(["NAME", "ISSUER", "ACCESS", "SCOPES", "CLAIMS"]);
+    let mut table = Table::new(["NAME", "ISSUER", "AUDIENCE", "ACCESS", "SCOPES", "CLAIMS"]);
     table.set_secondary(&["ISSUER"]);
     for rule in &rules {
         table.row([
             (&rule.name).into(),
             (&rule.issuer).into(),
+            (&rule.audience).into(),
             describe_access(&rule.key).into(),
             rule.key.scopes.join(" ").into(),
             describe_claims(rule).into(),

@@ -5,7 +5,10 @@ use std::{net::IpAddr, sync::Arc};
 use tokio::time::Instant;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::Scope;
-use wcdn_store::{audit::author::Author, keys::model::Key};
+use wcdn_store::{
+    audit::author::Author,
+    keys::{holder::Holder, model::Key},
+};
 
 use super::{Grant, Operation};
 use crate::{limits::Decision, refusal::Refusal};
@@ -68,7 +71,16 @@ impl Caller {
     }
 
     fn lacks(&self, any_of: &[Scope]) -> Refusal {
-        Refusal::ScopeMissing { key: self.key.name.clone(), any_of: any_of.to_vec() }
+        let any_of = any_of.to_vec();
+        match &self.key.holder {
+            Holder::Person { role, .. } => Refusal::RoleScopeMissing { role: role.clone(), any_of },
+            Holder::TrustRule(rule) => {
+                Refusal::RuleScopeMissing { rule: rule.name.clone(), any_of }
+            }
+            Holder::Secret | Holder::Unknown => {
+                Refusal::ScopeMissing { key: self.key.name.clone(), any_of }
+            }
+        }
     }
 
     /// As it is remembered.

@@ -1,6 +1,6 @@
 //! User-facing error messages.
 
-use wcdn_proto::{ByteSize, Region};
+use wcdn_proto::{ByteSize, Region, Scope};
 use wcdn_store::{sites::model::Exposure, tenants::state::TenantState};
 
 use super::{
@@ -57,13 +57,21 @@ impl Refusal {
                 )
             }
             Self::ScopeMissing { key, any_of } => {
-                let names: Vec<&str> = any_of.iter().map(|scope| scope.as_str()).collect();
-                let names = names.join(" or ");
+                let names = alternatives(any_of);
                 format!(
                     "the API key {key:?} lacks the scope {names}; ask an administrator whose key has the \
                      keys:admin scope to grant the missing scope"
                 )
             }
+            Self::RoleScopeMissing { role, any_of } => format!(
+                "your role {role:?} lacks the scope {}; sign in with another role, or ask the operator",
+                alternatives(any_of)
+            ),
+            Self::RuleScopeMissing { rule, any_of } => format!(
+                "the trust rule {rule:?} lacks the scope {}; use another rule, or deploy a preview \
+                 if this one allows only previews",
+                alternatives(any_of)
+            ),
             Self::VaultsOnly { key } => {
                 format!(
                     "the API key {key:?} is restricted to specific vaults, but this request needs wider \
@@ -96,7 +104,8 @@ impl Refusal {
                 .into(),
             Self::LoginDenied => "the login was denied in the dashboard".into(),
             Self::NoPerson { person } => format!(
-                "person {person:?} not found; `wcdn team people list` lists those who have signed in"
+                "person {person:?} not found; `wcdn team people list` lists those who have signed in; \
+                 for an API key, run `wcdn team offboard --key NAME`"
             ),
             Self::NoTrustRule { name } => {
                 format!("trust rule {name:?} not found; `wcdn team trust list` lists the rules")
@@ -247,15 +256,15 @@ impl Refusal {
                 TenantState::Active => format!("the tenant {name:?} already exists"),
                 TenantState::Ambiguous => format!(
                     "the tenant {name:?} already exists, and has the vaults of the API key with \
-                     that name; to confirm that, use the adopt option"
+                     that name; to confirm that, use `wcdn tenants create NAME --adopt`"
                 ),
                 TenantState::ApiKey => format!(
                     "{name:?} owns the vaults of an unrestricted API key; choose another name, \
-                     or give those vaults to the new tenant with the adopt option"
+                     or give those vaults to the new tenant with `wcdn tenants create NAME --adopt`"
                 ),
                 TenantState::Deleted => format!(
                     "a deleted tenant had the name {name:?}; choose another name, or take over \
-                     its usage history and reserved names with the adopt option"
+                     its usage history and reserved names with `wcdn tenants create NAME --adopt`"
                 ),
             },
             Self::TenantInUse { name, vaults, keys } => format!(
@@ -566,4 +575,8 @@ impl Refusal {
                 .into(),
         }
     }
+}
+
+fn alternatives(scopes: &[Scope]) -> String {
+    Vec::from_iter(scopes.iter().map(|scope| scope.as_str())).join(" or ")
 }

@@ -126,7 +126,9 @@ fn explain(error: &Error, expected: Expected<'_>) -> Refusal {
         ErrorKind::InvalidIssuer => ("issuer", "the token is from another issuer".to_owned()),
         ErrorKind::InvalidAudience => (
             "audience",
-            "the token is for another audience; a CI job must request the trust rule's".to_owned(),
+            "the token is for another audience; a CI job must request the audience that \
+             `wcdn team trust list` shows"
+                .to_owned(),
         ),
         ErrorKind::ExpiredSignature => ("expired", "the token has expired".to_owned()),
         ErrorKind::ImmatureSignature => {

@@ -134,7 +134,7 @@ export const handlers: MockHandlers = {
       remains: children.map((child) => ({
         kind: "child_key",
         name: child.name,
-        description: `API key "${child.name}", created with this key`,
+        description: `API key "${child.name}", created with this access`,
         command: `wcdn keys delete ${child.id}`,
       })),
       truncated: false,

@@ -303,7 +303,7 @@ async fn find_reviewed(records: &Records, site: &Site, label: &str) -> Result<De
         found.ok_or_else(|| Refusal::NoDeploy { deploy: label.chars().take(80).collect() })?;
     if deploy.id != label {
         let problem =
-            format!("is a branch, which can change; it now serves the deploy {}", deploy.id);
+            format!("is a branch, which can change; name its current deploy, {}", deploy.id);
         return Err(Refusal::invalid("deploy", problem));
     }
     Ok(deploy)

@@ -43,7 +43,7 @@ fn describe(impact: &Impact) -> (&'static str, String) {
         Kind::Membership => ("membership", format!("Membership of vault {name:?}")),
         Kind::Session => ("session", format!("Session {name}")),
         Kind::UploadUrls => ("upload_urls", format!("Unused upload URLs for vault {name:?}")),
-        Kind::ChildKey => ("child_key", format!("API key {name:?}, created with this key")),
+        Kind::ChildKey => ("child_key", format!("API key {name:?}, created with this access")),
         Kind::TrustRule => ("trust_rule", format!("CI trust rule {name:?}")),
         Kind::AlertChannel => ("alert_channel", format!("Alert channel {name:?}")),
         Kind::SignedUrls => ("signed_urls", format!("Signed URLs for vault {name:?}")),
