@@ -108,7 +108,7 @@ export function SignIn() {
           {words.signIn.action}
         </Button>
       </form>
-      <section className="grid gap-2 px-6">
+      <section className="grid gap-2 px-6" hidden={Boolean(options?.provider)}>
         <h2>{words.signIn.noKeyTitle}</h2>
         <p className="text-muted-foreground">{words.signIn.firstKeyHelp}</p>
         <CopyableCommand>wcdn-control-plane create-key me</CopyableCommand>

@@ -19,7 +19,6 @@ const COLUMNS: readonly Column<Person>[] = [
   {
     id: "name",
     header: words.name,
-    width: "40%",
     sortKey: ({ name }) => name,
     cell: ({ name }) => <UntrustedText truncate="lines" text={name} className="font-medium" />,
   },

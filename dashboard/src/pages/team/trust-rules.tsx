@@ -39,6 +39,7 @@ const ruleColumns = (onDelete: (name: string) => void): readonly Column<TrustRul
     id: "conditions",
     header: text.conditions,
     width: "35%",
+    hidePriority: 2,
     cell: ({ issuer, claims }) => (
       <div className="grid py-1">
         <UntrustedText text={issuer} />
@@ -51,7 +52,6 @@ const ruleColumns = (onDelete: (name: string) => void): readonly Column<TrustRul
   {
     id: "access",
     header: text.access,
-    hidePriority: 2,
     cell: ({ key }) => (
       <div className="grid">
         <UntrustedText text={vaultRestrictions(key).join(", ")} />
