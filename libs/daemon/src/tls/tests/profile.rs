@@ -1,6 +1,6 @@
 //! What a viewer may speak: TLS 1.2 and 1.3, with an ephemeral key exchange and an AEAD.
 
-use rustls::{AlertDescription, CipherSuite};
+use rustls::{AlertDescription, CipherSuite, HandshakeKind};
 
 use super::*;
 
@@ -38,6 +38,33 @@ async fn exactly_the_modern_suites_are_offered_and_each_of_them_works() {
         let stream = connect(address, &Arc::new(config)).await.unwrap();
         let agreed = stream.get_ref().1.negotiated_cipher_suite().unwrap();
         assert_eq!(agreed.suite(), *suite);
+    }
+}
+
+#[tokio::test]
+async fn the_first_key_share_of_a_client_is_used_without_a_retry() {
+    use aws_lc_rs::kx_group::{SECP256R1, SECP384R1, X25519, X25519MLKEM768};
+    let address = echo(&Deployed::new(&FIRST).load().unwrap()).await;
+    for groups in [
+        vec![X25519MLKEM768, X25519, SECP384R1],
+        vec![X25519, SECP256R1, SECP384R1],
+        vec![SECP256R1, SECP384R1],
+        vec![SECP384R1],
+    ] {
+        let expected = groups[0].name();
+        let mut provider = aws_lc_rs::default_provider();
+        provider.kx_groups = groups;
+        let mut roots = RootCertStore::empty();
+        roots.add(FIRST.der.clone()).unwrap();
+        let config = ClientConfig::builder_with_provider(Arc::new(provider))
+            .with_protocol_versions(&[&TLS13])
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        let stream = connect(address, &Arc::new(config)).await.unwrap();
+        let connection = stream.get_ref().1;
+        assert_eq!(connection.negotiated_key_exchange_group().unwrap().name(), expected);
+        assert_eq!(connection.handshake_kind(), Some(HandshakeKind::Full), "{expected:?}");
     }
 }
 
