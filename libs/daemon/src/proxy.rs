@@ -2,12 +2,13 @@
 
 mod client;
 mod customer;
+mod network;
 pub mod protocol;
 
 use ipnet::{IpNet, Ipv4Net};
 use serde::{Deserialize, Serialize};
 
-pub use self::{client::Proxies, customer::Customer};
+pub use self::{client::Proxies, customer::Customer, network::parse_network};
 use crate::config::Problems;
 
 /// The proxies in front of a program.
@@ -15,6 +16,7 @@ use crate::config::Problems;
 #[serde(deny_unknown_fields, default)]
 pub struct Proxy {
     /// Networks of proxies, such as `10.0.0.0/8`: only from there `header` is believed.
+    #[serde(deserialize_with = "network::deserialize_list")]
     pub trusted: Vec<IpNet>,
     /// The header by which they say for whom they ask; the other one is not read.
     pub header: ClientHeader,

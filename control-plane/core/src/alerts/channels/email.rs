@@ -298,7 +298,10 @@ fn parse_email_addresses(text: &str) -> Vec<Address> {
         let text = text.trim();
         // Addresses are written to headers without encoding.
         let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic());
-        text.parse::<Address>().ok().filter(|_| is_plain)
+        // lettre rejects an underscore in a domain, which internal host names can have.
+        let (user, domain) = text.rsplit_once('@')?;
+        let is_valid = Address::new(user, domain.replace('_', "a")).is_ok();
+        (is_plain && is_valid).then(|| Address::new_dangerous(user, domain))
     };
     text.split(',').map(address).collect::<Option<_>>().unwrap_or_default()
 }

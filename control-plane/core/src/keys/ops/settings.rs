@@ -86,7 +86,7 @@ pub(crate) fn parse_network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     let problem = format!(
         "is {quoted:?}; expected an IP address or a CIDR range such as 10.0.0.0/8 or 2001:db8::/32"
     );
-    let parsed = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+    let parsed = proxy::parse_network(text).or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     let network = parsed.map_err(|_| Refusal::invalid(field, problem))?;
     // Client addresses are never IPv4-mapped, so convert mapped ranges to IPv4.
     Ok(proxy::plain(&network).map_or(network, IpNet::V4).trunc())

@@ -148,3 +148,10 @@ async fn each_recipient_has_its_own_result_and_a_retry_addresses_only_the_rest()
     assert!(results[0].is_err());
     assert_eq!(commands[2..], ["RCPT TO:<full@example.com>", "QUIT"]);
 }
+
+#[test]
+fn a_domain_may_have_an_underscore() {
+    let parsed = super::parse_email_addresses("a@example.com, wcdn@cdn_prod.internal");
+    assert_eq!(parsed[1].to_string(), "wcdn@cdn_prod.internal");
+    assert!(super::parse_email_addresses("wcdn@cdn_prod>.internal").is_empty());
+}
