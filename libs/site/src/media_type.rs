@@ -3,6 +3,7 @@
 //! Never from what a viewer asks for: an aggregator copies `Accept` into `Content-Type`, and a
 //! cache that passed it on could be made to call a picture a page, for everybody.
 
+mod alias;
 mod charset;
 mod extension;
 mod markup;
@@ -11,6 +12,7 @@ use http::HeaderValue;
 
 use self::markup::sniff_markup;
 pub use self::{
+    alias::canonical,
     charset::{EncodingScan, TextEncoding},
     extension::{MPEG_TS, is_misdeclared_text, of_extension},
 };

@@ -6,15 +6,14 @@ use http::{HeaderValue, StatusCode};
 
 use super::vault_file::VaultFile;
 use crate::{
-    content::media_type::MediaType,
+    content::media_type::{MediaType, canonical},
     edge::{
         context::Edge, error::ServeError, images::variant::ImageOptions,
         named_headers::HeaderOverrides, request::Request,
     },
 };
 
-const RESIZABLE_TYPES: [&str; 5] =
-    ["image/jpeg", "image/png", "image/webp", "image/gif", "image/jpg"];
+const RESIZABLE_TYPES: [&str; 4] = ["image/jpeg", "image/png", "image/webp", "image/gif"];
 
 impl VaultFile {
     /// Applies the query's `width` and `format`, unless the file is served unchanged.
@@ -47,7 +46,7 @@ impl VaultFile {
 }
 
 fn may_be_image(media: &MediaType) -> bool {
-    RESIZABLE_TYPES.iter().any(|name| name.as_bytes() == media.as_bytes()) || media.is_generic()
+    RESIZABLE_TYPES.contains(&canonical(media.essence())) || media.is_generic()
 }
 
 /// Removes the `immutable` directive, because an upgrade can change a variant's bytes. Returns `None` if there is none.
@@ -59,4 +58,24 @@ fn without_immutable(cache_control: &HeaderValue) -> Option<HeaderValue> {
     }
     let others: Vec<&str> = directives.filter(|directive| !is_immutable(directive)).collect();
     HeaderValue::try_from(others.join(", ")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parameters_and_aliases_do_not_turn_resizing_off() {
+        for (stored, expected) in [
+            ("image/jpeg; charset=binary", true),
+            ("IMAGE/JPG;charset=UTF-8", true),
+            ("image/pjpeg", true),
+            ("image/x-png", true),
+            ("application/octet-stream", true),
+            ("image/svg+xml; charset=utf-8", false),
+            ("text/html", false),
+        ] {
+            assert_eq!(may_be_image(&MediaType::declared(stored).unwrap()), expected, "{stored}");
+        }
+    }
 }

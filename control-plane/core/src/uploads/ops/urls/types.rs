@@ -1,9 +1,10 @@
 //! The media types that an upload URL accepts. The type that the holder declares is never used.
 
 use wcdn_config::MediaRange;
+use wcdn_site::media_type::canonical;
 use wcdn_store::files::media_type::for_name;
 
-use super::formats::{UNKNOWN_TYPE, audio_alternative, canonical, detect, is_form};
+use super::formats::{UNKNOWN_TYPE, audio_alternative, detect, is_form};
 use crate::refusal::Refusal;
 
 const MAX_RANGES: usize = 20;
