@@ -90,27 +90,34 @@ impl ImageOptions {
         if width.is_none() && format.is_none() {
             return Ok(None);
         }
-        let requested = width.map_or(Ok(u32::MAX), parse_width)?;
+        // An empty value selects the default. It still gives a variant, which has no metadata.
+        let requested = parse_width(width.unwrap_or_default())?;
+        let format = format.unwrap_or_default();
+        let is = |name: &str| format.eq_ignore_ascii_case(name);
         let target = match format {
-            None => Target::Source,
-            Some("auto") if accepts_webp(headers) => Target::Webp,
-            Some("auto") => Target::JpegOrPng,
-            Some("webp") => Target::Webp,
-            Some("jpeg" | "jpg") => Target::Jpeg,
-            Some("png") => Target::Png,
-            Some(other) => return Err(invalid("format", other, "auto, webp, jpeg or png")),
+            "" => Target::Source,
+            _ if is("auto") && accepts_webp(headers) => Target::Webp,
+            _ if is("auto") => Target::JpegOrPng,
+            _ if is("webp") => Target::Webp,
+            _ if is("jpeg") || is("jpg") => Target::Jpeg,
+            _ if is("png") => Target::Png,
+            other => return Err(invalid("format", other, "auto, webp, jpeg or png")),
         };
-        let width = widths.iter().find(|width| **width >= requested).or(widths.last());
+        let width = widths.iter().find(|width| f64::from(**width) >= requested).or(widths.last());
         let index = TARGETS.iter().position(|it| *it == target);
         let variant =
             width.zip(index).and_then(|(width, index)| Variant::new(widths, *width, index));
-        Ok(variant.map(|variant| Self { variant, varies_by_accept: format == Some("auto") }))
+        Ok(variant.map(|variant| Self { variant, varies_by_accept: is("auto") }))
     }
 }
 
-fn parse_width(text: &str) -> Result<u32, ServeError> {
-    let width = text.parse::<u32>().ok().filter(|width| *width > 0);
-    width.ok_or_else(|| invalid("width", text, "a positive whole number of pixels"))
+/// Accepts fractions, because pages multiply a width by `devicePixelRatio`.
+fn parse_width(text: &str) -> Result<f64, ServeError> {
+    if text.is_empty() {
+        return Ok(f64::MAX);
+    }
+    let width = text.parse::<f64>().ok().filter(|width| width.is_finite() && *width > 0.0);
+    width.ok_or_else(|| invalid("width", text, "a positive number of pixels"))
 }
 
 fn invalid(name: &str, value: &str, expected: &str) -> ServeError {
@@ -150,6 +157,9 @@ mod tests {
     fn widths_round_up_and_auto_follows_accept() {
         for (query, accept, width, target) in [
             ("width=64", "image/webp", 64, Target::Source),
+            ("width=64.0&format=JPEG", "", 64, Target::Jpeg),
+            ("width=64.25&format=", "", 256, Target::Source),
+            ("width=", "", 256, Target::Source),
             ("v=2&width=65&format=png", "", 256, Target::Png),
             ("width=9000&format=auto", "image/*", 256, Target::JpegOrPng),
             ("format=auto", "image/avif, image/webp;q=0.5", 256, Target::Webp),
@@ -158,7 +168,7 @@ mod tests {
             assert_eq!(parse(query, accept), Ok(Some(Job { width, target })), "{query} {accept}");
         }
         assert_eq!(parse("maxwidth=5", ""), Ok(None));
-        for query in ["width=0", "width=", "width=-1", "format=avif"] {
+        for query in ["width=0", "width=NaN", "width=Infinity", "width=-1", "format=avif"] {
             assert_eq!(parse(query, "").unwrap_err().code(), Code::InvalidImageOptions);
         }
     }
