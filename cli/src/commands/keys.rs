@@ -364,7 +364,7 @@ fn show(output: &Output, key: ApiKey) -> Result<CommandOutcome, Failure> {
         ("state", state),
         ("scopes", list(document.scopes, NOTHING)),
         ("vaults", list(document.vaults, no_vaults)),
-        ("owners", list(document.owners, others)),
+        (output.wording("tenants", "owners"), list(document.owners, others)),
         ("networks", list(document.networks, "all")),
         (output.wording("requests/minute", "per minute"), per_minute),
         ("expires", document.expires_at.unwrap_or_else(|| "never".to_owned())),

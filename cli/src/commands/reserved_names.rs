@@ -35,7 +35,7 @@ pub(super) async fn list(
         output.document(&json!({"names": names.iter().map(document).collect::<Vec<_>>()}))?;
         return Ok(CommandOutcome::Done);
     }
-    let mut table = Table::new(["NAME", "OWNER", "VAULT", "RESERVED AT"]);
+    let mut table = Table::new(["NAME", "TENANT", "VAULT", "RESERVED AT"]);
     for ReservedName { name, owner, vault_id, reserved_at_ms, .. } in &names {
         let since = text::time(*reserved_at_ms).filter(|_| *reserved_at_ms > 0).unwrap_or_default();
         table.row([name.into(), owner.into(), vault_id.into(), since.into()]);

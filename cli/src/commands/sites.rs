@@ -205,8 +205,8 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
         return Ok(CommandOutcome::Done);
     }
     let mut table =
-        Table::new(["NAME", "OWNER", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL", "PROTECTION"]);
-    table.set_secondary(&["LIVE DEPLOY", "OWNER", "DEPLOYED"]);
+        Table::new(["NAME", "TENANT", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL", "PROTECTION"]);
+    table.set_secondary(&["LIVE DEPLOY", "TENANT", "DEPLOYED"]);
     if !output.shows_details() {
         table.hide(&["VAULT"]);
     }
@@ -307,7 +307,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
         output,
         [
             ("name", name),
-            ("owner", owner),
+            (output.wording("tenant", "owner"), owner),
             ("vault", vault_id),
             ("URL", shown_url(&url, needs_pin).to_owned()),
             ("live", live),

@@ -96,7 +96,7 @@ pub(super) fn limits_table(all: &[Limits]) -> Table<8> {
     let mut table = Table::new([
         "NAME",
         "KIND",
-        "OWNER",
+        "TENANT",
         "TRAFFIC",
         "MONTHLY CAP",
         "DAILY BUDGET LEFT",

@@ -132,7 +132,7 @@ pub(super) async fn list(
         output.document(&VaultListJson { vaults })?;
         return Ok(CommandOutcome::Done);
     }
-    let mut table = Table::new(["NAME", "OWNER", "FILES", "SIZE", "ID", "ACCESS", "TAGS"]);
+    let mut table = Table::new(["NAME", "TENANT", "FILES", "SIZE", "ID", "ACCESS", "TAGS"]);
     for vault in &vaults {
         table.row([
             (&vault.name).into(),

@@ -65,9 +65,9 @@ async fn batch_delay_is_set_shown_and_cleared() {
 async fn vaults_are_listed_page_by_page() {
     let (control_plane, shell) = control_plane().await;
     let expected = "\
-NAME    OWNER  FILES  SIZE   ID     ACCESS  TAGS
-photos  shop   2      3 MiB  vlt_1  public
-site    ci     2      3 MiB  vlt_2  public  web
+NAME    TENANT  FILES  SIZE   ID     ACCESS  TAGS
+photos  shop    2      3 MiB  vlt_1  public
+site    ci      2      3 MiB  vlt_2  public  web
 ";
     assert_eq!(shell.run("vaults").await.done(), expected);
     let printed = shell.run("vaults list --search O --owner shop --tag new --json").await.json();
@@ -166,9 +166,9 @@ async fn re_adding_a_member_keeps_their_role() {
 async fn reserved_names_are_listed_across_pages_and_released() {
     let (control_plane, shell) = control_plane().await;
     let expected = "\
-NAME   OWNER  VAULT  RESERVED AT
-old    shop   vlt_1  2026-11-25T12:00:00.250Z
-older  shop   vlt_1  2026-11-25T12:00:00.250Z
+NAME   TENANT  VAULT  RESERVED AT
+old    shop    vlt_1  2026-11-25T12:00:00.250Z
+older  shop    vlt_1  2026-11-25T12:00:00.250Z
 ";
     assert_eq!(shell.run("vaults reserved").await.done(), expected);
     let listed = shell.run("vaults reserved --owner shop --json").await.json();

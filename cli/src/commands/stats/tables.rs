@@ -176,7 +176,7 @@ pub(super) fn print_monthly_vault_usage(
         }
         ReportFormat::Table => {
             let mut table =
-                Table::new(["OWNER", "VAULT", "REQUESTS", "BYTES", "UPLOADS", "STORED", "COST"]);
+                Table::new(["TENANT", "VAULT", "REQUESTS", "BYTES", "UPLOADS", "STORED", "COST"]);
             for it in &response.usages {
                 table.row([
                     (&it.owner).into(),
