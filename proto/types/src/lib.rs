@@ -9,6 +9,7 @@
 //! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
 //! - [`audit`]: who did what, as a chain
 //! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
+//! - [`image`]: the size and format that a URL requests for an image
 //! - [`site`]: the names under which edges look up sites
 //! - [`walrus_site`]: names and limits of Walrus Sites
 //! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
@@ -38,6 +39,7 @@ mod content_ref;
 mod denylist;
 mod event;
 mod heads;
+pub mod image;
 pub mod ipfs;
 mod key;
 pub mod latency;

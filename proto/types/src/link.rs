@@ -6,6 +6,7 @@
 //! ```text
 //! 1798761600~1~f~vq5…                one file, until that time, under the vault's key 1
 //! 1798761600~1~d2~h~n10.0.0.0_8~x7…  everything under the first two segments; HEAD only; from that network
+//! 1798761600~1~f~i_w128_webp~k2…     one file, and only this variant of the image
 //! ```
 //!
 //! The signature is the HMAC-SHA-256 of `wcdn link 1`, the preceding fields and the covered path, joined by newlines
@@ -18,7 +19,18 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use ipnet::IpNet;
 use sha2::Sha256;
 
-/// The fields of a signed URL, without the signature.
+use crate::image::ImageOptions;
+
+/// All fields of a signed URL, without the signature.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LinkToken {
+    /// The fields that grant access.
+    pub link: Link,
+    /// The only variant of an image that the URL serves. Such a URL never serves an original.
+    pub image: Option<ImageOptions>,
+}
+
+/// The fields of a signed URL that say who may read which paths, and until when.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     /// Expiry as Unix time in seconds.
@@ -104,7 +116,7 @@ const SIGNATURE_CONTEXT: &str = "wcdn link 1";
 const SECRET_DERIVATION_CONTEXT: &str = "wcdn 2026 secret of links";
 
 /// Maximum number of fields in a token, including the signature.
-const MAX_TOKEN_FIELDS: usize = 6;
+const MAX_TOKEN_FIELDS: usize = 7;
 
 impl LinkSecret {
     /// Derives the secret of a vault's signing key from the pepper that nodes receive in a session (`ApiKeys.pepper`).
@@ -141,14 +153,53 @@ impl fmt::Debug for LinkSecret {
     }
 }
 
-impl Link {
+impl LinkToken {
     /// Signs `path` with the vault's secret, and returns the token. The path must be in Unicode NFC, and a folder's
     /// path must have as many segments as the URL covers.
     pub fn sign(&self, secret: &LinkSecret, path: &str) -> String {
         let fields = self.to_string();
-        let covered = self.covers.signed_prefix(path).unwrap_or(path);
+        let covered = self.link.covers.signed_prefix(path).unwrap_or(path);
         let signature = secret.mac(&fields, covered).finalize().into_bytes();
         format!("{fields}~{}", BASE64.encode(signature))
+    }
+
+    /// Reads the fields of a whole token, without verifying its signature. Returns `None` if they are malformed.
+    pub fn unverified(token: &str) -> Option<Self> {
+        token.rsplit_once('~')?.0.parse().ok()
+    }
+
+    /// Rejects a token that fixes a variant, because a caller that sees only the [`Link`] would serve the original.
+    fn into_link(self) -> Result<Link, LinkRefused> {
+        match self.image {
+            Some(_) => Err(LinkRefused::Malformed),
+            None => Ok(self.link),
+        }
+    }
+}
+
+impl fmt::Display for LinkToken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.link)?;
+        let Some(image) = &self.image else { return Ok(()) };
+        f.write_str("~")?;
+        image.write_token_field(f)
+    }
+}
+
+impl FromStr for LinkToken {
+    type Err = LinkRefused;
+
+    /// Parses the fields before the signature. Only the canonical form is accepted.
+    fn from_str(fields: &str) -> Result<Self, LinkRefused> {
+        let parsed = parse(fields).ok_or(LinkRefused::Malformed)?;
+        if parsed.to_string() == fields { Ok(parsed) } else { Err(LinkRefused::Malformed) }
+    }
+}
+
+impl Link {
+    /// Signs a token without image options. See [`LinkToken::sign`].
+    pub fn sign(&self, secret: &LinkSecret, path: &str) -> String {
+        LinkToken { link: self.clone(), image: None }.sign(secret, path)
     }
 }
 
@@ -172,14 +223,13 @@ impl fmt::Display for Link {
 impl FromStr for Link {
     type Err = LinkRefused;
 
-    /// Parses the fields before the signature. Only the canonical form is accepted.
+    /// Parses the fields of a [`LinkToken`] without image options.
     fn from_str(fields: &str) -> Result<Self, LinkRefused> {
-        let parsed = parse(fields).ok_or(LinkRefused::Malformed)?;
-        if parsed.to_string() == fields { Ok(parsed) } else { Err(LinkRefused::Malformed) }
+        fields.parse::<LinkToken>()?.into_link()
     }
 }
 
-fn parse(fields: &str) -> Option<Link> {
+fn parse(fields: &str) -> Option<LinkToken> {
     let mut parts = fields.split('~');
     let until_s = parts.next()?.parse().ok()?;
     let key = parts.next()?.parse().ok()?;
@@ -188,14 +238,15 @@ fn parse(fields: &str) -> Option<Link> {
         folder => SignedUrlScope::Folder(folder.strip_prefix('d')?.parse().ok()?),
     };
     let mut link = Link { until_s, key, covers, is_head_only: false, network: None };
+    let mut image = None;
     for part in parts {
         match part.strip_prefix('n') {
             Some(network) => link.network = Some(network.replace('_', "/").parse().ok()?),
             None if part == "h" => link.is_head_only = true,
-            None => return None,
+            None => image = Some(ImageOptions::from_token_field(part)?),
         }
     }
-    Some(link)
+    Some(LinkToken { link, image })
 }
 
 impl SignedUrlScope {
@@ -238,13 +289,14 @@ impl<'a> SignedLink<'a> {
     ///
     /// # Errors
     /// [`LinkRefused`]. A bad signature is reported in preference to expiry.
-    pub fn check(
+    pub fn verify(
         &self,
         path: &str,
         request: SignedUrlRequest,
         secret: impl FnOnce(u32) -> Option<LinkSecret>,
-    ) -> Result<Link, LinkRefused> {
-        let link: Link = self.fields.parse()?;
+    ) -> Result<LinkToken, LinkRefused> {
+        let token: LinkToken = self.fields.parse()?;
+        let link = &token.link;
         let signature = BASE64.decode(self.signature).map_err(|_| LinkRefused::Malformed)?;
         let secret = secret(link.key).ok_or(LinkRefused::Withdrawn)?;
         let covered = link.covers.signed_prefix(path).ok_or(LinkRefused::Changed)?;
@@ -259,7 +311,20 @@ impl<'a> SignedLink<'a> {
         if link.is_head_only && !request.is_head {
             return Err(LinkRefused::HeadOnly);
         }
-        Ok(link)
+        Ok(token)
+    }
+
+    /// Like [`Self::verify`], for a caller that cannot resize images.
+    ///
+    /// # Errors
+    /// Also [`LinkRefused::Malformed`] if the token has image options.
+    pub fn check(
+        &self,
+        path: &str,
+        request: SignedUrlRequest,
+        secret: impl FnOnce(u32) -> Option<LinkSecret>,
+    ) -> Result<Link, LinkRefused> {
+        self.verify(path, request, secret)?.into_link()
     }
 }
 

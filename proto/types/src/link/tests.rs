@@ -18,7 +18,7 @@ fn link(covers: SignedUrlScope) -> Link {
 
 fn check(text: &str, path: &str, asked: SignedUrlRequest) -> Result<(), LinkRefused> {
     let signed = SignedLink::new(text)?;
-    signed.check(path, asked, |key| (key == 1).then(secret)).map(drop)
+    signed.verify(path, asked, |key| (key == 1).then(secret)).map(drop)
 }
 
 #[test]
@@ -106,6 +106,33 @@ fn fields_are_read_as_they_are_written_and_in_no_other_way() {
     ] {
         assert_eq!(fields.parse::<Link>(), Err(LinkRefused::Malformed), "{fields}");
     }
+}
+
+#[test]
+fn image_options_have_one_form() {
+    for field in ["i", "i_w128", "i_h96_auto", "i_webp", "i_w128_h128_cover_png"] {
+        let fields = format!("9~1~d2~h~n10.0.0.0_8~{field}");
+        assert_eq!(fields.parse::<LinkToken>().unwrap().to_string(), fields);
+    }
+    for field in ["i_", "iw1", "i_w0", "i_w01", "i_h1_w1", "i_contain", "i_jpg", "i~i", "i~h"] {
+        let fields = format!("9~1~f~{field}");
+        assert_eq!(fields.parse::<LinkToken>(), Err(LinkRefused::Malformed), "{fields}");
+    }
+}
+
+#[test]
+fn a_fixed_variant_cannot_be_removed_changed_or_overlooked() {
+    let token: LinkToken = "2000~1~f~h~n127.0.0.0_8~i_w128_h128_cover".parse().unwrap();
+    let text = token.sign(&secret(), "a");
+    let request = SignedUrlRequest { is_head: true, ..NOW };
+    let signed = SignedLink::new(&text).unwrap();
+    assert_eq!(signed.verify("a", request, |_| Some(secret())).as_ref(), Ok(&token));
+    assert_eq!(LinkToken::unverified(&text).as_ref(), Some(&token));
+    for changed in [text.replace("~i_w128_h128_cover", ""), text.replace("_w128", "_w999")] {
+        assert_eq!(check(&changed, "a", request), Err(LinkRefused::Changed), "{changed}");
+    }
+    assert_eq!(signed.check("a", request, |_| Some(secret())), Err(LinkRefused::Malformed));
+    assert_eq!(token.to_string().parse::<Link>(), Err(LinkRefused::Malformed));
 }
 
 #[test]
