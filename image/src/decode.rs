@@ -6,19 +6,19 @@ mod jpeg;
 mod png;
 mod webp;
 
-use wcdn_resize::{ResizeError, SourceFormat};
+use wcdn_resize::{FramedJob, ResizeError, SourceFormat};
 
 use self::decoded::Decoded;
 
-/// Decodes an image with enough detail for an output of `width`. Returns `None` for an animation.
+/// Decodes an image with enough detail for the output of `request`. Returns `None` for an animation.
 pub(crate) fn still_image(
     format: SourceFormat,
     source: &[u8],
-    width: u32,
+    request: FramedJob,
     max_pixels: u64,
 ) -> Result<Option<Decoded>, ResizeError> {
     match format {
-        SourceFormat::Jpeg => jpeg::decode(source, width, max_pixels).map(Some),
+        SourceFormat::Jpeg => jpeg::decode(source, request, max_pixels).map(Some),
         SourceFormat::Png => png::decode(source, max_pixels),
         SourceFormat::Webp => webp::decode(source, max_pixels),
         SourceFormat::Gif => gif::decode(source, max_pixels),

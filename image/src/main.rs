@@ -3,6 +3,7 @@
 mod color;
 mod decode;
 mod encode;
+mod layout;
 mod orientation;
 mod pipeline;
 mod raster;
@@ -11,7 +12,10 @@ mod sandbox;
 
 use std::{env, io, process::ExitCode};
 
-use wcdn_resize::wire::{self, EXIT_USAGE, Settings};
+use wcdn_resize::{
+    FramedJob,
+    wire::{self, EXIT_USAGE, Settings},
+};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
@@ -39,11 +43,12 @@ fn serve(settings: Settings) -> io::Result<()> {
     let mut output = io::stdout().lock();
     loop {
         sandbox::allow_cpu_time(settings.cpu_seconds)?;
+        let frame = wire::read_frame(&mut input)?;
         let (job, source) = match wire::read_request(&mut input) {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
             request => request?,
         };
-        let result = pipeline::run(job, source, settings.max_pixels);
+        let result = pipeline::run(FramedJob { job, frame }, source, settings.max_pixels);
         wire::write_response(&mut output, &result)?;
     }
 }

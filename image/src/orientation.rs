@@ -1,6 +1,4 @@
-//! EXIF orientation, and the size of the output.
-
-use wcdn_resize::MAX_DIMENSION;
+//! EXIF orientation.
 
 use crate::raster::{Raster, Size};
 
@@ -27,18 +25,6 @@ impl Orientation {
         }
     }
 
-    /// Returns the size to resample a stored image to, so that it is at most `max_width` wide when upright.
-    pub(crate) fn fit(self, stored: Size, max_width: u32) -> Size {
-        let upright = self.turn(stored);
-        let mut width = max_width.clamp(1, MAX_DIMENSION).min(upright.width);
-        let mut height = scale(upright.height, width, upright.width);
-        if height > MAX_DIMENSION {
-            height = MAX_DIMENSION;
-            width = scale(upright.width, height, upright.height);
-        }
-        self.turn(Size { width, height })
-    }
-
     /// Turns a stored image upright.
     pub(crate) fn apply(self, stored: Raster) -> Raster {
         if self == Self::default() {
@@ -61,16 +47,10 @@ impl Orientation {
         Raster { size, channels: stored.channels, bytes }
     }
 
-    fn turn(self, size: Size) -> Size {
+    /// Converts a stored size to the upright size, or back.
+    pub(crate) fn turn(self, size: Size) -> Size {
         if self.transposes { Size { width: size.height, height: size.width } } else { size }
     }
-}
-
-/// Multiplies a length by a fraction, and rounds it to at least one pixel.
-fn scale(length: u32, numerator: u32, denominator: u32) -> u32 {
-    let denominator = u64::from(denominator);
-    let scaled = (u64::from(length) * u64::from(numerator) + denominator / 2) / denominator;
-    u32::try_from(scaled).unwrap_or(u32::MAX).max(1)
 }
 
 /// Finds the orientation in the first TIFF directory. Nothing else is parsed, so damaged maker notes do not matter.

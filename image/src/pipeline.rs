@@ -1,25 +1,31 @@
 //! The steps of one job.
 
-use wcdn_resize::{Format, Job, MAX_OUTPUT_BYTES, Outcome, ResizeError, SourceFormat, Target};
+use wcdn_resize::{
+    Format, FramedJob, MAX_OUTPUT_BYTES, Outcome, ResizeError, SourceFormat, Target,
+};
 
-use crate::{color, decode, encode, raster::Channels, resample};
+use crate::{color, decode, encode, layout::Layout, raster::Channels, resample};
 
-pub(crate) fn run(job: Job, source: Vec<u8>, max_pixels: u64) -> Result<Outcome, ResizeError> {
+pub(crate) fn run(
+    request: FramedJob,
+    source: Vec<u8>,
+    max_pixels: u64,
+) -> Result<Outcome, ResizeError> {
     let Some(source_format) = SourceFormat::detect(&source) else {
         return Ok(Outcome::PassThrough);
     };
-    let Some(decoded) = decode::still_image(source_format, &source, job.width, max_pixels)? else {
+    let Some(decoded) = decode::still_image(source_format, &source, request, max_pixels)? else {
         return Ok(Outcome::PassThrough);
     };
     drop(source);
 
     // Resampling comes first, so that the other steps process few pixels.
-    let size = decoded.orientation.fit(decoded.stored_size, job.width);
-    let raster = resample::resize(decoded.raster, size);
+    let layout = Layout::new(request, decoded.stored_size, decoded.orientation);
+    let raster = resample::resize(decoded.raster, layout);
     let raster = color::to_srgb(raster, &decoded.icc_profile);
     let raster = decoded.orientation.apply(raster);
 
-    let format = output_format(job.target, source_format, raster.channels);
+    let format = output_format(request.job.target, source_format, raster.channels);
     let bytes = encode::encode(raster, format)?;
     if bytes.len() > MAX_OUTPUT_BYTES {
         let limit = MAX_OUTPUT_BYTES >> 20;

@@ -5,7 +5,7 @@
 use std::{fs, io::Cursor, path::Path, time::Duration};
 
 use bytes::Bytes;
-use wcdn_resize::{Format, Job, Limits, Outcome, Pool, ResizeError, Target};
+use wcdn_resize::{Fit, Format, Frame, FramedJob, Job, Limits, Outcome, Pool, ResizeError, Target};
 
 type Color = [u8; 4];
 
@@ -38,7 +38,7 @@ fn with_orientation(value: u8) -> Bytes {
     bytes.into()
 }
 
-async fn resize(pool: &Pool, job: Job, source: Bytes) -> (Format, Bytes) {
+async fn resize(pool: &Pool, job: impl Into<FramedJob>, source: Bytes) -> (Format, Bytes) {
     match pool.resize(job, &[source.slice(..5), source.slice(5..)]).await {
         Ok(Outcome::Resized { format, bytes }) => (format, bytes),
         other => panic!("{other:?}"),
@@ -104,6 +104,68 @@ async fn every_exif_orientation_is_turned_upright() {
     ] {
         let (_, png) = resize(&pool, THUMBNAIL, source).await;
         assert_looks_like(&png, [48, height], quadrants);
+    }
+}
+
+fn framed(width: u32, height: u32, fit: Fit) -> FramedJob {
+    FramedJob { job: Job { width, ..THUMBNAIL }, frame: Some(Frame { height, fit }) }
+}
+
+#[tokio::test]
+async fn a_frame_bounds_the_upright_image_and_never_enlarges_it() {
+    let pool = pool(Limits::default());
+    let turned = [BLUE, RED, WHITE, GREEN];
+    // The photo is stored at 640x480.
+    for (name, job, size, quadrants) in [
+        ("photo.jpg", framed(32, 32, Fit::Contain), [32, 24], UPRIGHT),
+        ("photo.jpg", framed(64, 12, Fit::Contain), [16, 12], UPRIGHT),
+        ("photo.jpg", framed(1024, 1024, Fit::Contain), [640, 480], UPRIGHT),
+        ("rotated.jpg", framed(32, 32, Fit::Contain), [24, 32], turned),
+        ("photo.jpg", framed(12, 12, Fit::Cover), [12, 12], UPRIGHT),
+        ("photo.jpg", framed(37, 13, Fit::Cover), [37, 13], UPRIGHT),
+        ("photo.jpg", framed(512, 512, Fit::Cover), [480, 480], UPRIGHT),
+        ("photo.jpg", framed(256, 512, Fit::Cover), [240, 480], UPRIGHT),
+        ("rotated.jpg", framed(32, 16, Fit::Cover), [32, 16], turned),
+        ("rotated.jpg", framed(512, 256, Fit::Cover), [480, 240], turned),
+    ] {
+        println!("{name}: {job:?}");
+        let (_, png) = resize(&pool, job, image(name)).await;
+        assert_looks_like(&png, size, quadrants);
+    }
+}
+
+#[tokio::test]
+async fn cover_keeps_only_the_center() {
+    let pool = pool(Limits::default());
+    let row = [[RED; 32], [GREEN; 32], [BLUE; 32]];
+    let mut source = Vec::new();
+    let mut encoder = png::Encoder::new(&mut source, 96, 32);
+    encoder.set_color(png::ColorType::Rgba);
+    let pixels = row.as_flattened().as_flattened().repeat(32);
+    encoder.write_header().unwrap().write_image_data(&pixels).unwrap();
+    let png = Bytes::from(source);
+    let (_, jpeg) = resize(&pool, Job { width: 96, target: Target::Jpeg }, png.clone()).await;
+    for source in [png, jpeg] {
+        for (side, size) in [(8, [8, 8]), (64, [32, 32])] {
+            let (_, output) = resize(&pool, framed(side, side, Fit::Cover), source.clone()).await;
+            assert_looks_like(&output, size, [GREEN; 4]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn extreme_frames_give_an_image() {
+    let pool = pool(Limits::default());
+    let lengths = [0, 1, 47, 49, u32::MAX];
+    for fit in [Fit::Contain, Fit::Cover] {
+        for width in lengths {
+            for height in lengths {
+                let (_, png) = resize(&pool, framed(width, height, fit), image("gray.jpg")).await;
+                let reader = png::Decoder::new(Cursor::new(&png[..])).read_info().unwrap();
+                assert!(reader.info().width <= width.clamp(1, 64), "{width}x{height} {fit:?}");
+                assert!(reader.info().height <= height.clamp(1, 48), "{width}x{height} {fit:?}");
+            }
+        }
     }
 }
 
@@ -217,7 +279,8 @@ fn the_worker_limits_itself_and_exits_when_its_input_closes() {
     };
 
     let mut command = Command::new(PROGRAM);
-    command.arg(wcdn_resize::PIPELINE_VERSION.to_string()).args(["1", "500000000", "7", "false"]);
+    // An edge with version 1 of the protocol can still use the worker.
+    command.args(["1", "1", "500000000", "7", "false"]);
     let mut worker = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     // The response to an empty job shows that startup is complete.
     worker.stdin.as_mut().unwrap().write_all(&[0; 13]).unwrap();

@@ -1,6 +1,6 @@
 //! JPEG sources, which are reduced while they are decoded.
 
-use wcdn_resize::ResizeError;
+use wcdn_resize::{FramedJob, ResizeError};
 use zune_jpeg::{
     JpegDecoder, JpegScale,
     zune_core::{bytestream::ZCursor, colorspace::ColorSpace, options::DecoderOptions},
@@ -8,8 +8,9 @@ use zune_jpeg::{
 
 use super::decoded::{Decoded, checked_size, codec_error, damaged};
 use crate::{
+    layout::Layout,
     orientation::Orientation,
-    raster::{Channels, Raster, Size},
+    raster::{Channels, Raster},
 };
 
 const END_OF_IMAGE: [u8; 2] = [0xff, 0xd9];
@@ -19,7 +20,7 @@ const LARGE_OUTPUT_PIXELS: usize = 3_000_000;
 
 pub(super) fn decode(
     source: &[u8],
-    output_width: u32,
+    request: FramedJob,
     max_pixels: u64,
 ) -> Result<Decoded, ResizeError> {
     // Panoramas exceed the decoder's default dimensions.
@@ -48,7 +49,7 @@ pub(super) fn decode(
         Some(ColorSpace::RGB) => ColorSpace::RGB,
         _ => ColorSpace::RGBA,
     };
-    let scale = reduction(stored_size, orientation.fit(stored_size, output_width));
+    let scale = reduction(Layout::new(request, stored_size, orientation));
     decoder.set_options(options.jpeg_set_out_colorspace(color_space).jpeg_set_scale(scale));
     let bytes = decoder.decode().map_err(codec_error)?;
 
@@ -63,9 +64,9 @@ pub(super) fn decode(
 }
 
 /// Chooses the decoder's scale. Its reduction causes aliasing, so the last factor of two is left to the resampler.
-fn reduction(stored: Size, output: Size) -> Option<JpegScale> {
+fn reduction(Layout { crop, output, .. }: Layout) -> Option<JpegScale> {
     let margin = if output.pixels() > LARGE_OUTPUT_PIXELS { 1 } else { 2 };
-    match stored.width / output.width / margin {
+    match crop.width / output.width / margin {
         0..=1 => None,
         2..=3 => Some(JpegScale::Half),
         4..=7 => Some(JpegScale::Quarter),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-/// Version of the protocol and of the output's appearance. It is part of each variant's ETag.
+/// Version of the output's appearance. It is part of each variant's ETag, so a new value discards all cached variants.
 pub const PIPELINE_VERSION: u8 = 1;
 
 /// Maximum width and height of an output, which is WebP's limit.
@@ -88,6 +88,40 @@ pub struct Job {
     pub width: u32,
     /// The output format.
     pub target: Target,
+}
+
+/// How an image is scaled to a width and a height. Neither mode enlarges or distorts it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Fit {
+    /// The whole image fits inside the width and the height, without padding.
+    Contain,
+    /// The upright image is cropped about its center to the ratio of the width to the height.
+    /// A small source keeps that ratio at a smaller size.
+    Cover,
+}
+
+/// A height limit, which forms a box with the job's width.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Frame {
+    /// Maximum height of the upright image.
+    pub height: u32,
+    /// How the image is scaled to the box.
+    pub fit: Fit,
+}
+
+/// A job with an optional frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct FramedJob {
+    /// The width and the output format.
+    pub job: Job,
+    /// The height and the fit. Without a frame, the height follows from the width.
+    pub frame: Option<Frame>,
+}
+
+impl From<Job> for FramedJob {
+    fn from(job: Job) -> Self {
+        Self { job, frame: None }
+    }
 }
 
 /// The result of a successful job.

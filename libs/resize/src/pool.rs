@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    job::{Job, Limits, Outcome, ResizeError},
+    job::{FramedJob, Limits, Outcome, ResizeError},
     wire::Settings,
     worker::Worker,
 };
@@ -60,12 +60,20 @@ impl Pool {
     /// # Cancel safety
     ///
     /// Dropping the future kills its worker, and does not affect other jobs.
-    pub async fn resize(&self, job: Job, source: &[Bytes]) -> Result<Outcome, ResizeError> {
-        let result = timeout(self.deadline, self.run_with_fallback(job, source)).await;
+    pub async fn resize(
+        &self,
+        job: impl Into<FramedJob>,
+        source: &[Bytes],
+    ) -> Result<Outcome, ResizeError> {
+        let result = timeout(self.deadline, self.run_with_fallback(job.into(), source)).await;
         result.unwrap_or(Err(ResizeError::Deadline))
     }
 
-    async fn run_with_fallback(&self, job: Job, source: &[Bytes]) -> Result<Outcome, ResizeError> {
+    async fn run_with_fallback(
+        &self,
+        job: FramedJob,
+        source: &[Bytes],
+    ) -> Result<Outcome, ResizeError> {
         let normal = Settings { has_idle_priority: false, ..self.settings };
         let is_host_busy =
             self.starved_at.lock().is_some_and(|at| at.elapsed() < STARVATION_BACKOFF);
@@ -89,7 +97,7 @@ impl Pool {
     async fn run(
         &self,
         settings: Settings,
-        job: Job,
+        job: FramedJob,
         source: &[Bytes],
     ) -> Result<Outcome, ResizeError> {
         let mut worker = self.take_worker(settings)?;

@@ -1,17 +1,26 @@
 //! The worker's arguments, and the messages on its standard input and output. Numbers are big-endian.
 //!
 //! A request is a target (`u8`), a width (`u32`), a length (`u64`) and the source.
+//! A frame may precede it: a fit (`u8`, distinct from every target) and a height (`u32`).
 //! A response is a status (`u8`), a length (`u64`) and either an image or an error message.
 
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use crate::job::{Format, Job, MAX_OUTPUT_BYTES, Outcome, PIPELINE_VERSION, ResizeError, Target};
+use crate::job::{
+    Fit, Format, Frame, FramedJob, Job, MAX_OUTPUT_BYTES, Outcome, ResizeError, Target,
+};
+
+/// Version of this protocol. Version 2 added frames.
+pub const PROTOCOL_VERSION: u8 = 2;
 
 /// Exit status of a worker that does not accept its arguments.
 pub const EXIT_USAGE: u8 = 2;
+
+const CONTAIN: u8 = 0x80;
+const COVER: u8 = 0x81;
 
 const JPEG: u8 = 0;
 const PNG: u8 = 1;
@@ -36,12 +45,13 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Parses the arguments. Returns `None` if they are invalid or for another version.
+    /// Parses the arguments. Returns `None` if they are invalid or for a later version.
     pub fn from_arguments(arguments: &[String]) -> Option<Self> {
         let [version, max_pixels, memory_bytes, cpu_seconds, has_idle_priority] = arguments else {
             return None;
         };
-        if version.parse::<u8>().ok()? != PIPELINE_VERSION {
+        // An upgrade replaces this program while the previous edge is still running.
+        if version.parse::<u8>().ok()? > PROTOCOL_VERSION {
             return None;
         }
         Some(Self {
@@ -54,13 +64,25 @@ impl Settings {
 
     pub(crate) fn to_arguments(self) -> [String; 5] {
         [
-            PIPELINE_VERSION.to_string(),
+            PROTOCOL_VERSION.to_string(),
             self.max_pixels.to_string(),
             self.memory_bytes.to_string(),
             self.cpu_seconds.to_string(),
             self.has_idle_priority.to_string(),
         ]
     }
+}
+
+/// Reads the frame of the next job, if it has one.
+pub fn read_frame(input: &mut impl BufRead) -> io::Result<Option<Frame>> {
+    let fit = match input.fill_buf()?.first() {
+        Some(&CONTAIN) => Fit::Contain,
+        Some(&COVER) => Fit::Cover,
+        _ => return Ok(None),
+    };
+    input.consume(1);
+    let height = u32::from_be_bytes(read_array(input)?);
+    Ok(Some(Frame { height, fit }))
 }
 
 /// Reads the next job and its source. Fails with `UnexpectedEof` if the edge has closed the pipe.
@@ -102,11 +124,19 @@ pub fn write_response(
 
 pub(crate) async fn write_request(
     output: &mut (impl AsyncWrite + Unpin),
-    job: Job,
+    FramedJob { job, frame }: FramedJob,
     source: &[Bytes],
 ) -> io::Result<()> {
     let length: u64 = source.iter().map(|chunk| chunk.len() as u64).sum();
-    let mut header = vec![job.target as u8];
+    let mut header = Vec::new();
+    if let Some(frame) = frame {
+        header.push(match frame.fit {
+            Fit::Contain => CONTAIN,
+            Fit::Cover => COVER,
+        });
+        header.extend(frame.height.to_be_bytes());
+    }
+    header.push(job.target as u8);
     header.extend(job.width.to_be_bytes());
     header.extend(length.to_be_bytes());
     output.write_all(&header).await?;

@@ -12,7 +12,7 @@ use rustix::process::Signal;
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use crate::{
-    job::{Job, Outcome, ResizeError},
+    job::{FramedJob, Outcome, ResizeError},
     wire::{self, EXIT_USAGE, Settings},
 };
 
@@ -61,7 +61,11 @@ impl Worker {
     }
 
     /// Runs one job. After an error or a cancellation, the caller must drop the worker.
-    pub(crate) async fn run(&mut self, job: Job, source: &[Bytes]) -> Result<Outcome, ResizeError> {
+    pub(crate) async fn run(
+        &mut self,
+        job: FramedJob,
+        source: &[Bytes],
+    ) -> Result<Outcome, ResizeError> {
         self.jobs += 1;
         let response = match wire::write_request(&mut self.requests, job, source).await {
             Ok(()) => wire::read_response(&mut self.responses).await,
