@@ -2,7 +2,7 @@
 //
 // node wait_and_sign.mjs URL KEY PUBLISHER
 import assert from "node:assert/strict";
-import { Client, signUrl, UploadFailed, WaitTimeout } from "@wcdn/client";
+import { Client, signFileOffline, signFolderOffline, UploadFailed, WaitTimeout } from "@wcdn/client";
 
 const [url, key, publisher] = process.argv.slice(2);
 const wcdn = new Client({ url, key });
@@ -20,7 +20,8 @@ const options = { tags: ["a"], headers: { "Content-Language": "de" }, remainingF
 const file = await wcdn.upload(vault, Buffer.from("hello"), name, options);
 assert.deepEqual([file.name, file.tags, Object.keys(file.urls).length], [name, ["a"], 3]);
 let edge;
-const sign = (path, options) => signUrl(secret, vault, path, { edge, ...options });
+const sign = (path, options) => signFileOffline(secret, { vault, path, edge, ...options });
+const signFolder = (target) => signFolderOffline(secret, { vault, edge, ...target });
 for (const byId of Object.values(file.urls)) {
   edge = new URL(byId).origin;
   assert.equal(await get(await sign(name)), "hello");
@@ -29,19 +30,23 @@ for (const byId of Object.values(file.urls)) {
 assert.equal((await fetch(await sign(name))).headers.get("content-language"), "de");
 
 assert.equal(await get(await sign(name.normalize("NFD"))), "hello");
-const [folder, last] = [await sign("Grüße/"), encodeURIComponent(name.split("/")[1])];
+const [folder, last] = [await signFolder({ path: "Grüße/" }), encodeURIComponent(name.split("/")[1])];
 assert.equal(await get(folder + last), "hello");
 assert.equal(await get(`${folder}../other.txt`), 403);
-assert.equal(await get(`${await sign("")}Grüße/${last}`), "hello");
+assert.equal(await get(`${await signFolder({ wholeVault: true })}Grüße/${last}`), "hello");
 const head = await sign(name, { headOnly: true, network: "127.0.0.1" });
 assert.deepEqual([await get(head, { method: "HEAD" }), await get(head)], ["", 403]);
 assert.equal(await get(await sign(name, { network: "203.0.113.0/24" })), 403);
 
 const [expires, network] = [new Date(Date.now() + 86_400_000), "2001:0DB8:0::/32"];
-for (const path of [name, "Grüße/a/", ""]) {
-  const body = { vault, path, until: expires.toISOString(), network };
-  const link = await wcdn.call("createLink", { body });
-  assert.equal(await signUrl(secret, vault, path, { expires, network }), link.path);
+for (const [covers, method, offline, target] of [
+  ["file", "signFile", signFileOffline, { path: name }],
+  ["folder", "signFolder", signFolderOffline, { path: "Grüße/a/" }],
+  ["vault", "signFolder", signFolderOffline, { wholeVault: true }],
+]) {
+  const link = await wcdn[method]({ vault, ...target, until: expires.toISOString(), network });
+  assert.deepEqual([link.covers, link.coveredPath], [covers, target.path]);
+  assert.equal(await offline(secret, { vault, ...target, expires, network }), link.path);
 }
 for (const path of ["/a", "a/../b"]) await assert.rejects(sign(path), RangeError);
 for (const expires of [-1, Date.now()]) await assert.rejects(sign("a", { expires }), RangeError);

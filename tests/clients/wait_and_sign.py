@@ -12,7 +12,8 @@ from urllib.error import HTTPError
 from urllib.parse import quote
 from urllib.request import Request, urlopen
 
-from wcdn import Client, UploadFailed, WaitTimeout, sign_url
+from wcdn import Client, UploadFailed, WaitTimeout, sign_file_offline, sign_folder_offline
+from wcdn.sign_targets import LinkOptions
 
 url, key, publisher = sys.argv[1:]
 wcdn, check = Client(url, key), TestCase()
@@ -38,28 +39,35 @@ for name, content in [("large.bin", os.urandom(1_100_000)), (NAME, b"hello")]:
     assert len(file["urls"]) == 3, file
     for by_id in file["urls"].values():
         edge = by_id.split("/cdn/")[0]
-        assert fetch(sign_url(secret, VAULT, name, edge=edge)) == content
+        assert fetch(sign_file_offline(secret, VAULT, name, edge=edge)) == content
         assert fetch(by_id) == content
-    with urlopen(sign_url(secret, VAULT, name, edge=edge), timeout=60) as response:
+    with urlopen(sign_file_offline(secret, VAULT, name, edge=edge), timeout=60) as response:
         assert response.headers["Content-Language"] == "de, en", response.headers
 
-assert fetch(sign_url(secret, VAULT, NAME.replace("ü", "u\u0308"), edge=edge)) == b"hello"
-folder = sign_url(secret, VAULT, "Grüße/", edge=edge)
+assert fetch(sign_file_offline(secret, VAULT, NAME.replace("ü", "u\u0308"), edge=edge)) == b"hello"
+folder = sign_folder_offline(secret, VAULT, "Grüße/", edge=edge)
 assert fetch(folder + quote(NAME.split("/")[1])) == b"hello"
 assert fetch(folder.replace(quote("Grüße/"), "large.bin")) == 403
-assert fetch(sign_url(secret, VAULT, "", edge=edge) + quote(NAME)) == b"hello"
-head = sign_url(secret, VAULT, NAME, edge=edge, head_only=True, network="127.0.0.1")
+assert fetch(sign_folder_offline(secret, VAULT, whole_vault=True, edge=edge) + quote(NAME)) == b"hello"
+head = sign_file_offline(secret, VAULT, NAME, edge=edge, head_only=True, network="127.0.0.1")
 assert (fetch(head, "HEAD"), fetch(head)) == (b"", 403)
-assert fetch(sign_url(secret, VAULT, NAME, edge=edge, network="203.0.113.0/24")) == 403
+assert fetch(sign_file_offline(secret, VAULT, NAME, edge=edge, network="203.0.113.0/24")) == 403
 
 until, network = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1), "2001:0DB8:0::/32"
-for path in [NAME, "Grüße/a/", ""]:
-    link = wcdn.create_link(
-        {"vault": VAULT, "path": path, "until": until.isoformat(), "network": network}
-    )
-    assert sign_url(secret, VAULT, path, expires=until, network=network) == link["path"]
+options: LinkOptions = {"vault": VAULT, "until": until.isoformat(), "network": network}
+links = [
+    wcdn.sign_file({**options, "path": NAME}),
+    wcdn.sign_folder({**options, "path": "Grüße/a/"}),
+    wcdn.sign_folder({**options, "wholeVault": True}),
+]
+assert [link.get("covers") for link in links] == ["file", "folder", "vault"], links
+assert [link["path"] for link in links] == [
+    sign_file_offline(secret, VAULT, NAME, expires=until, network=network),
+    sign_folder_offline(secret, VAULT, "Grüße/a/", expires=until, network=network),
+    sign_folder_offline(secret, VAULT, whole_vault=True, expires=until, network=network),
+]
 for path, expires in [("/a", 60), ("a/../b", 60), ("a", -1), ("a", until.timestamp())]:
-    check.assertRaises(ValueError, sign_url, secret, VAULT, path, expires=expires)
+    check.assertRaises(ValueError, sign_file_offline, secret, VAULT, path, expires=expires)
 check.assertRaises(ValueError, wcdn.upload, VAULT, b"x", "x", wait=True)
 
 fetch(f"{publisher}/_faults", "PUT", {"refuse": True})

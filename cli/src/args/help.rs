@@ -117,10 +117,10 @@ JSON output:
 
 pub(super) const LINK: &str = "\
 JSON output:
-  {path, url, urls, until}
+  {path, url, urls, until, covers, coveredPath}
 
   `url` is the signed URL to share, and `urls` has one per region. `path` is the signed URL without its host, \
-  and works on every edge.";
+  and works on every edge. `covers` is \"file\", \"folder\" or \"vault\".";
 
 pub(super) const LINKS: &str = "\
 JSON output:

@@ -1,7 +1,7 @@
 //! Arguments of `wcdn links`.
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
-use wcdn_proto::{ByteSize, Region, Span};
+use wcdn_proto::{ByteSize, Region, Span, pb::admin::v1::LinkCoverage};
 
 use super::{
     WaitArgs,
@@ -46,6 +46,15 @@ impl LinkTarget {
     /// Returns whether the target is a folder or the whole vault.
     pub(crate) fn is_folder(&self) -> bool {
         self.path.is_empty() || self.path.ends_with('/')
+    }
+
+    /// Returns what a signed URL for the target covers.
+    pub(crate) fn coverage(&self) -> LinkCoverage {
+        match self.path.as_str() {
+            "" | "/" => LinkCoverage::Vault,
+            _ if self.is_folder() => LinkCoverage::Folder,
+            _ => LinkCoverage::File,
+        }
     }
 }
 

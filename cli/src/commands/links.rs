@@ -1,7 +1,5 @@
 //! `wcdn links`: creates and revokes signed URLs, shows the signing secret, and creates upload URLs.
 
-use std::collections::BTreeMap;
-
 use serde::Serialize;
 use tonic_types::FieldViolation;
 use wcdn_json::{
@@ -61,9 +59,15 @@ async fn create(
         until_ms: until.map(Moment::unix_ms).or(span.map(expiry_after)).unwrap_or(0),
         network: network.unwrap_or_default(),
         head_only,
+        covers: target.coverage().into(),
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
     let link = client.call(SIGNED_URL_LABEL, request, rpc).await?;
+    // In a script, "$vault/$name" with an empty name is also a folder.
+    if target.is_folder() && !output.is_json() && !output.is_quiet() {
+        let LinkTarget { vault, path } = &target;
+        complain(&format!("the signed URL covers every file in {vault}/{path}"));
+    }
     if let Some(problem) = find_target_problem(client, &target).await {
         let LinkTarget { vault, path } = &target;
         let (cause, remedy) = match problem {
@@ -116,9 +120,8 @@ fn print_signed_urls(
     link: CreateLinkResponse,
     region: Option<&Region>,
 ) -> Result<CommandOutcome, Failure> {
-    let urls: BTreeMap<String, String> = link.urls.into_iter().collect();
-    let url = Some(link.url).filter(|url| !url.is_empty());
-    let until = text::time(link.until_ms);
+    let link = Link::from(link);
+    let Link { urls, url, until, .. } = &link;
     if let Some(region) = region {
         let Some(url) = urls.get(region.as_str()) else {
             let regions: Vec<&str> = urls.keys().map(String::as_str).collect();
@@ -133,12 +136,12 @@ fn print_signed_urls(
         }
     }
     if output.is_json() {
-        output.document(&Link { path: link.path, url, urls, until })?;
+        output.document(&link)?;
         return Ok(CommandOutcome::Done);
     }
-    let expiry = format!("expires at {}", until.unwrap_or_default());
-    if let Some(public) = url.filter(|url| !urls.values().any(|regional| regional == url)) {
-        output.line(&text::plain(&public))?;
+    let expiry = format!("expires at {}", until.as_deref().unwrap_or_default());
+    if let Some(public) = url.as_ref().filter(|url| !urls.values().any(|it| it == *url)) {
+        output.line(&text::plain(public))?;
         // As with `--region`, standard output has only the URL, so that a script can capture it.
         if !output.is_quiet() {
             complain(&format!("the signed URL {expiry}"));
@@ -148,7 +151,7 @@ fn print_signed_urls(
         complain("no edge is known, so only the path is shown; prefix it with the URL of an edge");
     } else {
         let mut table = Table::new(["REGION", "URL"]);
-        for (region, url) in &urls {
+        for (region, url) in urls {
             table.row([region.into(), url.into()]);
         }
         output.table(&table)?;

@@ -9,7 +9,7 @@ use std::{
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{
     ContentId,
-    pb::admin::v1::{CreateLinkRequest, File},
+    pb::admin::v1::{CreateLinkRequest, File, LinkCoverage},
 };
 
 use super::remote::is_content_restricted_error;
@@ -83,15 +83,17 @@ impl SignedUrlProvider {
         {
             return Ok(urls);
         }
-        let (path, suffix) = match self.scope {
-            SigningScope::File => (file.name.clone(), String::new()),
+        let (covers, path, suffix) = match self.scope {
+            SigningScope::File => (LinkCoverage::File, file.name.clone(), String::new()),
             SigningScope::Vault => {
-                (String::new(), utf8_percent_encode(&file.name, FILE_NAME_ENCODE_SET).to_string())
+                let name = utf8_percent_encode(&file.name, FILE_NAME_ENCODE_SET).to_string();
+                (LinkCoverage::Vault, String::new(), name)
             }
         };
         let request = CreateLinkRequest {
             vault: file.vault_id.clone(),
             path,
+            covers: covers.into(),
             ..CreateLinkRequest::default()
         };
         let is_reusable = |link: &CachedSignedUrl| {

@@ -2,6 +2,7 @@
 
 mod alerts;
 mod analytics;
+mod api;
 mod auto_size;
 mod backup;
 mod cdn;
@@ -29,6 +30,7 @@ use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 pub use self::{
     alerts::Alerts,
     analytics::Analytics,
+    api::Api,
     auto_size::AUTO_SIZE,
     backup::{Backup, BackupDestination},
     cdn::Cdn,
@@ -73,6 +75,8 @@ pub struct Config {
     pub cluster: Cluster,
     /// API keys.
     pub keys: Keys,
+    /// Validation of REST and gRPC requests.
+    pub api: Api,
     /// How requests that name a tenant are checked.
     pub tenants: Tenants,
     /// Sign-in with OpenID Connect.

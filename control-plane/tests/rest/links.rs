@@ -86,6 +86,28 @@ async fn a_link_by_the_id_of_a_vault_has_it_in_its_path() {
 }
 
 #[tokio::test]
+async fn the_response_says_what_it_covers_and_the_path_must_match_the_request() {
+    let stage = stage().await;
+    for (path, covered_path, named) in [
+        ("a/b.txt", json!("a/b.txt"), "file"),
+        ("a/", json!("a/"), "folder"),
+        ("", Value::Null, "vault"),
+        ("/", Value::Null, "vault"),
+    ] {
+        for covers in [None, Some("file"), Some("folder"), Some("vault")] {
+            let request = json!({"vault": "photos", "path": path, "covers": covers});
+            let response = link(&stage, &stage.key, request).await.json();
+            if covers.is_none_or(|covers| covers == named) {
+                assert_eq!(response["covers"], named, "{path} {covers:?}");
+                assert_eq!(response["coveredPath"], covered_path, "{path} {covers:?}");
+            } else {
+                assert_eq!(response["error"]["fields"][0]["field"], "path", "{path} {covers:?}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn invalid_input_is_reported_with_its_field() {
     let stage = stage().await;
     for (field, value) in [

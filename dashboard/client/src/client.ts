@@ -10,8 +10,15 @@ import {
 } from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
-import type { CostEstimate, File, NewUploadUrl, UploadUrl } from "./generated/schemas.js";
+import type { CostEstimate, File, Link, NewLink, NewUploadUrl, UploadUrl } from "./generated/schemas.js";
 import { type Message, parseEvents } from "./messages.js";
+import {
+  checkNetwork,
+  type FileTarget,
+  type FolderTarget,
+  filePath,
+  folderPath,
+} from "./sign-targets.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
 /** Connection settings. */
@@ -23,6 +30,9 @@ export interface ClientOptions {
   /** Custom `fetch` implementation. Defaults to the global one. */
   fetch?: typeof fetch;
 }
+
+/** Options of `signFile` and `signFolder`, such as `expiresIn`. */
+export type LinkOptions = Omit<NewLink, "vault" | "path" | "covers">;
 
 /** Parameters that are sent as headers, with their header names. */
 const HEADERS: Record<string, string> = {
@@ -103,6 +113,31 @@ export class Client {
     options: UploadOptions = {},
   ): Promise<File> {
     return upload(this, vault, content, name, options);
+  }
+
+  /**
+   * Creates a signed URL for one file.
+   *
+   * @throws {TypeError} if `path` is missing or empty
+   * @throws {RangeError} if `path` is a folder
+   */
+  async signFile(file: FileTarget & LinkOptions): Promise<Link> {
+    checkNetwork(file.network);
+    // A file needs no `covers`, which older control planes reject.
+    return this.call("createLink", { body: { ...file, path: filePath(file.path) } });
+  }
+
+  /**
+   * Creates a signed URL for every file below a folder, or with `wholeVault` for every file in the vault.
+   *
+   * @throws {TypeError} unless exactly one of `path` and `wholeVault` is set
+   * @throws {RangeError} if `path` does not end with "/"
+   */
+  async signFolder({ wholeVault, ...folder }: FolderTarget & LinkOptions): Promise<Link> {
+    checkNetwork(folder.network);
+    const path = folderPath(folder.path, wholeVault);
+    const covers = path === "" ? "vault" : "folder";
+    return this.call("createLink", { body: { ...folder, path, covers } });
   }
 
   /**

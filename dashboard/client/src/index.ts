@@ -5,14 +5,15 @@ import type { ClientOptions } from "./client.js";
 import type { Operations } from "./generated/operations.js";
 
 export type { CallArgs } from "./calls.js";
-export { Client, type ClientOptions } from "./client.js";
+export { Client, type ClientOptions, type LinkOptions } from "./client.js";
 export type { DeployOptions, DeployProgress, DeployResult, SiteFile } from "./deploys.js";
 export { ApiError, DeployFailed, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
 export { OPERATIONS, type Operations } from "./generated/operations.js";
 export type * from "./generated/schemas.js";
 export type { LiveNode, LiveTraffic, NodeLoad } from "./live.js";
 export type { Message } from "./messages.js";
-export { type SignOptions, signUrl } from "./signing.js";
+export type { FileTarget, FolderTarget } from "./sign-targets.js";
+export { type SignOptions, signFileOffline, signFolderOffline, signUrl } from "./signing.js";
 export { type UrlUploadOptions, type UrlUploadResult, uploadToUrl } from "./upload-urls.js";
 export type { UploadOptions, WaitOptions } from "./uploads.js";
 

@@ -1,8 +1,16 @@
 /** Signed URLs, created without a request to the control plane. */
 
 import type { LinkSecret } from "./generated/schemas.js";
+import {
+  checkSegments,
+  type FileTarget,
+  type FolderTarget,
+  filePath,
+  folderPath,
+  INVALID_SEGMENTS,
+} from "./sign-targets.js";
 
-/** Options of `signUrl`. */
+/** Options of `signFileOffline` and `signFolderOffline`. */
 export interface SignOptions {
   /** Base URL of the CDN, such as the secret's `publicUrl`. If omitted, the result is a path that works on any edge. */
   edge?: string | undefined;
@@ -16,34 +24,65 @@ export interface SignOptions {
 
 const MAX_FOLDER_DEPTH = 255;
 const MAX_SECONDS = 3_653 * 86_400;
-const INVALID_SEGMENTS = ["", ".", ".."];
 
 /**
- * Returns a signed URL for a file or a folder. Call it on a server: the secret grants access to the whole vault.
+ * Returns a signed URL for one file. Call it on a server: the secret grants access to the whole vault.
  *
  * @param secret the result of `getLinkSecret` for this vault
- * @param vault the vault's name or ID
- * @param path not percent-encoded; a folder ends with "/", and "" is the whole vault
- * @throws {RangeError} if an argument cannot be part of a valid URL
+ * @throws {TypeError} if `path` is missing or empty
+ * @throws {RangeError} if `path` is a folder, or an argument cannot be part of a valid URL
  */
-export async function signUrl(
+export async function signFileOffline(
+  secret: LinkSecret,
+  { vault, path, ...options }: FileTarget & SignOptions,
+): Promise<string> {
+  return sign(secret, vault, filePath(path), options);
+}
+
+/**
+ * Returns a signed URL for every file below a folder, or with `wholeVault` for every file in the vault.
+ *
+ * @param secret the result of `getLinkSecret` for this vault
+ * @throws {TypeError} unless exactly one of `path` and `wholeVault` is set
+ * @throws {RangeError} if `path` does not end with "/", or an argument cannot be part of a valid URL
+ */
+export async function signFolderOffline(
+  secret: LinkSecret,
+  { vault, path, wholeVault, ...options }: FolderTarget & SignOptions,
+): Promise<string> {
+  return sign(secret, vault, folderPath(path, wholeVault), options);
+}
+
+/**
+ * Returns a signed URL for a file, for a folder if `path` ends with "/", or for the whole vault if `path` is empty.
+ *
+ * @deprecated Use {@link signFileOffline} or {@link signFolderOffline}, which an empty value cannot widen.
+ */
+export function signUrl(
   secret: LinkSecret,
   vault: string,
   path: string,
-  { edge = "", expires = 3_600, network, headOnly }: SignOptions = {},
+  options: SignOptions = {},
+): Promise<string> {
+  return sign(secret, vault, path, options);
+}
+
+async function sign(
+  secret: LinkSecret,
+  vault: string,
+  path: string,
+  { edge = "", expires = 3_600, network, headOnly }: SignOptions,
 ): Promise<string> {
   if (!/^[0-9a-f]{64}$/i.test(secret.secret)) {
     throw new RangeError("secret must have 64 hexadecimal digits; use getLinkSecret");
   }
-  if (INVALID_SEGMENTS.includes(vault)) {
+  if (!vault || INVALID_SEGMENTS.includes(vault)) {
     throw new RangeError(`vault "${vault}" cannot be part of a URL; use the vault's ID`);
   }
   const isFolder = path === "" || path.endsWith("/");
   const signed = path.replace(/\/$/, "").normalize("NFC");
   const parts = signed ? signed.split("/") : [];
-  if (parts.some((part) => INVALID_SEGMENTS.includes(part))) {
-    throw new RangeError(`path "${path}" has an empty, "." or ".." segment; omit any leading "/"`);
-  }
+  if (signed) checkSegments(signed, path);
   if (isFolder && parts.length > MAX_FOLDER_DEPTH) {
     throw new RangeError(`path has ${parts.length} folders; the limit is ${MAX_FOLDER_DEPTH}`);
   }

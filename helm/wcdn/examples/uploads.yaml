@@ -9,6 +9,8 @@ controlPlane:
     proxy: {trusted: [10.244.0.0/16]}
     cors: {origins: ["https://app.example.com"]}
     uploads: {max_file: 150 MiB, allow: ["image/*", "video/*"]}
+    api:
+      require_explicit_targets: true
     tenants:
       reject_unknown: true
     storing:

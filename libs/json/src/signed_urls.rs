@@ -14,6 +14,15 @@ use crate::{
     some, time,
 };
 
+/// The files to which a signed URL gives access: one file, every file below a folder, or every file in the vault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum LinkCoverage {
+    File,
+    Folder,
+    Vault,
+}
+
 /// Settings for a new signed URL: the files that it gives access to, and when it expires.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -25,6 +34,11 @@ pub struct NewLink {
     #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     path: String,
+    /// What the URL must cover. The request fails if `path` names something else. Default: what `path` names, or "file" if
+    /// the control plane's `api.require_explicit_targets` setting is on.
+    #[serde(default)]
+    #[schema(example = "file")]
+    covers: Option<LinkCoverage>,
     /// Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
     /// hour.
     #[serde(default)]
@@ -44,6 +58,7 @@ pub struct NewLink {
 
 /// A signed URL. The server does not store signed URLs, so save the URL from this response.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Link {
     /// Path of the signed URL, valid on any edge.
     #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
@@ -58,6 +73,14 @@ pub struct Link {
     /// Time when the URL expires.
     #[schema(format = DateTime)]
     pub until: Option<String>,
+    /// What the URL covers. Older servers omit this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub covers: Option<LinkCoverage>,
+    /// Name of the file that the URL covers, or of the folder with a trailing "/". Omitted for the whole vault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = "2026/cat.jpg")]
+    pub covered_path: Option<String>,
 }
 
 /// The secret for creating signed URLs in your own code.
@@ -108,12 +131,19 @@ impl NewLink {
                 return Err(InvalidField::new("until", problem));
             }
         };
+        let covers = match self.covers {
+            None => admin::LinkCoverage::Unspecified,
+            Some(LinkCoverage::File) => admin::LinkCoverage::File,
+            Some(LinkCoverage::Folder) => admin::LinkCoverage::Folder,
+            Some(LinkCoverage::Vault) => admin::LinkCoverage::Vault,
+        };
         Ok(admin::CreateLinkRequest {
             vault: self.vault,
             path: self.path,
             until_ms,
             network: self.network.unwrap_or_default(),
             head_only: self.head_only,
+            covers: covers.into(),
         })
     }
 }
@@ -131,8 +161,20 @@ impl LinkRotation {
 
 impl From<admin::CreateLinkResponse> for Link {
     fn from(link: admin::CreateLinkResponse) -> Self {
-        let urls = link.urls.into_iter().collect();
-        Self { path: link.path, url: some(link.url), urls, until: time(link.until_ms) }
+        let covers = match link.covers() {
+            admin::LinkCoverage::Unspecified => None,
+            admin::LinkCoverage::File => Some(LinkCoverage::File),
+            admin::LinkCoverage::Folder => Some(LinkCoverage::Folder),
+            admin::LinkCoverage::Vault => Some(LinkCoverage::Vault),
+        };
+        Self {
+            path: link.path,
+            url: some(link.url),
+            urls: link.urls.into_iter().collect(),
+            until: time(link.until_ms),
+            covers,
+            covered_path: some(link.covered_path),
+        }
     }
 }
 

@@ -26,6 +26,7 @@ impl LinkService for Service {
             url: String::new(),
             urls,
             until_ms: COMMITTED_AT_MS,
+            ..CreateLinkResponse::default()
         }))
     }
 

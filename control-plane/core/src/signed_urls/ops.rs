@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wcdn_proto::{
     Scope,
     link::{Link, LinkSecret, SignedUrlScope},
-    pb::admin::v1 as admin,
+    pb::admin::v1::{self as admin, LinkCoverage},
 };
 use wcdn_store::{
     audit::model::{AuditAction, AuditCategory, AuditDraft},
@@ -49,6 +49,12 @@ pub async fn create(
 ) -> Result<admin::CreateLinkResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let (path, covers) = parse_path(&request.path)?;
+    let expected = match LinkCoverage::try_from(request.covers) {
+        Ok(LinkCoverage::Unspecified) if records.requires_explicit_targets => LinkCoverage::File,
+        Ok(expected) => expected,
+        Err(_) => return Err(Refusal::invalid("covers", "must be file, folder or vault")),
+    };
+    check_coverage(&request.path, coverage(covers), expected)?;
     let network: Option<IpNet> = match request.network.as_str() {
         "" => None,
         text => Some(ops::parse_network("network", text)?),
@@ -64,6 +70,10 @@ pub async fn create(
     let link =
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
     let signed = link.sign(&secret, &path);
+    let covered_path = match coverage(covers) {
+        LinkCoverage::Folder => format!("{path}/"),
+        _ => path.clone(),
+    };
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
     let until_ms = expires_at_s.saturating_mul(1_000);
     let detail = json!({AUDIT_EXPIRY: until_ms, AUDIT_SIGNING_KEY: key});
@@ -71,7 +81,8 @@ pub async fn create(
     let bases = view.base_urls();
     let url = bases.preferred(&path).unwrap_or_default();
     let urls = bases.by_region(&path);
-    Ok(admin::CreateLinkResponse { path, urls, until_ms, url })
+    let covers = coverage(covers).into();
+    Ok(admin::CreateLinkResponse { path, urls, until_ms, url, covers, covered_path })
 }
 
 pub async fn get_signing_secret(
@@ -160,6 +171,32 @@ fn parse_path(text: &str) -> Result<(String, SignedUrlScope), Refusal> {
     };
     let covers = SignedUrlScope::Folder(u8::try_from(parts).map_err(too_deep)?);
     Ok((folder, covers))
+}
+
+fn coverage(scope: SignedUrlScope) -> LinkCoverage {
+    match scope {
+        SignedUrlScope::File => LinkCoverage::File,
+        SignedUrlScope::Folder(0) => LinkCoverage::Vault,
+        SignedUrlScope::Folder(_) => LinkCoverage::Folder,
+    }
+}
+
+/// Rejects a path that names something other than what the caller means to sign.
+fn check_coverage(path: &str, named: LinkCoverage, expected: LinkCoverage) -> Result<(), Refusal> {
+    if expected == LinkCoverage::Unspecified || expected == named {
+        return Ok(());
+    }
+    let (cause, covers) = match named {
+        LinkCoverage::Vault => ("names no file, so it would sign the whole vault".into(), "vault"),
+        LinkCoverage::Folder => (format!("is {path:?}, which would sign a whole folder"), "folder"),
+        _ => (format!("is {path:?}, which would sign one file"), "file"),
+    };
+    let remedy = match expected {
+        LinkCoverage::Vault => "omit it",
+        LinkCoverage::Folder => "name a folder that ends with \"/\"",
+        _ => "name a file",
+    };
+    Err(Refusal::invalid("path", format!("{cause}; {remedy}, or set covers to \"{covers}\"")))
 }
 
 /// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.

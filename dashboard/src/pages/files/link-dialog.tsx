@@ -1,7 +1,7 @@
 /** Dialog that creates signed URLs for files, a folder or a whole vault. */
 
 import { useMutation } from "@tanstack/react-query";
-import type { File } from "@wcdn/client";
+import type { File, LinkCoverage } from "@wcdn/client";
 import { useState } from "react";
 import { callApi, type RequestError, type ResponseOf } from "@/api/calls";
 import { useViewFilter } from "@/api/view";
@@ -22,9 +22,20 @@ interface SigningTarget {
   vault: string;
   /** A file name, a folder ending in "/", or "" for the whole vault. */
   path: string;
+  covers: LinkCoverage;
 }
 
-export const toSigningTarget = ({ vault, name }: File): SigningTarget => ({ vault, path: name });
+export const toSigningTarget = ({ vault, name }: File): SigningTarget => ({
+  vault,
+  path: name,
+  covers: "file",
+});
+
+/** Returns what a signed URL for this path covers. */
+export function coverageOf(path: string): LinkCoverage {
+  if (path === "" || path === "/") return "vault";
+  return path.endsWith("/") ? "folder" : "file";
+}
 
 /** Signs one URL for each target. */
 export function SignedUrlDialog({

@@ -13,7 +13,7 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { DeliveryPanel } from "./delivery/panel";
 import { describeEncryption, PlainTextNotice } from "./encryption";
 import { KeepWarmPanel } from "./keep-warm/panel";
-import { SignedUrlDialog } from "./link-dialog";
+import { coverageOf, SignedUrlDialog } from "./link-dialog";
 import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
 import { SiteAddress } from "./site";
@@ -79,7 +79,10 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
       <KeepWarmPanel vaultId={vault.id} noun="vaults" name={vault.name} />
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
       {dialog === "link" && (
-        <SignedUrlDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
+        <SignedUrlDialog
+          targets={[{ vault: vault.name, path: prefix, covers: coverageOf(prefix) }]}
+          close={close}
+        />
       )}
       {dialog === "change" && <VaultFormDialog vault={vault} close={close} />}
     </>

@@ -8,7 +8,8 @@ from .forms import Form, FormFile
 from .generated import schemas
 from .messages import Message
 from .pages import Pages
-from .signing import sign_url
+from .sign_targets import FileLink, FolderLink
+from .signing import sign_file_offline, sign_folder_offline, sign_url
 from .uploads import Progress
 
 __all__ = [
@@ -17,6 +18,8 @@ __all__ = [
     "DeployFailed",
     "DeployProgress",
     "DeployResult",
+    "FileLink",
+    "FolderLink",
     "Form",
     "FormFile",
     "Message",
@@ -27,5 +30,7 @@ __all__ = [
     "WaitTimeout",
     "etag",
     "schemas",
+    "sign_file_offline",
+    "sign_folder_offline",
     "sign_url",
 ]

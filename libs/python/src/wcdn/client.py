@@ -6,13 +6,14 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from io import SEEK_END, BytesIO, TextIOBase
-from typing import BinaryIO
+from typing import BinaryIO, cast
 
 from .deploys import Deployment, DeployProgress, DeployResult, SiteFiles
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
-from .generated.schemas import File, NewUploadUrl, UploadUrl
+from .generated.schemas import File, Link, NewLink, NewUploadUrl, UploadUrl
+from .sign_targets import FileLink, FolderLink, check_network, file_path, folder_path
 from .uploads import Progress, ProgressCallback, Upload, is_transient
 
 MAX_FORM_BYTES = 1 << 20
@@ -96,6 +97,26 @@ class Client(Operations):
                 upload.begin(metadata)
             stored = upload.finish()
         return stored if wait is None else self.wait_for_file(stored, wait)
+
+    def sign_file(self, body: FileLink) -> Link:
+        """Creates a signed URL for one file.
+
+        Raises `ValueError` if `path` is missing, empty or a folder.
+        """
+        check_network(body.get("network"))
+        # A file needs no `covers`, which older control planes reject.
+        return self.create_link(cast(NewLink, {**body, "path": file_path(body.get("path"))}))
+
+    def sign_folder(self, body: FolderLink) -> Link:
+        """Creates a signed URL for every file below a folder, or in the vault.
+
+        Raises `ValueError` unless `body` has either a `path` that ends with "/", or `wholeVault`.
+        """
+        check_network(body.get("network"))
+        fields = dict(body)
+        path = folder_path(fields.get("path"), fields.pop("wholeVault", False), "wholeVault")
+        covers = "folder" if path else "vault"
+        return self.create_link(cast(NewLink, {**fields, "path": path, "covers": covers}))
 
     def create_upload_url(self, body: NewUploadUrl) -> UploadUrl:
         """Creates a URL to which a browser can upload one file without an API key.

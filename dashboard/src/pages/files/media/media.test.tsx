@@ -54,5 +54,6 @@ it("signs only the previewed video, and offers a retry if it fails", async () =>
   await userEvent.click(await screen.findByRole("button", { name: "Show preview" }));
   fireEvent.error(await screen.findByLabelText("File preview"));
   await screen.findByRole("button", { name: "Retry preview" });
-  expect(createLink).toHaveBeenCalledWith({ body: { vault: video.vaultId, path: video.name } });
+  const body = { vault: video.vaultId, path: video.name, covers: "file" };
+  expect(createLink).toHaveBeenCalledWith({ body });
 });

@@ -33,7 +33,7 @@ interface Options {
 export function useMediaUrl(file: File, vault: Vault, { scope, width }: Options) {
   const { region } = useViewFilter();
   const isPublic = vault.access === "public";
-  const body = { vault: vault.id, path: scope === "file" ? file.name : "" };
+  const body = { vault: vault.id, path: scope === "file" ? file.name : "", covers: scope };
   const signed = useQuery({
     queryKey: ["createLink", body],
     queryFn: () => callApi("createLink", { body }),

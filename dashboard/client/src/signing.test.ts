@@ -1,0 +1,63 @@
+import { expect, it } from "vitest";
+import { Client } from "./client.js";
+import type { FileTarget, FolderTarget } from "./sign-targets.js";
+import { signFileOffline, signFolderOffline, signUrl } from "./signing.js";
+
+const secret = { secret: "ab".repeat(32), number: 1 };
+
+function recordingClient() {
+  const bodies: unknown[] = [];
+  const client = new Client({
+    fetch: async (_url, init) => {
+      bodies.push(JSON.parse(String(init?.body)));
+      return Response.json({});
+    },
+  });
+  return { client, bodies };
+}
+
+it.each([undefined, null, "", "/", "users/", "users//a", "/a", "a/../b", 7])(
+  "does not sign %j as a file",
+  async (path) => {
+    const { client, bodies } = recordingClient();
+    const target = { vault: "v", path } as FileTarget;
+    await expect(client.signFile(target)).rejects.toThrow(/^path /);
+    await expect(signFileOffline(secret, target)).rejects.toThrow(/^path /);
+    expect(bodies).toEqual([]);
+  },
+);
+
+it.each([
+  {},
+  { path: "" },
+  { path: "/" },
+  { path: "users" },
+  { path: "users//" },
+  { wholeVault: "false" },
+  { path: "users/", wholeVault: true },
+])("does not sign %j as a folder", async (fields) => {
+  const { client, bodies } = recordingClient();
+  const target = { vault: "v", ...fields } as FolderTarget;
+  await expect(client.signFolder(target)).rejects.toThrow(/path /);
+  await expect(signFolderOffline(secret, target)).rejects.toThrow(/path /);
+  expect(bodies).toEqual([]);
+});
+
+it("states what a folder's URL covers, and rejects an empty network", async () => {
+  const { client, bodies } = recordingClient();
+  await client.signFile({ vault: "v", path: "a", expiresIn: "1m" });
+  await client.signFolder({ vault: "v", path: "a/" });
+  await client.signFolder({ vault: "v", wholeVault: true });
+  await expect(client.signFile({ vault: "v", path: "a", network: "" })).rejects.toThrow("network");
+  expect(bodies).toEqual([
+    { vault: "v", path: "a", expiresIn: "1m" },
+    { vault: "v", path: "a/", covers: "folder" },
+    { vault: "v", path: "", covers: "vault" },
+  ]);
+});
+
+it("keeps the deprecated signUrl", async () => {
+  const expires = new Date(Date.now() + 60_000);
+  const whole = await signFolderOffline(secret, { vault: "v", wholeVault: true, expires });
+  expect(await signUrl(secret, "v", "", { expires })).toBe(whole);
+});
