@@ -25,7 +25,10 @@ pub(crate) use self::{
         ImportAccountArgs, ImportCatalogArgs, ImportCommand, ImportFilesArgs, ImportListArgs,
     },
     keys::{DeleteKeyArgs, HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
-    links::{LinkArgs, LinkTarget, LinksArgs, LinksCommand},
+    links::{
+        LinkArgs, LinkTarget, LinksArgs, LinksCommand, UploadUrlArgs, UploadUrlsArgs,
+        UploadUrlsCommand,
+    },
     login::LoginArgs,
     members::{InvitationsArgs, InvitationsCommand, MembersArgs, MembersCommand, ShareArgs},
     nodes::{NodesArgs, NodesCommand},
@@ -228,7 +231,7 @@ pub(crate) enum Command {
     /// A vault is a container for files, like an S3 bucket. Without a subcommand, lists vaults.
     #[command(after_long_help = examples(&["wcdn vaults list", "wcdn vaults create photos --renew"]) + help::VAULTS)]
     Vaults(Box<VaultsArgs>),
-    /// Signed URLs and upload URLs: create, upload, rotate VAULT (revokes signed URLs), secret
+    /// Signed URLs and upload URLs: create, upload, uploads VERB, rotate (revokes), secret
     #[command(after_long_help = examples(&["wcdn links create photos/cat.jpg --expires 7d", "wcdn links rotate photos --wait"]) + help::LINKS)]
     Links(LinksArgs),
     /// Remove a URL, a file, a --vault or --all content from every edge's cache

@@ -6,6 +6,7 @@ use wcdn_proto::{ByteSize, Region, Span, pb::admin::v1::LinkCoverage};
 use super::{
     WaitArgs,
     help::{self, examples},
+    members::VaultOption,
 };
 use crate::text::{self, Moment};
 
@@ -96,25 +97,17 @@ pub(crate) enum LinksCommand {
     /// Create an upload URL, which lets a browser or another client upload one file without an API key
     ///
     /// Send the file to the URL with PUT, as in `curl -T FILE URL`, or use the URL as a tus endpoint. The URL stops
-    /// working after one upload, when it expires, or when your API key is revoked.
+    /// working after one upload, when it expires, or when you revoke it or your API key.
     #[command(after_long_help = examples(&[
         "wcdn links upload photos/avatars/ann.jpg --max-bytes 10MiB --type image/jpeg",
-    ]) + "JSON output:\n  {path, url, expiresAt}")]
-    Upload {
-        /// File that the URL uploads
-        #[arg(value_name = "VAULT/NAME", value_parser = parse_upload_target)]
-        to: LinkTarget,
-        /// Maximum file size, such as 10MiB
-        #[arg(long, value_name = "SIZE")]
-        max_bytes: ByteSize,
-        /// Allowed media type, such as image/png or 'image/*'. Repeat for several [default: any except HTML, SVG, XML and
-        /// JavaScript]
-        #[arg(long = "type", value_name = "TYPE")]
-        types: Vec<String>,
-        /// Time in which the upload must be complete, at most 7d [default: 1h]
-        #[arg(long, value_name = "DURATION")]
-        expires: Option<Span>,
-    },
+    ]) + "JSON output:\n  {id, path, url, expiresAt}")]
+    Upload(UploadUrlArgs),
+    /// Upload URLs of a vault: list, show, delete (revokes one)
+    ///
+    /// A URL is listed until ten minutes after it expires. An owner of the vault with the files:write scope sees all of its
+    /// URLs. Other API keys see those that they created.
+    #[command(after_long_help = examples(&["wcdn links uploads list --vault photos"]) + UPLOADS_HELP)]
+    Uploads(UploadUrlsArgs),
     /// Revoke all signed URLs of a vault by replacing its signing secret
     #[command(after_long_help = examples(&["wcdn links rotate photos --grace 24h --wait"]))]
     Rotate {
@@ -133,6 +126,64 @@ pub(crate) enum LinksCommand {
     Secret {
         /// Vault name or ID
         vault: String,
+    },
+}
+
+const UPLOADS_HELP: &str = "\
+JSON output:
+  show: {id, name, state, maxBytes, types, metadata, expiresAt, keyId, file}
+  list: {uploadUrls: [...]}";
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct UploadUrlArgs {
+    /// File that the URL uploads
+    #[arg(value_name = "VAULT/NAME", value_parser = parse_upload_target)]
+    pub(crate) to: LinkTarget,
+    /// Maximum file size, such as 10MiB
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) max_bytes: ByteSize,
+    /// Allowed media type, such as image/png or 'image/*'. Repeat for several [default: any except HTML, SVG, XML and
+    /// JavaScript]
+    #[arg(long = "type", value_name = "TYPE")]
+    pub(crate) types: Vec<String>,
+    /// Time in which the upload must be complete, at most 7d [default: 1h]
+    #[arg(long, value_name = "DURATION")]
+    pub(crate) expires: Option<Span>,
+    /// Metadata field to add to the file and its webhook events. Repeat for several, up to 2 KiB in total
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_metadata_field)]
+    pub(crate) metadata: Vec<(String, String)>,
+}
+
+fn parse_metadata_field(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, such as user=ann")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct UploadUrlsArgs {
+    #[command(flatten)]
+    pub(crate) of: VaultOption,
+    #[command(subcommand)]
+    pub(crate) command: Option<UploadUrlsCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum UploadUrlsCommand {
+    /// List a vault's upload URLs, without their secrets
+    #[command(after_long_help = examples(&["wcdn links uploads list --vault photos"]))]
+    List,
+    /// Show an upload URL's state and metadata, and the file that it uploaded
+    #[command(after_long_help = examples(&["wcdn links uploads show url-4f8k2m9q --vault photos"]))]
+    Show {
+        /// Upload URL ID
+        id: String,
+    },
+    /// Revoke an upload URL, and stop an upload in progress
+    #[command(alias = "revoke")]
+    #[command(after_long_help = examples(&["wcdn links uploads delete url-4f8k2m9q --vault photos"]))]
+    Delete {
+        /// Upload URL ID
+        id: String,
     },
 }
 

@@ -1,16 +1,14 @@
-//! `wcdn links`: creates and revokes signed URLs, shows the signing secret, and creates upload URLs.
+//! `wcdn links`: creates and revokes signed URLs, and shows the signing secret.
+
+mod uploads;
 
 use serde::Serialize;
-use tonic_types::FieldViolation;
-use wcdn_json::{
-    signed_urls::{Link, LinkSecret},
-    upload_urls::UploadUrl,
-};
+use wcdn_json::signed_urls::{Link, LinkSecret};
 use wcdn_proto::{
     Region, Span,
     pb::admin::v1::{
-        Change, CreateLinkRequest, CreateLinkResponse, CreateUploadUrlRequest, GetFileRequest,
-        GetLinkSecretRequest, ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
+        Change, CreateLinkRequest, CreateLinkResponse, GetFileRequest, GetLinkSecretRequest,
+        ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
     },
 };
 
@@ -167,16 +165,8 @@ pub(super) async fn run(
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
         LinksCommand::Create(args) => create(client, output, args).await,
-        LinksCommand::Upload { to, max_bytes, types, expires } => {
-            let request = CreateUploadUrlRequest {
-                vault: to.vault,
-                name: to.path,
-                max_bytes: max_bytes.bytes(),
-                types,
-                expires_in_ms: expires.map(|span| text::millis(span.duration())),
-            };
-            create_upload_url(client, output, request).await
-        }
+        LinksCommand::Upload(args) => uploads::create(client, output, args).await,
+        LinksCommand::Uploads(args) => uploads::run(client, output, args).await,
         LinksCommand::Rotate { vault, grace, wait } => {
             // Round up, so that no URL expires before the grace period ends.
             let grace_s = text::millis(grace.duration()).div_ceil(1_000);
@@ -184,43 +174,6 @@ pub(super) async fn run(
         }
         LinksCommand::Secret { vault } => show_signing_secret(client, output, vault).await,
     }
-}
-
-/// Creates an upload URL. Standard output has only the URL, so that a script can capture it.
-async fn create_upload_url(
-    client: &mut Client,
-    output: &Output,
-    request: CreateUploadUrlRequest,
-) -> Result<CommandOutcome, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.upload_urls.create_upload_url(request).await;
-    let response = client.call("the upload URL", request, rpc).await;
-    let created = UploadUrl::from(response.map_err(|it| it.reword_violations(name_upload_flag))?);
-    if output.is_json() {
-        output.document(&created)?;
-        return Ok(CommandOutcome::Done);
-    }
-    output.line(&text::plain(created.url.as_ref().unwrap_or(&created.path)))?;
-    if created.url.is_none() {
-        complain(
-            "uploads.public_url is not set, so only the path is shown; \
-             prefix it with the control plane's HTTP address",
-        );
-    }
-    if !output.is_quiet() {
-        complain(&format!("the upload URL expires at {}", created.expires_at.unwrap_or_default()));
-    }
-    Ok(CommandOutcome::Done)
-}
-
-/// Replaces a request field with the flag of `links upload` that sets it.
-fn name_upload_flag(violation: &FieldViolation) -> Option<FieldViolation> {
-    let flag = match violation.field.as_str() {
-        "expires_in_ms" => "--expires",
-        "max_bytes" => "--max-bytes",
-        "types" => "--type",
-        _ => return None,
-    };
-    Some(FieldViolation::new(flag, violation.description.as_str()))
 }
 
 async fn rotate_signing_key(

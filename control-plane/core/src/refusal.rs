@@ -329,8 +329,12 @@ refusals! {
     UploadBroken => InvalidArgument, "UPLOAD_BROKEN",
     /// The upload URL is unknown or expired, or its API key has lost access.
     UploadUrlInvalid { cause: &'static str } => PermissionDenied, "UPLOAD_URL_INVALID",
+    /// The vault has no upload URL with this ID that the caller may manage.
+    NoUploadUrl => NotFound, "UPLOAD_URL_UNKNOWN",
     /// The upload URL has completed its upload.
     UploadUrlUsed => AlreadyExists, "UPLOAD_URL_USED",
+    /// An upload URL cannot be revoked, because it has completed its upload.
+    UploadUrlIrrevocable { file: String } => AlreadyExists, "UPLOAD_URL_USED",
     /// The upload URL does not allow the file's type.
     UploadUrlType { problem: String } => FailedPrecondition, "MEDIA_TYPE_REFUSED",
     /// An upload URL received a multipart form instead of a file.

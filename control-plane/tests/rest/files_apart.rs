@@ -32,6 +32,8 @@ struct Customer<'a> {
     change: String,
     /// One that is under way.
     upload: String,
+    /// The ID of an unused upload URL.
+    upload_url: String,
     webhook: String,
     /// An unpublished deploy of the site that has the customer's name.
     deploy: String,
@@ -79,12 +81,27 @@ impl<'a> Customer<'a> {
         let post = async |path: &str, body: Value| {
             success(&stage.ask("POST", path).header("x-api-key", &key).json(&body).send().await)
         };
+        let settings = json!({"vault": vault, "name": "secret.png", "maxBytes": 9});
+        let upload_url = text(&post("/upload-urls", settings).await["id"]);
         post("/sites", json!({"name": name})).await;
         let files = manifest(&[("index.html", name)]);
         let deploy = text(&post(&format!("/sites/{name}/deploys"), files).await["id"]);
         let host = format!("{name}.example.com");
         post(&format!("/sites/{name}/domains"), json!({"host": host})).await;
-        Self { stage, name, key, vault, file, blob, change, upload, webhook, deploy, host }
+        Self {
+            stage,
+            name,
+            key,
+            vault,
+            file,
+            blob,
+            change,
+            upload,
+            upload_url,
+            webhook,
+            deploy,
+            host,
+        }
     }
 
     /// Returns the same tenant with a person's session instead of its API key.
@@ -105,6 +122,8 @@ impl<'a> Customer<'a> {
         let deploys = self.ask("GET", &format!("/sites/{}/deploys", self.name));
         state["deploys"] = success(&deploys.send().await);
         state["host"] = self.ask("GET", "/domains").send().await.json()["items"][0]["host"].take();
+        let urls = self.ask("GET", &format!("/vaults/{}/upload-urls", self.vault));
+        state["uploadUrls"] = success(&urls.send().await);
         state
     }
 
@@ -119,6 +138,7 @@ impl<'a> Customer<'a> {
             "deploy" => &self.deploy,
             "host" => &self.host,
             "token" => &self.upload,
+            "upload_url" => &self.upload_url,
             "webhook" => &self.webhook,
             "name" => "mine",
             _ => return None,
@@ -239,6 +259,9 @@ async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 | "SetKeepWarm"
                 | "CreateLink"
                 | "CreateUploadUrl"
+                | "ListUploadUrls"
+                | "GetUploadUrl"
+                | "RevokeUploadUrl"
                 | "GetLinkSecret"
                 | "GetS3Credentials"
                 | "RotateLinkKey"
@@ -301,6 +324,7 @@ async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
     for (path, methods) in described["paths"].as_object().unwrap() {
         let path = path.replace("{site}", "{id}").replace("{version}", "1");
         let path = path.replace("{deploy}", &ann.deploy).replace("{host}", &ann.host);
+        let path = path.replace("{uploadUrl}", &ann.upload_url);
         let Some((_, rest)) = path.split_once("{id}") else { continue };
         let thing = match path.split('/').nth(1).unwrap() {
             "sites" | "keys" | "tenants" => ann.name,
@@ -352,6 +376,10 @@ async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
         let asking = asking.header("tus-resumable", "1.0.0").header("upload-offset", "0");
         let answer = asking.body(bytes, "application/offset+octet-stream").send().await;
         assert_eq!(answer.status, 404, "{method}");
+    }
+    for method in ["GET", "DELETE"] {
+        let path = format!("/vaults/{}/upload-urls/{}", bob.vault, ann.upload_url);
+        assert_eq!(bob.ask(method, &path).send().await.code(), "UPLOAD_URL_UNKNOWN");
     }
     assert_eq!(bob.ask("GET", "/files/ann-secrets%2Fsecret.txt").send().await.status, 404);
     assert_eq!(ann.standing().await, before);

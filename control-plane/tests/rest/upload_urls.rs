@@ -6,11 +6,13 @@ use sqlx::{Connection as _, SqliteConnection};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
+    time::timeout,
 };
 
 use crate::{
-    stage::{Answer, Asking, Stage},
+    stage::{Answer, Asking, PATIENCE, Stage},
     uploads::{lengths, with_vault},
+    webhooks::Receiver,
 };
 
 const MAX_BYTES: usize = 10_000;
@@ -53,6 +55,20 @@ async fn start(stage: &Stage, url: &str) -> String {
 async fn patch(stage: &Stage, location: &str, offset: usize, bytes: &[u8]) -> Answer {
     let request = tus(stage, "PATCH", location).header("upload-offset", &offset.to_string());
     request.body(bytes.to_vec(), "application/offset+octet-stream").send().await
+}
+
+/// Sends the head of a `PUT`, and waits for the interim response, which shows that the upload has started.
+async fn begin_put(stage: &Stage, url: &str, length: usize) -> TcpStream {
+    let mut socket = TcpStream::connect(stage.plane.http_addr()).await.unwrap();
+    let head = format!(
+        "PUT {url} HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\
+         expect: 100-continue\r\nconnection: close\r\n\r\n"
+    );
+    socket.write_all(head.as_bytes()).await.unwrap();
+    let mut interim = [0; 12];
+    socket.read_exact(&mut interim).await.unwrap();
+    assert_eq!(&interim, b"HTTP/1.1 100");
+    socket
 }
 
 async fn list(stage: &Stage, path: &str) -> Vec<Value> {
@@ -125,16 +141,7 @@ async fn a_url_has_the_quota_of_its_key_and_ends_with_it_during_an_upload() {
     let url = create(&stage, key["key"].as_str().unwrap(), "a").await;
     assert_eq!(put(&stage, &url, &png(501)).await.code(), "KEY_FULL");
 
-    // The interim response shows that the request was authenticated before the revocation.
-    let mut socket = TcpStream::connect(stage.plane.http_addr()).await.unwrap();
-    let head = format!(
-        "PUT {url} HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\
-         expect: 100-continue\r\nconnection: close\r\n\r\n"
-    );
-    socket.write_all(head.as_bytes()).await.unwrap();
-    let mut interim = [0; 12];
-    socket.read_exact(&mut interim).await.unwrap();
-    assert_eq!(&interim, b"HTTP/1.1 100");
+    let mut socket = begin_put(&stage, &url, 100).await;
     assert!(stage.ask("DELETE", "/keys/app").send().await.status.is_success());
     socket.write_all(&png(100)).await.unwrap();
     let mut response = String::new();
@@ -201,6 +208,8 @@ async fn creation_validates_each_field_and_uses_the_public_url() {
         ("name", json!("")),
         ("types", json!(["png"])),
         ("expiresIn", json!("8d")),
+        ("metadata", json!({"": "a"})),
+        ("metadata", json!({"a": "é".repeat(1_000), "b": "x".repeat(47)})),
     ] {
         let mut request = settings("a");
         request[field] = value;
@@ -225,4 +234,97 @@ async fn a_form_is_rejected_with_advice_and_leaves_the_url_valid() {
         assert!(String::from_utf8_lossy(&response.body).contains("PUT the file"), "{response:?}");
     }
     assert_eq!(put(&stage, url, &png(100)).await.status, 201);
+}
+
+#[tokio::test]
+async fn metadata_reaches_the_file_and_its_events_but_not_the_uploader() {
+    let (stage, _spool) = with_vault(|config| config.outgoing.allow_private = true).await;
+    let mut receiver = Receiver::start(&[]).await;
+    let webhook = json!({"name": "app", "url": receiver.url, "events": ["file.uploaded"]});
+    assert_eq!(stage.ask("POST", "/webhooks").json(&webhook).send().await.status, 201);
+
+    // The second upload has the same bytes, so it adds no version.
+    for user in ["private-ann", "private-bob"] {
+        let mut request = settings("a");
+        request["metadata"] = json!({"user": user});
+        let created = stage.ask("POST", "/upload-urls").json(&request).send().await.json();
+        let url = created["path"].as_str().unwrap();
+        let attempt = start(&stage, url).await;
+        assert_eq!(patch(&stage, &attempt, 0, &png(MAX_BYTES)).await.status, 204);
+        for response in
+            [tus(&stage, "HEAD", &attempt).send().await, stage.bare("GET", url).send().await]
+        {
+            assert_eq!(response.header("upload-metadata"), "");
+            assert!(!String::from_utf8_lossy(&response.body).contains(user));
+        }
+        assert_eq!(stage.bare("GET", url).send().await.json()["file"]["name"], "me");
+
+        let file = stage.ask("GET", "/files/a%2Fme").send().await.json();
+        assert_eq!(file["metadata"], request["metadata"]);
+        let path = format!("/vaults/a/upload-urls/{}", created["id"].as_str().unwrap());
+        let status = stage.ask("GET", &path).send().await.json();
+        assert_eq!(status["state"], "used");
+        assert_eq!(status["metadata"], request["metadata"]);
+        assert_eq!(status["file"]["id"], file["id"]);
+        assert_eq!(status["file"]["name"], "me");
+        assert_eq!(stage.ask("DELETE", &path).send().await.code(), "UPLOAD_URL_USED");
+
+        assert_eq!(receiver.next().await.json()["data"]["metadata"], request["metadata"]);
+    }
+}
+
+#[tokio::test]
+async fn revoking_one_url_stops_its_upload_and_leaves_the_others() {
+    let (stage, spool) = with_vault(|_| {}).await;
+    let other = create(&stage, &stage.key, "a").await;
+    let created = stage.ask("POST", "/upload-urls").json(&settings("a")).send().await.json();
+    let url = created["path"].as_str().unwrap();
+    let path = format!("/vaults/a/upload-urls/{}", created["id"].as_str().unwrap());
+
+    // The client never sends the rest, so only the revocation can end the request.
+    let mut socket = begin_put(&stage, url, MAX_BYTES).await;
+    socket.write_all(&png(5_000)).await.unwrap();
+    assert_eq!(stage.ask("DELETE", &path).send().await.status, 204);
+    let mut response = Vec::new();
+    while !String::from_utf8_lossy(&response).contains("UPLOAD_URL_INVALID") {
+        let read = timeout(PATIENCE, socket.read_buf(&mut response)).await.unwrap().unwrap();
+        assert!(read > 0, "{}", String::from_utf8_lossy(&response));
+    }
+    assert!(lengths(&spool).is_empty());
+    assert!(list(&stage, "/files").await.is_empty());
+    assert_eq!(put(&stage, url, &png(100)).await.code(), "UPLOAD_URL_INVALID");
+    assert_eq!(stage.ask("DELETE", &path).send().await.code(), "UPLOAD_URL_UNKNOWN");
+    let entries = list(&stage, "/audit?action=upload_url.revoke").await;
+    assert_eq!(entries[0]["detail"]["uploadUrl"], created["id"], "{entries:?}");
+    assert_eq!(put(&stage, &other, &png(100)).await.status, 201);
+}
+
+#[tokio::test]
+async fn a_key_manages_its_own_urls_and_an_owner_all_of_them() {
+    let (stage, _spool) = with_vault(|_| {}).await;
+    let app = stage.make("app", &["files:upload"]).await;
+    let own = create(&stage, &app, "a").await;
+    create(&stage, &stage.key, "a").await;
+    let as_app = |method: &str, path: &str| stage.ask(method, path).header("x-api-key", &app);
+
+    let seen = as_app("GET", "/vaults/a/upload-urls").send().await.json();
+    assert_eq!(seen["items"].as_array().unwrap().len(), 1);
+    assert_eq!(seen["items"][0]["state"], "unused");
+    assert!(!seen.to_string().contains(own.rsplit('/').next().unwrap()));
+
+    let first = stage.ask("GET", "/vaults/a/upload-urls?limit=1").send().await.json();
+    let next = format!("/vaults/a/upload-urls?cursor={}", first["next"].as_str().unwrap());
+    let mut all = list(&stage, &next).await;
+    all.push(first["items"][0].clone());
+    all.sort_by_key(|url| url["id"] != seen["items"][0]["id"]);
+    let paths = all.iter().map(|url| url["id"].as_str().unwrap());
+    let paths = Vec::from_iter(paths.map(|id| format!("/vaults/a/upload-urls/{id}")));
+    assert_eq!(paths.len(), 2);
+    for method in ["GET", "DELETE"] {
+        assert_eq!(as_app(method, &paths[1]).send().await.code(), "UPLOAD_URL_UNKNOWN");
+    }
+
+    assert!(stage.ask("DELETE", "/keys/app").send().await.status.is_success());
+    assert_eq!(stage.ask("GET", &paths[0]).send().await.json()["state"], "invalid");
+    assert_eq!(stage.ask("DELETE", &paths[0]).send().await.status, 204);
 }

@@ -19,6 +19,8 @@ export interface UrlUploadOptions {
 /** The file version that an upload URL created. */
 export interface UrlUploadResult {
   id: string;
+  /** The file's name in the vault. */
+  name: string;
   version: number;
   size: number;
   contentType: string;

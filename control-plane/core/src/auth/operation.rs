@@ -184,7 +184,16 @@ mod tests {
         let admitted: Vec<&str> = admitted.map(|it| it.name()).collect();
         assert_eq!(
             admitted,
-            ["UploadFile", "GetUpload", "CreateUploadUrl", "EstimateCost", "ListVaultSecrets"]
+            [
+                "UploadFile",
+                "GetUpload",
+                "CreateUploadUrl",
+                "ListUploadUrls",
+                "GetUploadUrl",
+                "RevokeUploadUrl",
+                "EstimateCost",
+                "ListVaultSecrets"
+            ]
         );
     }
 }

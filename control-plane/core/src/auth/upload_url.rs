@@ -20,7 +20,8 @@ pub(crate) const ACCESS_ENDED: Refusal = Refusal::UploadUrlInvalid {
     cause: "was created by an API key that can no longer upload to the vault",
 };
 
-const UNKNOWN: Refusal = Refusal::UploadUrlInvalid { cause: "is incorrect or has expired" };
+const UNKNOWN: Refusal =
+    Refusal::UploadUrlInvalid { cause: "is incorrect, has expired or was revoked" };
 
 /// Part of every token's tag, so it must not change.
 const TAG_PURPOSE: &str = "upload URL";
@@ -77,8 +78,23 @@ impl AccessControl {
         if url.completed.is_none() && url.expires_at_ms <= now_ms() {
             return Err(Refusal::UploadUrlInvalid { cause: "has expired" });
         }
+        let caller = self.upload_url_caller(records, &url, address, request_id).await?;
+        Ok((url, caller))
+    }
+
+    /// Returns the key of a URL as a caller that can only upload.
+    ///
+    /// # Errors
+    /// [`Refusal::UploadUrlInvalid`] if the key is no longer valid for uploads.
+    pub(crate) async fn upload_url_caller(
+        &self,
+        records: &Records,
+        url: &UploadUrl,
+        address: Option<IpAddr>,
+        request_id: &str,
+    ) -> Result<Caller, Refusal> {
         let changes = records.log.key_changes();
-        let creator = self.keyring.again(store, changes, &url.key_hash).await?;
+        let creator = self.keyring.again(&records.store, changes, &url.key_hash).await?;
         let creator = creator.filter(|it| it.key.settings.scopes.has(Scope::FilesUpload));
         let creator = creator.ok_or(ACCESS_ENDED)?;
 
@@ -93,6 +109,6 @@ impl AccessControl {
         let Presented { key, hash, until_ms } = narrowed;
         let grant = Some(Grant { hash, until_ms, changes, operation: Operation::UploadFile });
         let request_id = request_id.to_owned();
-        Ok((url, Caller { key, address, request_id, budget: None, deadline: None, grant }))
+        Ok(Caller { key, address, request_id, budget: None, deadline: None, grant })
     }
 }

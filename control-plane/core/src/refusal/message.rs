@@ -519,6 +519,15 @@ impl Refusal {
             Self::UploadUrlInvalid { cause } => {
                 format!("the upload URL {cause}; request a new one")
             }
+            Self::NoUploadUrl => {
+                "upload URL not found; it may be revoked or expired, so check its \
+                                  ID with `wcdn links uploads list --vault VAULT`"
+                    .into()
+            }
+            Self::UploadUrlIrrevocable { file } => format!(
+                "the upload URL has already uploaded {file:?}, and accepts no other upload; \
+                 to undo the upload, delete that file or its version"
+            ),
             Self::UploadUrlType { problem } => problem.clone(),
             Self::UploadUrlForm => "an upload URL does not accept a multipart form (FormData); \
                 PUT the file itself as the body, for example with `curl -T FILE URL`"

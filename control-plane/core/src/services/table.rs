@@ -202,6 +202,9 @@ handlers! {
 
     // UploadUrlService
     CreateUploadUrl         => uploads::ops::urls::create(records, access, intake).await;
+    ListUploadUrls          => uploads::ops::urls::list(records, access).await;
+    GetUploadUrl            => uploads::ops::urls::get(records, access).await;
+    RevokeUploadUrl         => uploads::ops::urls::revoke(records, intake).await;
 
     // VaultService
     CreateVault             => vaults::ops::create_with_defaults(records, tusky, storing, committees).await;

@@ -33,11 +33,12 @@ const FORM: &str = "multipart/form-data";
 const BLOB: &str = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc";
 
 /// Example values of the path parameters other than `{id}`.
-const PATH_PARAMS: [(&str, &str); 4] = [
+const PATH_PARAMS: [(&str, &str); 5] = [
     ("{site}", "example"),
     ("{deploy}", "4f8k2m9q1r7t"),
     ("{host}", "www.example.com"),
     ("{version}", "1"),
+    ("{uploadUrl}", "url-4f8k2m9q1r7t5v3w6x0y4f8k2m9q1r7t"),
 ];
 
 /// Samples of a call, as documentation tools read them.

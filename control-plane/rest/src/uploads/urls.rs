@@ -1,4 +1,4 @@
-//! REST handlers to create an upload URL, and to upload to one with `PUT` or tus.
+//! REST handlers to manage upload URLs, and to upload to one with `PUT` or tus.
 
 use std::pin::pin;
 
@@ -24,9 +24,10 @@ use wcdn_core::{
     },
 };
 use wcdn_json::{
-    time,
-    upload_urls::{NewUploadUrl, UploadUrl},
+    Page, time,
+    upload_urls::{NewUploadUrl, UploadUrl, UploadUrlStatus},
 };
+use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::uploads::Upload;
 
 use super::tus::{headers, parse_patch, set_progress_headers, with_tus_headers};
@@ -34,6 +35,7 @@ use crate::server::{
     error::Problem,
     id::{Id, PathParams},
     read,
+    read::Cursor,
     request::ApiCall,
 };
 
@@ -55,6 +57,7 @@ struct UrlStatus<'a> {
 #[serde(rename_all = "camelCase")]
 struct UploadedFile<'a> {
     id: &'a str,
+    name: &'a str,
     version: u32,
     size: u64,
     content_type: &'a str,
@@ -66,8 +69,8 @@ struct UploadedFile<'a> {
 /// Anyone with an upload URL can upload one file under the given name, without an API key and from any web page. Send
 /// the file to the URL with `PUT`, or use the URL as a tus endpoint. `GET` on the URL returns the result.
 ///
-/// The upload counts against your API key's quotas. The URL stops working when your key is revoked, expires or loses
-/// access to the vault.
+/// The upload counts against your API key's quotas. The URL stops working when you revoke it, or when your key is
+/// revoked, expires or loses access to the vault.
 #[utoipa::path(post, path = "/upload-urls", tag = "files", operation_id = "createUploadUrl",
     request_body = NewUploadUrl,
     responses((status = 200, body = UploadUrl)))]
@@ -76,6 +79,60 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Json<UploadUrl>,
     let params: NewUploadUrl = read::json(&call.head, body, read::BODY).await?;
     let created = call.services.run(&caller, params.into_request()?).await?;
     Ok(Json(created.into()))
+}
+
+/// List upload URLs
+///
+/// Lists a vault's upload URLs in order of expiry, without their secrets. A URL is listed until ten minutes after it
+/// expires. An owner of the vault with the `files:write` scope sees all URLs. Other API keys see those that they created.
+#[utoipa::path(get, path = "/vaults/{id}/upload-urls", tag = "files", operation_id = "listUploadUrls",
+    params(("id" = String, Path, description = "Vault ID or name."), Cursor),
+    responses((status = 200, body = Page<UploadUrlStatus>)))]
+pub(crate) async fn list(call: ApiCall, vault: Id) -> Result<Json<Page<UploadUrlStatus>>, Problem> {
+    let (caller, query) = call.admit_asking::<Cursor>(Operation::ListUploadUrls).await?;
+    let request = admin::ListUploadUrlsRequest {
+        vault: vault.read()?,
+        page_size: query.limit.0,
+        page_token: query.cursor,
+    };
+    let list = call.services.run(&caller, request).await?;
+    Ok(Json(Page::new(list.upload_urls, list.next_page_token)))
+}
+
+/// Get an upload URL
+///
+/// Returns the URL's state and the file that it uploaded, until ten minutes after the URL expires.
+#[utoipa::path(get, path = "/vaults/{id}/upload-urls/{uploadUrl}", tag = "files", operation_id = "getUploadUrl",
+    params(("id" = String, Path, description = "Vault ID or name."),
+        ("uploadUrl" = String, Path, description = "Upload URL ID.")),
+    responses((status = 200, body = UploadUrlStatus)))]
+pub(crate) async fn get(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<Json<UploadUrlStatus>, Problem> {
+    let caller = call.admit(Operation::GetUploadUrl).await?;
+    let (vault, upload_url) = path.read()?;
+    let found =
+        call.services.run(&caller, admin::GetUploadUrlRequest { vault, upload_url }).await?;
+    Ok(Json(found.upload_url.unwrap_or_default().into()))
+}
+
+/// Revoke an upload URL
+///
+/// The URL stops working immediately, and an upload in progress is discarded. A URL that has uploaded its file cannot be
+/// revoked.
+#[utoipa::path(delete, path = "/vaults/{id}/upload-urls/{uploadUrl}", tag = "files", operation_id = "revokeUploadUrl",
+    params(("id" = String, Path, description = "Vault ID or name."),
+        ("uploadUrl" = String, Path, description = "Upload URL ID.")),
+    responses((status = 204)))]
+pub(crate) async fn revoke(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::RevokeUploadUrl).await?;
+    let (vault, upload_url) = path.read()?;
+    call.services.run(&caller, admin::RevokeUploadUrlRequest { vault, upload_url }).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Handles `GET`: returns the URL's settings and result.
@@ -245,6 +302,7 @@ async fn status_response(
         expires_at: time(url.expires_at_ms),
         file: url.completed.as_ref().map(|completed| UploadedFile {
             id: completed.file.as_str(),
+            name: &url.name,
             version: completed.version,
             size: completed.size,
             content_type: &completed.media_type,

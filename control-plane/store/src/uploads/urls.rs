@@ -1,11 +1,21 @@
 //! Upload URLs. A URL's upload has the URL's own ID, so a URL never has more than one unfinished upload.
 
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
 use crate::{
-    Commit, Store, StoreError, Tx, base32,
+    Commit, Rollback, Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
+    base32,
     db::row::from_row,
     files::model::{File, FileId},
     keys::api_key::ApiKeyHash,
     number, sql,
+    vaults::model::Vault,
 };
 
 /// The permission to upload one file.
@@ -23,6 +33,8 @@ pub struct UploadUrl {
     pub max_bytes: u64,
     /// The allowed media ranges, in lowercase.
     pub types: Vec<String>,
+    /// The fields that the upload adds to the metadata of its file.
+    pub metadata: BTreeMap<String, String>,
     /// Unix time in milliseconds.
     pub expires_at_ms: u64,
     /// The result, once an upload has completed.
@@ -60,7 +72,18 @@ from_row! {
         version: i64,
         size: i64,
         media_type: String,
+        metadata: String,
     }
+}
+
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT id, key, key_hash, vault, name, max_bytes, types, expires_at_ms, file, \
+             version, size, media_type, metadata FROM upload_urls ",
+            $rest
+        )
+    };
 }
 
 impl UploadUrl {
@@ -101,6 +124,7 @@ impl Row {
             name: self.name,
             max_bytes: number(self.max_bytes),
             types: self.types.split_whitespace().map(str::to_owned).collect(),
+            metadata: serde_json::from_str(&self.metadata).map_err(|_| CORRUPT_URL_ERROR)?,
             expires_at_ms: number(self.expires_at_ms),
             completed,
         })
@@ -113,7 +137,7 @@ impl Store {
         self.execute(None, || {
             sqlx::query(
                 "INSERT INTO upload_urls (id, key, key_hash, vault, name, max_bytes, types, \
-                 expires_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+                 expires_at_ms, metadata) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
             )
             .bind(&url.id)
             .bind(&url.key)
@@ -123,6 +147,7 @@ impl Store {
             .bind(sql(url.max_bytes))
             .bind(url.types.join(" "))
             .bind(sql(url.expires_at_ms))
+            .bind(json!(url.metadata).to_string())
         })
         .await
         .map(drop)
@@ -130,14 +155,56 @@ impl Store {
 
     /// Returns the URL with this ID, even if it has expired.
     pub async fn upload_url(&self, id: &str) -> Result<Option<UploadUrl>, StoreError> {
-        let row: Option<Row> = sqlx::query_as(
-            "SELECT id, key, key_hash, vault, name, max_bytes, types, expires_at_ms, file, \
-             version, size, media_type FROM upload_urls WHERE id = $1",
-        )
-        .bind(id)
-        .fetch_optional(&self.readers)
-        .await?;
+        let row: Option<Row> =
+            sqlx::query_as(select!("WHERE id = $1")).bind(id).fetch_optional(&self.readers).await?;
         row.map(Row::into_url).transpose()
+    }
+
+    /// Returns a vault's URLs that follow the expiry and ID in `after`, in that order. With `key`, returns only that key's.
+    pub async fn list_upload_urls(
+        &self,
+        vault: &str,
+        key: Option<&str>,
+        after: (u64, &str),
+        limit: u32,
+    ) -> Result<Vec<UploadUrl>, StoreError> {
+        let rows: Vec<Row> = sqlx::query_as(select!(
+            "WHERE vault = $1 AND ($2 = '' OR key = $2) AND (expires_at_ms, id) > ($3, $4) \
+             ORDER BY expires_at_ms, id LIMIT $5"
+        ))
+        .bind(vault)
+        .bind(key.unwrap_or_default())
+        .bind(sql(after.0))
+        .bind(after.1)
+        .bind(i64::from(limit))
+        .fetch_all(&self.readers)
+        .await?;
+        rows.into_iter().map(Row::into_url).collect()
+    }
+
+    /// Deletes an unused URL, so that no upload to it can complete. Returns false if it is used or already deleted.
+    pub async fn revoke_upload_url(
+        &self,
+        vault: &Vault,
+        url: &UploadUrl,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
+        self.transaction(None, |mut tx| async {
+            let delete = sqlx::query("DELETE FROM upload_urls WHERE id = $1 AND file = ''");
+            if delete.bind(&url.id).execute(&mut *tx).await?.rows_affected() == 0 {
+                return Ok(Rollback(false));
+            }
+            let draft = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::UPLOAD_URL_REVOKE,
+                author.clone(),
+            );
+            let detail = json!({"vault": vault.name, "uploadUrl": url.id, "file": url.name});
+            let draft = AuditDraft { target: vault.id.to_string(), detail, ..draft };
+            audit::append(&mut tx, &[draft]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Counts the URLs of an API key that have not expired.

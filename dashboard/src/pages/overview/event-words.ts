@@ -151,6 +151,7 @@ export const eventText = selectTranslation({
       "tenant.limit": createEventTitleFormatter("Limits of", "changed"),
       "tusky.write": () => "Write request forwarded to Tusky",
       "upload_url.create": createVaultEventFormatter("Upload URL created for"),
+      "upload_url.revoke": createVaultEventFormatter("Upload URL revoked for"),
       "vault.create": createEventTitleFormatter("Vault", "created"),
       "vault.delete": createEventTitleFormatter("Vault", "deleted"),
       "vault.export": createVaultEventFormatter("Catalog and encryption keys exported from"),

@@ -161,6 +161,10 @@ operations! {
     UploadFile          [FilesUpload, SitesPreview]  Contributor FILE_UPLOAD          [uploadFiles(404, 409, 422, 507)];
     GetUpload           [FilesUpload, SitesPreview]  Contributor -                    [getUpload(404, 409, 410, 422, 423)];
     CreateUploadUrl     [FilesUpload]                Contributor UPLOAD_URL_CREATE    [createUploadUrl(404)];
+    // Every key may manage its own URLs. The operations check access to those of other keys.
+    ListUploadUrls      [FilesUpload]                Contributor -                    [listUploadUrls(404)];
+    GetUploadUrl        [FilesUpload]                Contributor -                    [getUploadUrl(404)];
+    RevokeUploadUrl     [FilesUpload]                Contributor UPLOAD_URL_REVOKE    [revokeUploadUrl(404, 409)];
 
     // Publishing
     EstimateCost        [FilesUpload, SitesPreview]  Contributor -                    [estimateCost(404)];

@@ -2,7 +2,10 @@
 
 mod formats;
 mod holder;
+mod manage;
 mod types;
+
+use std::collections::{BTreeMap, HashMap};
 
 use serde_json::json;
 use tokio::time::Instant;
@@ -13,7 +16,10 @@ use wcdn_store::{
     uploads::urls::UploadUrl,
 };
 
-pub use self::holder::UrlHolder;
+pub use self::{
+    holder::UrlHolder,
+    manage::{get, list, revoke},
+};
 use crate::{
     auth::{AccessControl, Caller, Operation},
     ops::parse,
@@ -31,6 +37,9 @@ const MAX_TTL_MS: u64 = 7 * 86_400 * 1_000;
 
 /// Maximum number of unexpired URLs of one API key. Concurrent requests can exceed it slightly.
 const MAX_URLS_PER_KEY: u64 = 100_000;
+
+/// Maximum total size of the names and values of a URL's metadata, as for user metadata in S3.
+const MAX_METADATA_BYTES: usize = 2 << 10;
 
 /// Creates an upload URL. Only a hash of its token is stored.
 pub async fn create(
@@ -69,6 +78,7 @@ pub async fn create(
         name: parse::file_name(&request.name)?.to_string(),
         max_bytes,
         types: types::parse_ranges(&request.types)?,
+        metadata: parse_metadata(request.metadata)?,
         expires_at_ms: now_ms().saturating_add(ttl_ms),
         completed: None,
     };
@@ -91,5 +101,18 @@ pub async fn create(
         url: base.map(|base| base.join(&path).to_string()).unwrap_or_default(),
         path,
         expires_at_ms: url.expires_at_ms,
+        id: url.id,
     })
+}
+
+fn parse_metadata(requested: HashMap<String, String>) -> Result<BTreeMap<String, String>, Refusal> {
+    let bytes: usize = requested.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if bytes > MAX_METADATA_BYTES {
+        let problem = format!(
+            "has {bytes} bytes of names and values; the maximum is {MAX_METADATA_BYTES}, so store \
+             larger data under an ID in your own database"
+        );
+        return Err(Refusal::invalid("metadata", problem));
+    }
+    parse::metadata(requested)
 }

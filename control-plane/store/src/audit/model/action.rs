@@ -137,6 +137,7 @@ audit_actions! {
     UNBLOCK = "unblock",
     UNPIN = "unpin",
     UPLOAD_URL_CREATE = "upload_url.create",
+    UPLOAD_URL_REVOKE = "upload_url.revoke",
     VAULT_CREATE = "vault.create",
     VAULT_DELETE = "vault.delete",
     VAULT_EXPIRING = "vault.expiring",

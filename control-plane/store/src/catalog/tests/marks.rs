@@ -147,7 +147,8 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          per_minute kept_until_ms"),
     ("secrets", SafeToLose("it is written once, before the first backup"), "name value"),
     ("upload_urls", SafeToLose("a new log epoch expires all unused URLs"),
-        "id key key_hash vault name max_bytes types expires_at_ms file version size media_type"),
+        "id key key_hash vault name max_bytes types expires_at_ms file version size media_type \
+         metadata"),
     ("tenants", Snapshot, "state"),
     ("tenants", SnapshotWith("INSERT ON tenants"), "name is_implicit created_at_ms created_by"),
     ("tenant_limits", Snapshot,

@@ -6,7 +6,10 @@ use crate::{
     uploads::tests::whole,
 };
 
-on_both!(a_url_completes_one_upload_and_expires_with_its_unfinished_one,);
+on_both!(
+    a_url_completes_one_upload_and_expires_with_its_unfinished_one,
+    urls_are_listed_in_pages_and_a_revoked_one_cannot_complete,
+);
 
 async fn a_url_completes_one_upload_and_expires_with_its_unfinished_one(on: Backend) {
     let (_fresh, store) = on.store().await;
@@ -21,6 +24,7 @@ async fn a_url_completes_one_upload_and_expires_with_its_unfinished_one(on: Back
         name: version.name.to_string(),
         max_bytes: 10,
         types: Vec::new(),
+        metadata: BTreeMap::new(),
         expires_at_ms: 5,
         completed: None,
     };
@@ -48,4 +52,46 @@ async fn a_url_completes_one_upload_and_expires_with_its_unfinished_one(on: Back
     assert_eq!(store.expire_upload_urls(RESULT_GRACE_MS + 4).await.unwrap(), 0);
     assert_eq!(store.expire_upload_urls(RESULT_GRACE_MS + 5).await.unwrap(), 1);
     assert_eq!(store.expire_uploads(0).await.unwrap(), [attempt.spool]);
+}
+
+async fn urls_are_listed_in_pages_and_a_revoked_one_cannot_complete(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let attempt = upload("url-a");
+    let version = whole(&store, &attempt).await;
+    let vault = store.vault(version.vault.as_str()).await.unwrap().unwrap();
+    let url = UploadUrl {
+        id: attempt.id.clone(),
+        key: "ann".to_owned(),
+        key_hash: ApiKeyHash::new([1; 32]),
+        vault: vault.id.to_string(),
+        name: version.name.to_string(),
+        max_bytes: 10,
+        types: Vec::new(),
+        metadata: [("user".to_owned(), "é".to_owned())].into(),
+        expires_at_ms: 5,
+        completed: None,
+    };
+    for url in [
+        url.clone(),
+        UploadUrl { id: "url-b".to_owned(), key: "bob".to_owned(), ..url.clone() },
+        UploadUrl { id: "url-c".to_owned(), expires_at_ms: 0, ..url.clone() },
+        UploadUrl { id: "url-d".to_owned(), vault: "other".to_owned(), ..url.clone() },
+    ] {
+        store.add_upload_url(&url).await.unwrap();
+    }
+    let ids = async |key, after, limit| {
+        let urls = store.list_upload_urls(&url.vault, key, after, limit).await.unwrap();
+        assert!(urls.iter().all(|listed| listed.metadata == url.metadata));
+        Vec::from_iter(urls.into_iter().map(|url| url.id))
+    };
+    assert_eq!(ids(None, (0, ""), 2).await, ["url-c", "url-a"]);
+    assert_eq!(ids(None, (5, "url-a"), 2).await, ["url-b"]);
+    assert_eq!(ids(Some("bob"), (0, ""), 9).await, ["url-b"]);
+
+    let lease = begin(&store, &attempt).await;
+    let author = Author::internal("test");
+    assert!(store.revoke_upload_url(&vault, &url, &author).await.unwrap());
+    assert!(!store.revoke_upload_url(&vault, &url, &author).await.unwrap());
+    let completed = store.add_version_from_upload(&version, &lease).await.unwrap();
+    assert!(matches!(completed, Err(FileRefused::Superseded)));
 }

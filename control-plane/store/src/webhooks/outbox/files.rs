@@ -30,6 +30,7 @@ from_row! {
         problem: String,
         cost_frost: i64,
         estimated_cost_frost: i64,
+        metadata: String,
     }
 }
 
@@ -37,11 +38,15 @@ from_row! {
 pub(super) struct VersionSnapshot(Row);
 
 /// Selects versions `r` with their files `f` and blobs `b`.
+///
+/// Large metadata is omitted, because one transaction can hold an event for each of thousands of versions. The metadata of an upload
+/// URL always fits, even if every byte needs an escape.
 macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT f.id, f.name, f.vault, v.name AS vault_name, v.encrypted, v.owner, r.number, r.media_type, \
-             COALESCE(r.plain_size, b.length) AS length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost \
+             COALESCE(r.plain_size, b.length) AS length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost, \
+             CASE WHEN LENGTH(f.metadata) <= 16384 THEN f.metadata ELSE 'null' END AS metadata \
              FROM versions r JOIN files f ON f.id = r.file \
              JOIN vaults v ON v.id = f.vault JOIN blobs b ON b.id = r.blob WHERE ",
             $rest
@@ -117,6 +122,7 @@ impl VersionSnapshot {
             "blobId": content.map(|content| content.to_string()),
             "size": length,
             "contentType": served_type(media_type, name, self.0.encrypted != 0),
+            "metadata": event_metadata(&self.0.metadata),
             "by": draft.author.name,
         });
         if kind == "file.updated" {
@@ -140,6 +146,16 @@ impl VersionSnapshot {
         }
         file_event(kind, id, vault, owner, data)
     }
+}
+
+/// Returns a file's metadata for an event, or null if the query omitted it.
+fn event_metadata(stored: &str) -> Value {
+    let mut metadata: Value = serde_json::from_str(stored).unwrap_or_default();
+    if let Some(fields) = metadata.as_object_mut() {
+        // An import from Tusky stores encrypted keys in these fields.
+        fields.retain(|name, _| !name.starts_with("tusky-"));
+    }
+    metadata
 }
 
 /// Builds the events for deleted files. Their vaults still exist at this point.

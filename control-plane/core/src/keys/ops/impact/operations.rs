@@ -50,7 +50,7 @@ fn leaves(operation: Operation) -> &'static [Kind] {
         DeleteTenant | Suspend | Resume | SetLimits | GetUsageSummary | ReserveSiteName | ListWalrusSites |
         RefreshWalrusSites | PreloadWalrusSite | ListDomains | CheckDomain | RemoveDomain | BeginImport | GetImport |
         ListImports | ListImportFiles | StopImport | ImportFiles | ImportCatalog | ListMembers | RemoveMember |
-        ListInvitations | DeleteInvitation | RotateLinkKey => &[],
+        ListInvitations | DeleteInvitation | RotateLinkKey | ListUploadUrls | GetUploadUrl | RevokeUploadUrl => &[],
     }
 }
 

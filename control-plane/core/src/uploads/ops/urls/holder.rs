@@ -142,6 +142,21 @@ impl UrlHolder {
     /// Appends bytes, and creates the file after the last one.
     pub async fn append(
         &mut self,
+        writer: UploadWriter,
+        part: PartParams,
+        bytes: UploadStream<'_>,
+    ) -> Result<Upload, Refusal> {
+        let appended = Box::pin(self.receive(writer, part, bytes)).await;
+        // A revocation takes the upload from its writer, whose client must not be told to retry.
+        if matches!(appended, Err(Refusal::UploadBusy)) {
+            let Caller { address, request_id, .. } = &self.caller;
+            self.access.load_upload_url(&self.records, &self.url.id, *address, request_id).await?;
+        }
+        appended
+    }
+
+    async fn receive(
+        &mut self,
         mut writer: UploadWriter,
         part: PartParams,
         bytes: UploadStream<'_>,
@@ -242,7 +257,12 @@ impl UrlHolder {
 }
 
 fn head_of(url: &UploadUrl) -> admin::UploadHead {
-    admin::UploadHead { vault: url.vault.clone(), name: url.name.clone(), ..Default::default() }
+    admin::UploadHead {
+        vault: url.vault.clone(),
+        name: url.name.clone(),
+        metadata: url.metadata.clone().into_iter().collect(),
+        ..Default::default()
+    }
 }
 
 /// Describes the URL's file, if its key still has access to the vault.
