@@ -16,6 +16,8 @@ mod cors;
 mod encryption;
 #[path = "rest/expired.rs"]
 mod expired;
+#[path = "rest/explicit_targets.rs"]
+mod explicit_targets;
 #[path = "rest/files.rs"]
 mod files;
 #[path = "rest/files_apart.rs"]

@@ -33,8 +33,8 @@ pub(crate) async fn load_or_create(grpc: &str, key: &str, file: &Path) -> anyhow
     // Key names cannot be reused.
     let name = format!("read-only-{:08x}", rand::random::<u32>());
     let settings = Some(KeySettings { scopes, ..KeySettings::default() });
-    let created =
-        keys.create_key(authenticated_request(CreateKeyRequest { name, settings }, key)?).await?;
+    let request = CreateKeyRequest { name, settings, all_tenants: true };
+    let created = keys.create_key(authenticated_request(request, key)?).await?;
     let text = created.into_inner().text;
     secret_file::write(file, &text)?;
     Ok(text)

@@ -267,8 +267,8 @@ pub(crate) struct UploadArgs {
     #[arg(long)]
     pub(crate) require_encryption: bool,
     /// Destination folder in the vault, such as 2026/summer [default: the vault's root]
-    #[arg(long, value_name = "FOLDER", default_value = "", hide_default_value = true)]
-    pub(crate) prefix: String,
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) prefix: Option<String>,
     /// File name in the vault, when you upload a single file or standard input
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,

@@ -65,8 +65,9 @@ async fn run_silences(
     match command.unwrap_or(C::List) {
         C::Create { rule, subject, time, reason } => {
             let until_ms = Moment::now().unix_ms().saturating_add(text::millis(time.duration()));
+            let all_rules = rule.is_none();
             let (rule, subject) = (rule.unwrap_or_default(), subject.unwrap_or_default());
-            let request = CreateSilenceRequest { rule, subject, until_ms, reason };
+            let request = CreateSilenceRequest { rule, subject, until_ms, reason, all_rules };
             let rpc = async |admin: &mut Admin, request| admin.alerts.create_silence(request).await;
             let response = client.call(SILENCE_LABEL, request, rpc).await?;
             print_silences(

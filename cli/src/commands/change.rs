@@ -52,6 +52,8 @@ impl Asked {
             true => (Vec::new(), Vec::new()),
             false => ids::read(&args.ids, MAX_PURGED)?,
         };
+        // Filters cannot be empty, so one that is absent was omitted on purpose.
+        let has_filter = args.site.is_some() || files.is_some();
         let request = PurgeRequest {
             ids,
             all: args.all,
@@ -59,6 +61,8 @@ impl Asked {
             idempotency_token: args.token.text(),
             files,
             dry_run: false,
+            all_vaults: has_filter,
+            all_files: has_filter,
         };
         Ok((Self::Purge(request), urls))
     }

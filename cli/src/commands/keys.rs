@@ -214,8 +214,9 @@ async fn create(
     warn_about_ci_role(&args);
     let args = expand_shorthands(client, args).await?;
     let has_no_scopes = args.scopes.is_empty();
+    let all_tenants = args.vaults.is_empty() && args.owners.is_empty();
     let settings = Some(applied(args, KeySettings::default()));
-    let question = CreateKeyRequest { name, settings };
+    let question = CreateKeyRequest { name, settings, all_tenants };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;
     let made = client.call(KEY, question, rpc).await.map_err(|failure| {
         failure.reword_violations(|it| {
@@ -248,8 +249,9 @@ async fn set(
     let revision = before.revision;
     let before = before.settings.unwrap_or_default();
     let former_scopes = before.scopes.clone();
+    let all_tenants = args.any_vault || args.any_owner || args.member_only == Some(false);
     let settings = Some(applied(args, before));
-    let question = UpdateKeyRequest { key, revision, settings };
+    let question = UpdateKeyRequest { key, revision, settings, all_tenants };
     let rpc = async |admin: &mut Admin, request| admin.keys.update_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let key = client.present(KEY, told.key, "no key")?;

@@ -49,7 +49,9 @@ pub(super) async fn run(
         None | Some(C::List) => list(client, output).await,
         Some(C::Create { name, url, wanted: filters }) => {
             let (events, vaults) = (filters.events, filters.vaults);
-            create(client, output, CreateWebhookRequest { name, url, events, vaults }).await
+            let all_vaults = vaults.is_empty();
+            let request = CreateWebhookRequest { name, url, events, vaults, all_vaults };
+            create(client, output, request).await
         }
         Some(C::Show { webhook }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.get_webhook(request).await;
@@ -76,6 +78,7 @@ pub(super) async fn run(
                 events: list(filters.events, any_event),
                 vaults: list(filters.vaults, any_vault),
                 enabled: (enable || disable).then_some(enable),
+                all_vaults: any_vault,
             };
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.update_webhook(request).await;

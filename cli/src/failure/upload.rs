@@ -19,6 +19,11 @@ pub(crate) enum UploadError {
         path.display()
     )]
     NotRegularFile { path: PathBuf },
+    #[error(
+        "--prefix is empty, so --delete could trash files anywhere in the vault; name a folder, \
+         or pass --prefix / for the vault's root"
+    )]
+    DeleteWithEmptyPrefix,
     #[error("no files found in the given paths")]
     NoFiles,
     #[error("every file is excluded; check --exclude and .wcdnignore")]

@@ -49,7 +49,7 @@ async fn a_purge_names_the_change_and_where_it_stands_in_the_log() {
     let asked = control_plane.state().asked.join("\n");
     let expected = format!(
         "PurgeRequest {{ ids: [{:?}, {:?}], all: false, force: true, idempotency_token: \"t1\", \
-         files: None, dry_run: false }}",
+         files: None, dry_run: false, all_vaults: false, all_files: false }}",
         id(1),
         id(2)
     );

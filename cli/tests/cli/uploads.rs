@@ -247,6 +247,11 @@ async fn invalid_sources_are_reported_before_any_upload() {
             "upload a b --vault v --name c",
             "--name applies only to a single file; for several files or a folder, use --prefix",
         ),
+        (
+            "upload a/ --vault v --prefix= --delete",
+            "--prefix is empty, so --delete could trash files anywhere in the vault; name a \
+             folder, or pass --prefix / for the vault's root",
+        ),
     ] {
         assert_eq!(shell.run(line).await.failed(2), expected, "{line}");
     }

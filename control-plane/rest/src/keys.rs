@@ -69,8 +69,9 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let caller = call.admit(Operation::CreateKey).await?;
     let asked: NewKey = read::json(&call.head, body, read::BODY).await?;
     let name = asked.name.clone();
+    let all_tenants = asked.all_tenants;
     let settings = Some(asked.settings()?);
-    let request = admin::CreateKeyRequest { name, settings };
+    let request = admin::CreateKeyRequest { name, settings, all_tenants };
     let made = call.services.run(&caller, request).await?;
     let about = made.key.map(Key::from);
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
@@ -130,8 +131,9 @@ async fn patched(
     if !replaces.allows_revision(revision) {
         return Err(Refusal::KeyChanged { revision }.into());
     }
+    let all_tenants = patch.all_tenants;
     let settings = Some(patch.settings(before.settings.unwrap_or_default())?);
-    let request = admin::UpdateKeyRequest { key: key.to_owned(), revision, settings };
+    let request = admin::UpdateKeyRequest { key: key.to_owned(), revision, settings, all_tenants };
     let of_this = RevisionPrecondition::OneOf(vec![revision]);
     let response =
         ops::update_if(&call.services.records, &call.services.access, caller, request, of_this)

@@ -58,6 +58,12 @@ pub(crate) struct Invalidation {
     pattern: Option<String>,
     /// Count the matching blobs without purging them.
     dry_run: bool,
+    /// Confirms that file filters without `vault` or `owner` select from every vault.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    all_vaults: bool,
+    /// Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    all_files: bool,
 }
 
 /// The result of a purge dry run.
@@ -100,6 +106,8 @@ pub(crate) async fn invalidate(call: ApiCall, body: Body) -> Result<Response, Pr
         force: asked.force,
         files,
         dry_run: asked.dry_run,
+        all_vaults: asked.all_vaults,
+        all_files: asked.all_files,
         ..admin::PurgeRequest::default()
     };
     purge_these(&call, &caller, request).await

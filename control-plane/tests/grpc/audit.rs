@@ -116,6 +116,7 @@ async fn what_keys_and_pools_were_before_and_after_is_told() {
         key: "ci".to_owned(),
         revision: 0,
         settings: Some(settings),
+        all_tenants: false,
     };
     keys.update_key(stage.keyed(update)).await.unwrap();
     let revoke = RevokeKeyRequest { key: "ci".to_owned(), reason: "leaked".to_owned() };

@@ -35,7 +35,8 @@ pub(crate) async fn make(
     settings: KeySettings,
 ) -> Result<(ApiKey, String), Status> {
     let mut keys = KeyServiceClient::new(stage.channel());
-    let request = CreateKeyRequest { name: name.to_owned(), settings: Some(settings) };
+    let request =
+        CreateKeyRequest { name: name.to_owned(), settings: Some(settings), all_tenants: false };
     let made = keys.create_key(stage.keyed(request)).await?.into_inner();
     Ok((made.key.unwrap(), made.text))
 }
@@ -122,17 +123,27 @@ async fn no_key_gives_or_takes_over_what_it_does_not_have() {
         KeySettings { max_bytes: 0, ..settings.clone() },
     ];
     for (n, settings) in beyond.into_iter().enumerate() {
-        let request = CreateKeyRequest { name: format!("n{n}"), settings: Some(settings) };
+        let request = CreateKeyRequest {
+            name: format!("n{n}"),
+            settings: Some(settings),
+            all_tenants: false,
+        };
         let refused = keys.create_key(with_key(&text, request)).await.unwrap_err();
         assert_eq!(reason(&refused), "BEYOND_CALLER", "{n}: {refused:?}");
     }
     let request = RotateKeyRequest { key: boss.id.clone(), grace_ms: None, at_ms: 0 };
     let taken = keys.rotate_key(with_key(&text, request)).await.unwrap_err();
     assert_eq!(reason(&taken), "BEYOND_CALLER");
-    let less = UpdateKeyRequest { key: boss.id, revision: 0, settings: Some(settings.clone()) };
+    let less = UpdateKeyRequest {
+        key: boss.id,
+        revision: 0,
+        settings: Some(settings.clone()),
+        all_tenants: false,
+    };
     let lowered = keys.update_key(with_key(&text, less)).await.unwrap_err();
     assert_eq!(reason(&lowered), "BEYOND_CALLER");
-    let request = CreateKeyRequest { name: "same".to_owned(), settings: Some(settings) };
+    let request =
+        CreateKeyRequest { name: "same".to_owned(), settings: Some(settings), all_tenants: false };
     assert!(keys.create_key(with_key(&text, request)).await.is_ok());
 }
 
@@ -251,6 +262,7 @@ async fn a_change_of_a_key_that_was_changed_meanwhile_is_refused() {
         key: "ci".to_owned(),
         revision,
         settings: Some(scoped(scopes)),
+        all_tenants: false,
     };
     let mine = keys.update_key(stage.keyed(update(made.revision, &["nodes:read"]))).await.unwrap();
     assert_eq!(mine.into_inner().key.unwrap().revision, 2);
@@ -337,7 +349,7 @@ async fn a_stream_ends_with_the_key_that_began_it() {
     let (less, text) = make(&stage, "less", scoped(&["events:read"])).await.unwrap();
     let mut narrowed = tail(&stage, &text).await;
     let settings = Some(scoped(&["cache:read"]));
-    let update = UpdateKeyRequest { key: less.id, revision: 0, settings };
+    let update = UpdateKeyRequest { key: less.id, revision: 0, settings, all_tenants: false };
     keys.update_key(stage.keyed(update)).await.unwrap();
     assert_eq!(end(&mut narrowed).await, "SCOPE_MISSING");
 
@@ -400,7 +412,8 @@ async fn a_change_that_says_nothing_of_members_leaves_a_key_bound_to_them() {
     let mut keys = KeyServiceClient::new(stage.channel());
     for (member_only, expected) in [(None, true), (Some(false), false)] {
         let settings = Some(KeySettings { member_only, ..scoped(&["files:write"]) });
-        let request = UpdateKeyRequest { key: "ann".to_owned(), revision: 0, settings };
+        let request =
+            UpdateKeyRequest { key: "ann".to_owned(), revision: 0, settings, all_tenants: false };
         let changed = keys.update_key(stage.keyed(request)).await.unwrap().into_inner();
         assert_eq!(changed.key.unwrap().settings.unwrap().member_only, Some(expected));
     }

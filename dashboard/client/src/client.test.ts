@@ -33,6 +33,11 @@ describe("a call", () => {
     expect(body).toBe('{"note":"x"}');
   });
 
+  it.each([undefined, null, "", ".", ".."])("rejects the path parameter %j", (deploy) => {
+    const build = () => buildRequest("/sites/{site}/deploys/{deploy}", { site: "blog", deploy });
+    expect(build).toThrow(/^deploy is /);
+  });
+
   it("sends the API key and returns the response body", async () => {
     const { client, requests } = mockClient(() =>
       Response.json({ status: "serving", version: "1" }),

@@ -10,7 +10,14 @@ import {
 } from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
-import type { CostEstimate, File, Link, NewLink, NewUploadUrl, UploadUrl } from "./generated/schemas.js";
+import type {
+  CostEstimate,
+  File,
+  Link,
+  NewLink,
+  NewUploadUrl,
+  UploadUrl,
+} from "./generated/schemas.js";
 import { type Message, parseEvents } from "./messages.js";
 import {
   checkNetwork,
@@ -18,6 +25,7 @@ import {
   type FolderTarget,
   filePath,
   folderPath,
+  INVALID_SEGMENTS,
 } from "./sign-targets.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
@@ -213,6 +221,7 @@ function toRequestError(error: unknown, options?: RequestOptions): unknown {
 
 /** Distributes an operation's parameters over the path, query, headers and body. */
 export function buildRequest(path: string, params: object) {
+  checkPathParams(path, params);
   const query = new URLSearchParams();
   const headers = new Headers();
   let url = path;
@@ -230,4 +239,14 @@ export function buildRequest(path: string, params: object) {
     } else query.set(name, String(value));
   }
   return { url: query.size > 0 ? `${url}?${query}` : url, headers, body };
+}
+
+/** Rejects a path parameter that would address another resource, such as the parent of the intended one. */
+function checkPathParams(path: string, params: object): void {
+  for (const [, name = ""] of path.matchAll(/\{(\w+)\}/g)) {
+    const value: unknown = Reflect.get(params, name);
+    if (INVALID_SEGMENTS.includes(String(value ?? ""))) {
+      throw new TypeError(`${name} is ${JSON.stringify(value)}; pass a name or an ID for ${path}`);
+    }
+  }
 }

@@ -249,6 +249,10 @@ pub struct NewSilence {
     until: Option<String>,
     #[schema(example = "disk replacement")]
     reason: String,
+    /// Confirms that `rule` is empty, so the silence matches every rule.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default, rename = "allRules")]
+    all_rules: bool,
 }
 
 /// The reason for taking an edge out of service (cordon) or returning it to service (uncordon).
@@ -405,7 +409,7 @@ impl NewSilence {
                 return Err(InvalidField::new("until", problem));
             }
         };
-        let Self { rule, subject, reason, .. } = self;
-        Ok(admin::CreateSilenceRequest { rule, subject, until_ms, reason })
+        let Self { rule, subject, reason, all_rules, .. } = self;
+        Ok(admin::CreateSilenceRequest { rule, subject, until_ms, reason, all_rules })
     }
 }

@@ -184,6 +184,10 @@ pub struct NewKey {
     /// Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`.
     #[serde(default)]
     ends_if_not_rotated: bool,
+    /// Confirms that the key is not restricted to vaults or tenants.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default)]
+    pub all_tenants: bool,
 }
 
 /// Updates to an API key. Omitted fields are unchanged, and null clears a field.
@@ -214,6 +218,10 @@ pub struct KeyPatch {
     rotate_every_days: Option<Option<u32>>,
     #[serde(default)]
     ends_if_not_rotated: Option<bool>,
+    /// Confirms that the update removes the key's last restriction to vaults or tenants.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default)]
+    pub all_tenants: bool,
 }
 
 /// Options for rotating an API key.

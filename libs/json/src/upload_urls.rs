@@ -36,6 +36,10 @@ pub struct NewUploadUrl {
     #[serde(default)]
     #[schema(example = json!({"user": "ann"}))]
     metadata: BTreeMap<String, String>,
+    /// Confirms that `types` is empty, so the URL accepts any type.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default)]
+    any_type: bool,
 }
 
 /// An upload URL. It contains a secret, and cannot be retrieved again.
@@ -103,6 +107,7 @@ impl NewUploadUrl {
             name: self.name,
             max_bytes: self.max_bytes,
             types: self.types,
+            any_type: self.any_type,
             metadata: self.metadata.into_iter().collect(),
             expires_in_ms: self.expires_in.map(|text| span("expiresIn", &text)).transpose()?,
         })

@@ -57,6 +57,10 @@ pub struct NewWebhook {
     /// IDs or names of the vaults to receive events for. Default: all vaults.
     #[serde(default)]
     vaults: Vec<String>,
+    /// Confirms that `vaults` is empty, so the webhook receives the events of every vault.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default)]
+    all_vaults: bool,
 }
 
 /// A new webhook. Save the webhook's signing secret, because it cannot be retrieved later.
@@ -86,6 +90,10 @@ pub struct WebhookPatch {
     #[serde(default)]
     #[schema(example = true)]
     enabled: Option<bool>,
+    /// Confirms that the update removes the vault filter.
+    /// The control plane's `api.require_explicit_targets` setting requires this.
+    #[serde(default)]
+    all_vaults: bool,
 }
 
 /// Options for rotating a webhook's signing secret.
@@ -218,8 +226,8 @@ impl From<admin::Delivery> for Delivery {
 
 impl From<NewWebhook> for admin::CreateWebhookRequest {
     fn from(webhook: NewWebhook) -> Self {
-        let NewWebhook { name, url, events, vaults } = webhook;
-        Self { name, url, events, vaults }
+        let NewWebhook { name, url, events, vaults, all_vaults } = webhook;
+        Self { name, url, events, vaults, all_vaults }
     }
 }
 
@@ -235,6 +243,7 @@ impl WebhookPatch {
             events: self.events.map(list),
             vaults: self.vaults.map(list),
             enabled: self.enabled,
+            all_vaults: self.all_vaults,
         }
     }
 }

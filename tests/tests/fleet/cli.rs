@@ -1,5 +1,7 @@
 //! The `wcdn` command against a real control plane and real edges.
 
+#[path = "cli/explicit_targets.rs"]
+mod explicit_targets;
 #[path = "cli/grammar.rs"]
 mod grammar;
 #[path = "cli/login.rs"]

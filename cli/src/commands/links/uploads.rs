@@ -37,6 +37,7 @@ pub(super) async fn create(
         vault: args.to.vault,
         name: args.to.path,
         max_bytes: args.max_bytes.bytes(),
+        any_type: args.types.is_empty(),
         types: args.types,
         expires_in_ms: args.expires.map(|span| text::millis(span.duration())),
         metadata: args.metadata.into_iter().collect(),

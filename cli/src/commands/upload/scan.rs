@@ -69,7 +69,11 @@ pub(super) struct SourceFolder {
 /// If a source is missing, has no usable name, or has the same name as another.
 pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadError> {
     let (mut selection, mut parents) = (FileSelection::default(), BTreeMap::new());
-    let folder = args.prefix.trim_matches('/');
+    // An unset shell variable must not extend `--delete` from one folder to the whole vault.
+    if args.delete && args.prefix.as_deref() == Some("") {
+        return Err(UploadError::DeleteWithEmptyPrefix);
+    }
+    let folder = args.prefix.as_deref().unwrap_or_default().trim_matches('/');
     if args.name.is_some() && args.paths.len() > 1 {
         return Err(UploadError::NameNeedsSingleFile);
     }

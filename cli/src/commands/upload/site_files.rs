@@ -30,7 +30,7 @@ fn default_args() -> UploadArgs {
         paths: Vec::new(),
         vault: String::new(),
         encrypt: false,
-        prefix: String::new(),
+        prefix: None,
         name: None,
         exclude: Vec::new(),
         delete: false,

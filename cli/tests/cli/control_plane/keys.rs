@@ -18,7 +18,7 @@ impl KeyService for Service {
         asked: Request<CreateKeyRequest>,
     ) -> Result<Response<CreateKeyResponse>, Status> {
         self.note(&asked)?;
-        let CreateKeyRequest { name, settings } = asked.into_inner();
+        let CreateKeyRequest { name, settings, .. } = asked.into_inner();
         let mut settings = settings.unwrap_or_default();
         // Whatever a vault is called, it is kept by its id.
         let vault_names = settings.vaults.clone();

@@ -21,6 +21,7 @@ use super::{Alerting, evaluator::silence_applies, metrics::AlertMetric, rule::Ru
 use crate::{
     auth::Caller,
     ops::{
+        explicit::WideTarget,
         page::{PageBuilder, invalid_page_token_error},
         parse,
     },
@@ -137,13 +138,15 @@ pub async fn create_silence(
     caller: &Caller,
     request: admin::CreateSilenceRequest,
 ) -> Result<admin::CreateSilenceResponse, Refusal> {
-    let admin::CreateSilenceRequest { rule, subject, until_ms, reason } = request;
+    let admin::CreateSilenceRequest { rule, subject, until_ms, reason, all_rules } = request;
     let now = now_ms();
     let max_ms = u64::try_from(MAX_SILENCE_DURATION.as_millis()).unwrap_or(u64::MAX);
     if until_ms <= now || until_ms - now > max_ms {
         return Err(Refusal::invalid("until_ms", "must be within the next 30 days"));
     }
-    if !rule.is_empty() && !alerting.load_rules().await?.contains_key(&rule) {
+    if rule.is_empty() {
+        WideTarget::SilenceEveryRule.check(records, all_rules)?;
+    } else if !alerting.load_rules().await?.contains_key(&rule) {
         return Err(Refusal::NoRule { rule });
     }
     let reason = parse::text("reason", reason)?;

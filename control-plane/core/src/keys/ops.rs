@@ -29,7 +29,7 @@ pub(crate) use self::{
 };
 use crate::{
     auth::{AccessControl, Caller},
-    ops::{owners::Owner, page::PageBuilder, parse},
+    ops::{explicit::WideTarget, owners::Owner, page::PageBuilder, parse},
     purge::ops::{append, note_refused},
     records::Records,
     refusal::Refusal,
@@ -53,6 +53,9 @@ pub async fn create(
     let name = parse::key_name(request.name)?;
     let (settings, new_tenants) =
         check_new_settings(records, access, caller, request.settings).await?;
+    if !settings.is_bound() {
+        WideTarget::UnrestrictedKey.check(records, request.all_tenants)?;
+    }
     let made = ApiKey::generate();
     let id = made.id().parse().expect("a new key has an id");
     let text = access.keyring.hashes(made.expose());
@@ -144,6 +147,9 @@ pub async fn update_if(
         let settings = vaults::resolve_ids(records, asked, &key.settings.vaults).await?;
         within(records, access, caller, &settings)?;
         within(records, access, caller, &key.settings)?;
+        if key.settings.is_bound() && !settings.is_bound() {
+            WideTarget::UnrestrictedKey.check(records, request.all_tenants)?;
+        }
         let new_tenants = tenants::check_added(records, &settings, &key.settings.owners).await?;
         let (id, seen) = (key.id.clone(), seen(&key, &replaces)?);
         let known = Key { settings: settings.clone(), revision: key.revision + 1, ..key };

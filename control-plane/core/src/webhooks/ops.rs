@@ -25,7 +25,7 @@ pub use self::deliveries::{list as list_deliveries, resend, send_test_delivery};
 use super::WebhookSender;
 use crate::{
     auth::{Caller, Operation},
-    ops::parse,
+    ops::{explicit::WideTarget, parse},
     records::Records,
     refusal::Refusal,
     vaults::ops,
@@ -65,6 +65,9 @@ pub async fn create(
         secret_version: 1,
         previous_secret_until_ms: 0,
     };
+    if webhook.vaults.is_empty() {
+        WideTarget::WebhookForEveryVault.check(records, request.all_vaults)?;
+    }
     let author = caller.author();
     let inserted = records.store.add_webhook(&webhook, &author).await?;
     inserted.map_err(|error| to_refusal(error, &webhook))?;
@@ -112,6 +115,9 @@ pub async fn update(
         },
         enabled: request.enabled,
     };
+    if !before.vaults.is_empty() && change.vaults.as_ref().is_some_and(Vec::is_empty) {
+        WideTarget::WebhookForEveryVault.check(records, request.all_vaults)?;
+    }
     if change.enabled == Some(true) {
         adopt_if_orphaned(records, caller, &before).await?;
     }

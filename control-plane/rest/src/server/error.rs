@@ -105,9 +105,14 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 51] = [
+const SENT_AS: [(&str, &str); 56] = [
     ("trust_rule", "trustRule"),
     ("all_tenants", "allTenants"),
+    ("all_files", "allFiles"),
+    ("all_rules", "allRules"),
+    ("all_vaults", "allVaults"),
+    ("any_type", "anyType"),
+    ("upload_url", "uploadUrl"),
     ("device_code", "deviceCode"),
     ("user_code", "userCode"),
     ("exclude_sites", "excludeSites"),

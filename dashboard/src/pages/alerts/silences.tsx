@@ -102,7 +102,11 @@ export function SilenceDialog({ alert, close }: DialogProps) {
   });
   const submit = (fields: FormData) => {
     const { rule, subject, ...values } = silenceFromForm(fields);
-    const body = { ...(rule && { rule }), ...(subject && { subject }), ...values };
+    const body = {
+      ...(rule ? { rule } : { allRules: true }),
+      ...(subject && { subject }),
+      ...values,
+    };
     silence.mutate({ body }, { onSuccess: close });
   };
   const targetAlert = alert === "new" ? undefined : alert;

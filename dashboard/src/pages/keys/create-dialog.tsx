@@ -29,7 +29,8 @@ export function CreateKeyDialog({ close, onCreated }: Props) {
   const submit = () => {
     const { key, problems } = keyFromDraft(draft);
     setValidationErrors(problems);
-    if (Object.keys(problems).length === 0) create.mutate({ body: key }, { onSuccess: onCreated });
+    const body = { ...key, ...(draft.vaults.length === 0 && { allTenants: true }) };
+    if (Object.keys(problems).length === 0) create.mutate({ body }, { onSuccess: onCreated });
   };
   const hasName = draft.name.trim() !== "";
   const hasScopes = draft.isAll || draft.scopes.length > 0;

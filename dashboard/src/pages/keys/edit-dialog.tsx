@@ -41,7 +41,8 @@ export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () =
       const text = storedKey();
       if (isOwn && text) void signIn(text);
     };
-    save.mutate({ id: key.id, ifMatch: "*", body: patch }, { onSuccess });
+    const body = { ...patch, ...(patch.vaults?.length === 0 && { allTenants: true }) };
+    save.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess });
   };
   return (
     <FormDialog

@@ -19,6 +19,12 @@ describe("the form of a purge", () => {
     expect(toPurgeRequest({ ...values, type: "all" })).toEqual({ all: true });
   });
 
+  it("confirms the filters that are left blank", () => {
+    const files = { ...EMPTY_FORM, type: "files" as const };
+    expect(toPurgeRequest({ ...files, vault: "a" })).toEqual({ vault: "a", allFiles: true });
+    expect(toPurgeRequest({ ...files, tag: "a" })).toEqual({ tag: "a", allVaults: true });
+  });
+
   it("is not sent while it names nothing", () => {
     expect(hasPurgeTarget(EMPTY_FORM)).toBe(false);
     expect(hasPurgeTarget({ ...EMPTY_FORM, ids: "a", type: "files" })).toBe(false);

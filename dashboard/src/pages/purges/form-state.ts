@@ -39,10 +39,11 @@ export function toPurgeRequest({
   if (type === "all") return { all: true, ...forced };
   if (type === "ids") return { ids: parseIds(ids), ...forced };
   return {
-    ...(vault.trim() && { vault: vault.trim() }),
+    ...(vault.trim() ? { vault: vault.trim() } : { allVaults: true }),
     // The prefix is not trimmed, because names may begin or end with spaces.
     ...(prefix && { prefix }),
     ...(tag.trim() && { tag: tag.trim() }),
+    ...(!prefix && !tag.trim() && { allFiles: true }),
     ...forced,
   };
 }

@@ -143,8 +143,10 @@ Calls = BaseClient
 """Deprecated alias of `BaseClient`."""
 
 
-def quote_segment(text: str | int) -> str:
-    """Percent-encodes one path segment."""
+def quote_segment(text: str | int | None) -> str:
+    """Percent-encodes one path segment. Rejects a value that would address another resource."""
+    if text is None or text == "":
+        raise ValueError(f"a path parameter is {text!r}; pass a name or an ID")
     return quote(str(text), safe="")
 
 

@@ -43,6 +43,10 @@ struct HookRequest {
     pattern: Option<String>,
     #[serde(default)]
     dry_run: bool,
+    #[serde(default)]
+    all_vaults: bool,
+    #[serde(default)]
+    all_files: bool,
 }
 
 pub async fn create(
@@ -252,7 +256,19 @@ impl HookCall<'_> {
         let asked = serde_json::from_slice(body).map_err(|error| {
             Refusal::invalid("body", format!("is not a valid purge request: {error}"))
         });
-        let HookRequest { ids, all, force, vault, owner, tag, prefix, pattern, dry_run } = asked?;
+        let HookRequest {
+            ids,
+            all,
+            force,
+            vault,
+            owner,
+            tag,
+            prefix,
+            pattern,
+            dry_run,
+            all_vaults,
+            all_files,
+        } = asked?;
         if force && !hook.force {
             return Err(Refusal::HookMayNotForce { hook: hook.name });
         }
@@ -261,7 +277,16 @@ impl HookCall<'_> {
         // A hook that is made anew under an old name has calls of its own.
         let idempotency_token = format!("{}.{id}", hook.id);
         let files = ops::selector_from_fields(&ids, all, [vault, owner, tag, prefix, pattern])?;
-        let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
+        let request = admin::PurgeRequest {
+            ids,
+            all,
+            force,
+            idempotency_token,
+            files,
+            dry_run,
+            all_vaults,
+            all_files,
+        };
         let purged = ops::purge(records, urls, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
         if let Err(error) = records.store.hook_used(&hook).await {

@@ -22,7 +22,7 @@ pub use self::{
 };
 use crate::{
     auth::{AccessControl, Caller, Operation},
-    ops::parse,
+    ops::{explicit::WideTarget, parse},
     records::Records,
     refusal::Refusal,
     uploads::UploadPipeline,
@@ -68,6 +68,9 @@ pub async fn create(
     let ttl_ms = request.expires_in_ms.unwrap_or(DEFAULT_TTL_MS);
     if !(1..=MAX_TTL_MS).contains(&ttl_ms) {
         return Err(Refusal::invalid("expires_in_ms", "must be above zero and at most 7 days"));
+    }
+    if request.types.is_empty() {
+        WideTarget::UploadAnyType.check(records, request.any_type)?;
     }
     let token = access.new_upload_token();
     let url = UploadUrl {

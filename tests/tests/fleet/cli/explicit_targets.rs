@@ -1,0 +1,73 @@
+//! The command line against a control plane with `api.require_explicit_targets`.
+
+use serde_json::Value;
+use wcdn_node::config::Only;
+
+use crate::{cli::transfers::User, uploads::fleet};
+
+#[tokio::test]
+async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
+    let (fleet, _) = fleet(|topology| {
+        topology.regions = 1;
+        topology.control.api.require_explicit_targets = true;
+        // Exports then sign the whole vault.
+        topology.edge.content.only = Some(Only::Names);
+    })
+    .await;
+    let user = User::of(&fleet);
+    user.write("d/a.txt", "a");
+    user.write("d/b.txt", "b");
+    for line in [
+        "vaults create v --access private",
+        "upload d --vault v --wait",
+        "upload d --vault v --prefix / --delete",
+        "vaults export v --to copy",
+        "links create v/d/a.txt",
+        "links create v/d/",
+        "purge --vault v",
+        "purge --prefix d/ --dry-run",
+        "keys create all --scope files:read",
+        "keys create one --scope files:read --vault v",
+        "keys update one --any-vault",
+        "webhooks create all https://hooks.example/ --event custom.a",
+        "webhooks create one https://hooks.example/ --event custom.a --vault v",
+        "webhooks update one --any-vault",
+        "alerts silences create --for 1h --reason test",
+    ] {
+        user.succeed(line).await;
+    }
+    let (_, notice) = user.succeed("links create v/").await;
+    assert!(notice.contains("covers every file in v/"), "{notice}");
+
+    for line in [
+        "purge --vault v --prefix=",
+        "purge --site=",
+        "keys create k --scope files:read --vault=",
+        "keys create k --scope files:read --site=",
+        "keys create k --scope files:read --tenant=",
+        "keys create k --scope files:read --network=",
+        "webhooks create w https://hooks.example/ --event custom.a --vault=",
+        "webhooks create w https://hooks.example/ --event custom.a --site=",
+        "webhooks create w https://hooks.example/ --event=",
+        "links upload v/ --max-bytes 1KiB",
+        "links upload v/n --max-bytes 1KiB --type=",
+        "files delete v/",
+        "files trash v/d/",
+        "upload d/ --vault v --prefix= --delete",
+    ] {
+        let output = user.run(line).await;
+        assert!(!output.status.success(), "{line}: {output:?}");
+    }
+
+    let json = async |line: &str| -> Value {
+        serde_json::from_str(&user.succeed(&format!("{line} --json")).await.0).unwrap()
+    };
+    let created = json("links upload v/n --max-bytes 1KiB --metadata user=a=b").await;
+    let id = created["id"].as_str().unwrap();
+    let shown = json(&format!("links uploads show {id} --vault v")).await;
+    assert_eq!(shown["metadata"]["user"], "a=b");
+    assert_eq!(json("links uploads list --vault v").await["uploadUrls"][0], shown);
+    user.succeed(&format!("links uploads delete {id} --vault v")).await;
+    assert!(!user.succeed("links uploads list --vault v").await.0.contains(id));
+    fleet.stop().await;
+}
