@@ -48,6 +48,16 @@ for (const [covers, method, offline, target] of [
   assert.deepEqual([link.covers, link.coveredPath], [covers, target.path]);
   assert.equal(await offline(secret, { vault, ...target, expires, network }), link.path);
 }
+const avatar = { vault, path: name, image: { width: 64 } };
+await assert.rejects(wcdn.signFile(avatar), /does not resize images/);
+await assert.rejects(signFileOffline(secret, avatar), /does not resize images/);
+await wcdn.call("updateVault", { id: vault, ifMatch: "*", body: { resizeImages: true } });
+const resizing = await wcdn.call("getLinkSecret", { id: vault });
+for (const image of [{}, { height: 9, fit: "contain" }, { width: 8, height: 9, fit: "Cover", format: "jpg" }]) {
+  const target = { vault, path: name, network, headOnly: true, image };
+  const link = await wcdn.signFile({ ...target, until: expires.toISOString() });
+  assert.equal(await signFileOffline(resizing, { ...target, expires }), link.path);
+}
 for (const path of ["/a", "a/../b"]) await assert.rejects(sign(path), RangeError);
 for (const expires of [-1, Date.now()]) await assert.rejects(sign("a", { expires }), RangeError);
 for (const network of ["", "1.2.3", "abc", "1.2.3.4/33", ":::"]) {

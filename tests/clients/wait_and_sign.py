@@ -13,7 +13,8 @@ from urllib.parse import quote
 from urllib.request import Request, urlopen
 
 from wcdn import Client, UploadFailed, WaitTimeout, sign_file_offline, sign_folder_offline
-from wcdn.sign_targets import LinkOptions
+from wcdn.generated.schemas import LinkImage
+from wcdn.sign_targets import FileLink, FolderLink
 
 url, key, publisher = sys.argv[1:]
 wcdn, check = Client(url, key), TestCase()
@@ -48,15 +49,18 @@ assert fetch(sign_file_offline(secret, VAULT, NAME.replace("ü", "u\u0308"), edg
 folder = sign_folder_offline(secret, VAULT, "Grüße/", edge=edge)
 assert fetch(folder + quote(NAME.split("/")[1])) == b"hello"
 assert fetch(folder.replace(quote("Grüße/"), "large.bin")) == 403
-assert fetch(sign_folder_offline(secret, VAULT, whole_vault=True, edge=edge) + quote(NAME)) == b"hello"
+assert (
+    fetch(sign_folder_offline(secret, VAULT, whole_vault=True, edge=edge) + quote(NAME)) == b"hello"
+)
 head = sign_file_offline(secret, VAULT, NAME, edge=edge, head_only=True, network="127.0.0.1")
 assert (fetch(head, "HEAD"), fetch(head)) == (b"", 403)
 assert fetch(sign_file_offline(secret, VAULT, NAME, edge=edge, network="203.0.113.0/24")) == 403
 
 until, network = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1), "2001:0DB8:0::/32"
-options: LinkOptions = {"vault": VAULT, "until": until.isoformat(), "network": network}
+options: FolderLink = {"vault": VAULT, "until": until.isoformat(), "network": network}
+one: FileLink = {"vault": VAULT, "path": NAME, "until": until.isoformat(), "network": network}
 links = [
-    wcdn.sign_file({**options, "path": NAME}),
+    wcdn.sign_file(one),
     wcdn.sign_folder({**options, "path": "Grüße/a/"}),
     wcdn.sign_folder({**options, "wholeVault": True}),
 ]
@@ -66,6 +70,19 @@ assert [link["path"] for link in links] == [
     sign_folder_offline(secret, VAULT, "Grüße/a/", expires=until, network=network),
     sign_folder_offline(secret, VAULT, whole_vault=True, expires=until, network=network),
 ]
+with check.assertRaisesRegex(ValueError, "does not resize images"):
+    sign_file_offline(secret, VAULT, NAME, image={"width": 64})
+wcdn.update_vault(VAULT, {"resizeImages": True}, if_match="*")
+secret = wcdn.get_link_secret(VAULT)
+images: list[LinkImage] = [
+    {},
+    {"height": 9, "fit": "contain"},
+    {"width": 8, "height": 9, "fit": "Cover", "format": "jpg"},
+]
+for image in images:
+    link = wcdn.sign_file({**one, "image": image})
+    offline = sign_file_offline(secret, VAULT, NAME, expires=until, network=network, image=image)
+    assert offline == link["path"], link
 for path, expires in [("/a", 60), ("a/../b", 60), ("a", -1), ("a", until.timestamp())]:
     check.assertRaises(ValueError, sign_file_offline, secret, VAULT, path, expires=expires)
 check.assertRaises(ValueError, wcdn.upload, VAULT, b"x", "x", wait=True)

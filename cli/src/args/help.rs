@@ -117,7 +117,7 @@ JSON output:
 
 pub(super) const LINK: &str = "\
 JSON output:
-  {path, url, urls, until, covers, coveredPath}
+  {path, url, urls, until, covers, coveredPath, image}
 
   `url` is the signed URL to share, and `urls` has one per region. `path` is the signed URL without its host, \
   and works on every edge. `covers` is \"file\", \"folder\" or \"vault\".";

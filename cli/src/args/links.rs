@@ -1,7 +1,13 @@
 //! Arguments of `wcdn links`.
 
+use std::num::NonZeroU32;
+
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
-use wcdn_proto::{ByteSize, Region, Span, pb::admin::v1::LinkCoverage};
+use wcdn_proto::{
+    ByteSize, Region, Span,
+    image::{ImageFit, ImageFormat},
+    pb::admin::v1::{LinkCoverage, LinkImage},
+};
 
 use super::{
     WaitArgs,
@@ -33,6 +39,38 @@ pub(crate) struct LinkArgs {
     /// Allow only HEAD requests, which return the file's headers but not its content
     #[arg(long)]
     pub(crate) head_only: bool,
+    #[command(flatten)]
+    pub(crate) image: ImageArgs,
+}
+
+/// The variant that a signed URL fixes.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ImageArgs {
+    /// Serve the image only at this width, and never the original; the vault must resize images
+    #[arg(long, value_name = "PIXELS")]
+    width: Option<NonZeroU32>,
+    /// Serve the image only at this height, and never the original
+    #[arg(long, value_name = "PIXELS")]
+    height: Option<NonZeroU32>,
+    /// How the image fits --width and --height: cover crops it, and contain shows all of it [default: contain]
+    #[arg(long, value_name = "FIT", requires = "width", requires = "height")]
+    fit: Option<ImageFit>,
+    /// Serve the image only in this format, and never the original: auto, webp, jpeg or png [default: the original's format]
+    #[arg(long, value_name = "FORMAT")]
+    format: Option<ImageFormat>,
+}
+
+impl ImageArgs {
+    /// Returns the variant, if any flag is set.
+    pub(crate) fn to_wire(&self) -> Option<LinkImage> {
+        let image = LinkImage {
+            width: self.width.map(NonZeroU32::get),
+            height: self.height.map(NonZeroU32::get),
+            fit: self.fit.map(|fit| fit.as_str().to_owned()),
+            format: self.format.map(|format| format.as_str().to_owned()),
+        };
+        (image != LinkImage::default()).then_some(image)
+    }
 }
 
 /// Target of a signed URL.
@@ -92,6 +130,7 @@ pub(crate) enum LinksCommand {
     #[command(after_long_help = examples(&[
         "wcdn links create photos/cat.jpg --expires 7d",
         "wcdn links create films/2026/ --region eu-west",
+        "wcdn links create photos/ann.jpg --width 128 --height 128 --fit cover",
     ]) + help::LINK)]
     Create(LinkArgs),
     /// Create an upload URL, which lets a browser or another client upload one file without an API key

@@ -3,6 +3,7 @@
 mod uploads;
 
 use serde::Serialize;
+use tonic_types::FieldViolation;
 use wcdn_json::signed_urls::{Link, LinkSecret};
 use wcdn_proto::{
     Region, Span,
@@ -48,7 +49,9 @@ async fn create(
     output: &Output,
     args: LinkArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let LinkArgs { to: target, span, until, region, network, head_only } = args;
+    let LinkArgs { to: target, span, until, region, network, head_only, image } = args;
+    let image = image.to_wire();
+    let fixes_variant = image.is_some();
     let expiry_after =
         |span: Span| Moment::now().unix_ms().saturating_add(text::millis(span.duration()));
     let request = CreateLinkRequest {
@@ -58,9 +61,16 @@ async fn create(
         network: network.unwrap_or_default(),
         head_only,
         covers: target.coverage().into(),
+        image,
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
-    let link = client.call(SIGNED_URL_LABEL, request, rpc).await?;
+    let link = client.call(SIGNED_URL_LABEL, request, rpc).await;
+    let link = link.map_err(|failure| failure.reword_violations(name_image_flags))?;
+    // An older version ignores the variant, and signs the original.
+    if fixes_variant && link.image.is_none() {
+        let told = "the control plane cannot fix an image variant; upgrade it".to_owned();
+        return Err(Failure::Declined { told });
+    }
     // In a script, "$vault/$name" with an empty name is also a folder.
     if target.is_folder() && !output.is_json() && !output.is_quiet() {
         let LinkTarget { vault, path } = &target;
@@ -84,6 +94,12 @@ async fn create(
         ));
     }
     print_signed_urls(output, link, region.as_ref())
+}
+
+/// Replaces the request field `image` with the flags that set it.
+fn name_image_flags(violation: &FieldViolation) -> Option<FieldViolation> {
+    let flags = "--width, --height or --format";
+    (violation.field == "image").then(|| FieldViolation::new(flags, violation.description.as_str()))
 }
 
 /// Returns whether a vault is public; `false` if the API key cannot read its settings.

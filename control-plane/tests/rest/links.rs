@@ -108,6 +108,29 @@ async fn the_response_says_what_it_covers_and_the_path_must_match_the_request() 
 }
 
 #[tokio::test]
+async fn a_variant_is_signed_only_with_valid_options_in_a_vault_that_resizes() {
+    let stage = stage().await;
+    let vault = json!({"name": "avatars", "resizeImages": true});
+    assert_eq!(stage.ask("POST", "/vaults").json(&vault).send().await.status, 201);
+    let sign = async |vault: &str, image: &Value| {
+        let request = json!({"vault": vault, "path": "a.jpg", "image": image});
+        link(&stage, &stage.key, request).await.json()
+    };
+    let image = json!({"width": 128, "height": 64, "fit": "cover", "format": "webp"});
+    let signed = sign("avatars", &image).await;
+    assert_eq!(signed["image"], image);
+    assert!(signed["path"].as_str().unwrap().contains("~f~i_w128_h64_cover_webp~"), "{signed}");
+    for (vault, image, field) in [
+        ("photos", image, "image"),
+        ("avatars", json!({"width": 0}), "image.width"),
+        ("avatars", json!({"fit": ""}), "image.fit"),
+        ("avatars", json!({"format": "gif"}), "image.format"),
+    ] {
+        assert_eq!(sign(vault, &image).await["error"]["fields"][0]["field"], field, "{image}");
+    }
+}
+
+#[tokio::test]
 async fn invalid_input_is_reported_with_its_field() {
     let stage = stage().await;
     for (field, value) in [

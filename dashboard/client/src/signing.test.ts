@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { Client } from "./client.js";
+import type { LinkImage } from "./generated/schemas.js";
 import type { FileTarget, FolderTarget } from "./sign-targets.js";
 import { signFileOffline, signFolderOffline, signUrl } from "./signing.js";
 
@@ -61,3 +62,11 @@ it("keeps the deprecated signUrl", async () => {
   const whole = await signFolderOffline(secret, { vault: "v", wholeVault: true, expires });
   expect(await signUrl(secret, "v", "", { expires })).toBe(whole);
 });
+
+it.each([{ width: 0 }, { height: 1.5 }, { fit: "fill" }, { format: "" }, { widht: 64 }])(
+  "rejects the image options %j",
+  async (image) => {
+    const target = { vault: "v", path: "a", image: image as LinkImage };
+    await expect(signFileOffline(secret, target)).rejects.toThrow(/^image\./);
+  },
+);

@@ -1,6 +1,6 @@
 /** Signed URLs, created without a request to the control plane. */
 
-import type { LinkSecret } from "./generated/schemas.js";
+import type { LinkImage, LinkSecret } from "./generated/schemas.js";
 import {
   checkSegments,
   type FileTarget,
@@ -20,6 +20,8 @@ export interface SignOptions {
   network?: string | undefined;
   /** Allow only HEAD requests. */
   headOnly?: boolean | undefined;
+  /** The only variant of the image that the URL serves, so that it never gives the original. */
+  image?: LinkImage | undefined;
 }
 
 const MAX_FOLDER_DEPTH = 255;
@@ -71,7 +73,7 @@ async function sign(
   secret: LinkSecret,
   vault: string,
   path: string,
-  { edge = "", expires = 3_600, network, headOnly }: SignOptions,
+  { edge = "", expires = 3_600, network, headOnly, image }: SignOptions,
 ): Promise<string> {
   if (!/^[0-9a-f]{64}$/i.test(secret.secret)) {
     throw new RangeError("secret must have 64 hexadecimal digits; use getLinkSecret");
@@ -95,9 +97,41 @@ async function sign(
   let fields = `${Math.floor(until)}~${secret.number}~${isFolder ? `d${parts.length}` : "f"}`;
   if (headOnly) fields += "~h";
   if (network !== undefined) fields += `~n${canonicalNetwork(network)}`;
+  if (image !== undefined) {
+    if (secret.resizeImages === false) {
+      throw new RangeError(
+        `vault "${vault}" does not resize images; enable resizeImages, and call getLinkSecret again`,
+      );
+    }
+    fields += `~${imageField(image)}`;
+  }
   const signature = await hmac(secret.secret, `wcdn link 1\n${fields}\n${signed}`);
   const location = [vault, ...parts].map(encodeSegment).join("/");
   return `${edge.replace(/\/+$/, "")}/cdn/l/${fields}~${signature}/${location}${isFolder ? "/" : ""}`;
+}
+
+/** Formats image options in the canonical form that edges require, such as "i_w128_h128_cover_webp". */
+function imageField({ width, height, fit, format, ...unknown }: LinkImage): string {
+  const [typo] = Object.keys(unknown);
+  if (typo) throw new RangeError(`image.${typo} is unknown; use width, height, fit or format`);
+  const parts = ["i"];
+  for (const [name, pixels] of Object.entries({ width, height })) {
+    if (pixels === undefined || pixels === null) continue;
+    if (!Number.isInteger(pixels) || pixels < 1 || pixels >= 2 ** 32) {
+      throw new RangeError(`image.${name} is ${pixels}; use a positive whole number of pixels`);
+    }
+    parts.push(`${name[0]}${pixels}`);
+  }
+  if (oneOf("fit", fit ?? "contain", ["contain", "cover"]) === "cover") parts.push("cover");
+  if (format !== undefined && format !== null) {
+    parts.push(oneOf("format", format.replace(/^jpg$/i, "jpeg"), ["auto", "webp", "jpeg", "png"]));
+  }
+  return parts.join("_");
+}
+
+function oneOf(name: string, value: string, allowed: string[]): string {
+  if (allowed.includes(value.toLowerCase())) return value.toLowerCase();
+  throw new RangeError(`image.${name} is "${value}"; use one of ${allowed.join(", ")}`);
 }
 
 /** Returns HMAC-SHA-256 in base64url without padding. */

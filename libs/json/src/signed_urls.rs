@@ -23,6 +23,28 @@ pub enum LinkCoverage {
     Vault,
 }
 
+/// The only variant of an image that a signed URL serves. Without any field, it is the largest variant.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkImage {
+    /// Width in pixels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, example = 128)]
+    width: Option<u32>,
+    /// Height in pixels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, example = 128)]
+    height: Option<u32>,
+    /// How the image fits both a width and a height: "contain" or "cover". Default: "contain".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "cover")]
+    fit: Option<String>,
+    /// Format: "auto", "webp", "jpeg" or "png". Default: the format of the original.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "auto")]
+    format: Option<String>,
+}
+
 /// Settings for a new signed URL: the files that it gives access to, and when it expires.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -54,6 +76,9 @@ pub struct NewLink {
     /// Whether the URL only allows HEAD requests, which return the file's headers without its content.
     #[serde(default)]
     head_only: bool,
+    /// The only variant that the URL serves, so that it never gives the original. The vault must resize images.
+    #[serde(default)]
+    image: Option<LinkImage>,
 }
 
 /// A signed URL. The server does not store signed URLs, so save the URL from this response.
@@ -81,6 +106,10 @@ pub struct Link {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, example = "2026/cat.jpg")]
     pub covered_path: Option<String>,
+    /// The only variant that the URL serves. Omitted if the request fixed none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub image: Option<LinkImage>,
 }
 
 /// The secret for creating signed URLs in your own code.
@@ -95,6 +124,10 @@ pub struct LinkSecret {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub public_url: Option<String>,
+    /// Whether the vault resizes images, without which a URL that fixes a variant serves nothing. Older servers omit this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub resize_images: Option<bool>,
 }
 
 /// Options for revoking a vault's signed URLs.
@@ -144,6 +177,12 @@ impl NewLink {
             network: self.network.unwrap_or_default(),
             head_only: self.head_only,
             covers: covers.into(),
+            image: self.image.map(|LinkImage { width, height, fit, format }| admin::LinkImage {
+                width,
+                height,
+                fit,
+                format,
+            }),
         })
     }
 }
@@ -174,13 +213,24 @@ impl From<admin::CreateLinkResponse> for Link {
             until: time(link.until_ms),
             covers,
             covered_path: some(link.covered_path),
+            image: link.image.map(|admin::LinkImage { width, height, fit, format }| LinkImage {
+                width,
+                height,
+                fit,
+                format,
+            }),
         }
     }
 }
 
 impl From<admin::GetLinkSecretResponse> for LinkSecret {
     fn from(key: admin::GetLinkSecretResponse) -> Self {
-        Self { secret: hex(&key.secret), number: key.number, public_url: some(key.public_url) }
+        Self {
+            secret: hex(&key.secret),
+            number: key.number,
+            public_url: some(key.public_url),
+            resize_images: key.resize_images,
+        }
     }
 }
 

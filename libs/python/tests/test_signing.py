@@ -45,3 +45,15 @@ class Signing(TestCase):
         expires = datetime.now(UTC) + timedelta(minutes=1)
         whole = sign_folder_offline(SECRET, "v", whole_vault=True, expires=expires)
         self.assertEqual(sign_url(SECRET, "v", "", expires=expires), whole)
+
+    def test_invalid_image_options_are_rejected(self) -> None:
+        images: list[Any] = [
+            {"width": 0},
+            {"height": 1.5},
+            {"fit": ""},
+            {"format": "gif"},
+            {"w": 1},
+        ]
+        for image in images:
+            with self.subTest(image), self.assertRaisesRegex(ValueError, r"^image\."):
+                sign_file_offline(SECRET, "v", "a", image=image)

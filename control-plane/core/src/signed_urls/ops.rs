@@ -1,5 +1,7 @@
 //! Signed URLs for files and folders. The control plane signs them and edges verify them; they are not stored.
 
+mod image;
+
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use wcdn_proto::{
     Scope,
-    link::{Link, LinkSecret, SignedUrlScope},
+    link::{Link, LinkSecret, LinkToken, SignedUrlScope},
     pb::admin::v1::{self as admin, LinkCoverage},
 };
 use wcdn_store::{
@@ -59,6 +61,7 @@ pub async fn create(
         "" => None,
         text => Some(ops::parse_network("network", text)?),
     };
+    let image = request.image.map(|requested| image::parse(&vault, requested)).transpose()?;
     let can_revoke =
         caller.is_owner(&records.store, &vault).await? && caller.needs(Scope::FilesWrite).is_ok();
     let access_expiry_ms = match can_revoke {
@@ -69,7 +72,7 @@ pub async fn create(
     let (key, secret) = current_signing_key(records, access, &vault).await?;
     let link =
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
-    let signed = link.sign(&secret, &path);
+    let signed = LinkToken { link, image }.sign(&secret, &path);
     let covered_path = match coverage(covers) {
         LinkCoverage::Folder => format!("{path}/"),
         _ => path.clone(),
@@ -82,7 +85,8 @@ pub async fn create(
     let url = bases.preferred(&path).unwrap_or_default();
     let urls = bases.by_region(&path);
     let covers = coverage(covers).into();
-    Ok(admin::CreateLinkResponse { path, urls, until_ms, url, covers, covered_path })
+    let image = image.map(image::to_wire);
+    Ok(admin::CreateLinkResponse { path, urls, until_ms, url, covers, covered_path, image })
 }
 
 pub async fn get_signing_secret(
@@ -97,7 +101,12 @@ pub async fn get_signing_secret(
     let action = const { Operation::GetLinkSecret.audit_action() };
     record_audit(records, caller, action, &vault, json!({AUDIT_SIGNING_KEY: number}));
     let secret = Bytes::copy_from_slice(secret.as_bytes());
-    Ok(admin::GetLinkSecretResponse { secret, number, public_url: nodes.public_url_text() })
+    Ok(admin::GetLinkSecretResponse {
+        secret,
+        number,
+        public_url: nodes.public_url_text(),
+        resize_images: Some(vault.settings.delivery.resizes_images),
+    })
 }
 
 pub async fn rotate_signing_key(

@@ -2,6 +2,8 @@
 
 from typing import NotRequired, TypedDict
 
+from .generated.schemas import LinkImage
+
 INVALID_SEGMENTS = ("", ".", "..")
 """Names that cannot be a segment of a URL's path."""
 
@@ -14,6 +16,7 @@ class LinkOptions(TypedDict):
     until: NotRequired[str | None]
     network: NotRequired[str | None]
     headOnly: NotRequired[bool]
+    image: NotRequired[LinkImage | None]
 
 
 class FileLink(LinkOptions):

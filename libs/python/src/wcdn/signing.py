@@ -9,7 +9,7 @@ from datetime import datetime
 from ipaddress import ip_network
 from urllib.parse import quote
 
-from .generated.schemas import LinkSecret
+from .generated.schemas import LinkImage, LinkSecret
 from .sign_targets import INVALID_SEGMENTS, check_segments, file_path, folder_path
 
 MAX_FOLDER_DEPTH = 255
@@ -24,6 +24,7 @@ def sign_file_offline(
     expires: float | datetime = 3600,
     network: str | None = None,
     head_only: bool = False,
+    image: LinkImage | None = None,
 ) -> str:
     """Returns a signed URL for one file.
 
@@ -34,11 +35,12 @@ def sign_file_offline(
     - `expires`: seconds from now, or a time
     - `network`: the only address or network that may use the URL, such as "203.0.113.0/24"
     - `head_only`: allow only HEAD requests
+    - `image`: the only variant that the URL serves, such as `{"width": 128, "format": "auto"}`
 
     Raises `ValueError` if `path` is missing, empty or a folder, or if an argument cannot be part
     of a valid URL.
     """
-    return _sign(secret, vault, file_path(path), edge, expires, network, head_only)
+    return _sign(secret, vault, file_path(path), edge, expires, network, head_only, image)
 
 
 def sign_folder_offline(
@@ -51,6 +53,7 @@ def sign_folder_offline(
     expires: float | datetime = 3600,
     network: str | None = None,
     head_only: bool = False,
+    image: LinkImage | None = None,
 ) -> str:
     """Returns a signed URL for every file below a folder, or in the vault.
 
@@ -58,7 +61,7 @@ def sign_folder_offline(
     errors are those of `sign_file_offline`.
     """
     folder = folder_path(path, whole_vault, "whole_vault")
-    return _sign(secret, vault, folder, edge, expires, network, head_only)
+    return _sign(secret, vault, folder, edge, expires, network, head_only, image)
 
 
 def sign_url(
@@ -75,7 +78,7 @@ def sign_url(
 
     Signs a file, a folder if `path` ends with "/", or the whole vault if `path` is empty.
     """
-    return _sign(secret, vault, path, edge, expires, network, head_only)
+    return _sign(secret, vault, path, edge, expires, network, head_only, None)
 
 
 def _sign(
@@ -86,6 +89,7 @@ def _sign(
     expires: float | datetime,
     network: str | None,
     head_only: bool,
+    image: LinkImage | None,
 ) -> str:
     if not re.fullmatch("[0-9a-fA-F]{64}", secret["secret"]):
         raise ValueError("secret must have 64 hexadecimal digits; use get_link_secret")
@@ -108,8 +112,41 @@ def _sign(
         fields += "~h"
     if network is not None:
         fields += "~n" + str(ip_network(network, strict=False)).replace("/", "_")
+    if image is not None:
+        if secret.get("resizeImages") is False:
+            raise ValueError(
+                f"vault {vault!r} does not resize images; "
+                "enable resizeImages, and call get_link_secret again"
+            )
+        fields += "~" + _image_field(image)
     payload = f"wcdn link 1\n{fields}\n{signed_path}".encode()
     digest = hmac.digest(bytes.fromhex(secret["secret"]), payload, "sha256")
     signature = urlsafe_b64encode(digest).decode().rstrip("=")
     location = "/".join(quote(part, safe="") for part in [vault, *parts])
     return f"{edge.rstrip('/')}/cdn/l/{fields}~{signature}/{location}{'/' if is_folder else ''}"
+
+
+def _image_field(image: LinkImage) -> str:
+    """Formats image options in the canonical form that edges require, such as "i_w128_webp"."""
+    if typos := image.keys() - {"width", "height", "fit", "format"}:
+        raise ValueError(f"image.{min(typos)} is unknown; use width, height, fit or format")
+    parts = ["i"]
+    for name, pixels in (("width", image.get("width")), ("height", image.get("height"))):
+        if pixels is None:
+            continue
+        if type(pixels) is not int or not 0 < pixels < 2**32:
+            raise ValueError(f"image.{name} is {pixels!r}; use a positive whole number of pixels")
+        parts.append(f"{name[0]}{pixels}")
+    fit = image.get("fit")
+    if fit is not None and _one_of("fit", fit, ("contain", "cover")) == "cover":
+        parts.append("cover")
+    if (output := image.get("format")) is not None:
+        output = "jpeg" if output.lower() == "jpg" else output
+        parts.append(_one_of("format", output, ("auto", "webp", "jpeg", "png")))
+    return "_".join(parts)
+
+
+def _one_of(name: str, value: str, allowed: tuple[str, ...]) -> str:
+    if value.lower() not in allowed:
+        raise ValueError(f"image.{name} is {value!r}; use one of {', '.join(allowed)}")
+    return value.lower()

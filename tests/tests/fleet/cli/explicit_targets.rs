@@ -62,6 +62,12 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
     let json = async |line: &str| -> Value {
         serde_json::from_str(&user.succeed(&format!("{line} --json")).await.0).unwrap()
     };
+    let avatar = "links create v/a.jpg --width 64 --height 64 --fit cover";
+    let rejected = String::from_utf8(user.run(avatar).await.stderr).unwrap();
+    assert!(rejected.contains("does not resize images"), "{rejected}");
+    user.succeed("vaults update v --resize-images").await;
+    assert_eq!(json(avatar).await["image"]["fit"], "cover");
+
     let created = json("links upload v/n --max-bytes 1KiB --metadata user=a=b").await;
     let id = created["id"].as_str().unwrap();
     let shown = json(&format!("links uploads show {id} --vault v")).await;
