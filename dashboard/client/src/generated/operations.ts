@@ -1789,8 +1789,8 @@ export interface Operations {
    * Anyone with an upload URL can upload one file under the given name, without an API key and from any web page. Send
    * the file to the URL with `PUT`, or use the URL as a tus endpoint. `GET` on the URL returns the result.
    *
-   * The upload counts against your API key's quotas. The URL stops working when your key is revoked, expires or loses
-   * access to the vault.
+   * The upload counts against your API key's quotas. The URL stops working when you revoke it, or when your key is
+   * revoked, expires or loses access to the vault.
    *
    * Requires an API key with the scope `files:upload`.
    */
@@ -2094,6 +2094,49 @@ export interface Operations {
     id: string;
     body: Api.Copies;
   }; gives: undefined };
+  /**
+   * List upload URLs
+   *
+   * Lists a vault's upload URLs in order of expiry, without their secrets. A URL is listed until ten minutes after it
+   * expires. An owner of the vault with the `files:write` scope sees all URLs. Other API keys see those that they created.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  listUploadUrls: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.UploadUrlStatus> };
+  /**
+   * Revoke an upload URL
+   *
+   * The URL stops working immediately, and an upload in progress is discarded. A URL that has uploaded its file cannot be
+   * revoked.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  revokeUploadUrl: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Upload URL ID. */
+    uploadUrl: string;
+  }; gives: undefined };
+  /**
+   * Get an upload URL
+   *
+   * Returns the URL's state and the file that it uploaded, until ten minutes after the URL expires.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  getUploadUrl: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Upload URL ID. */
+    uploadUrl: string;
+  }; gives: Api.UploadUrlStatus };
   /**
    * List Walrus Sites
    *
@@ -2413,6 +2456,9 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listVaultSecrets: ["GET", "/vaults/{id}/secrets", ["files:read","files:upload"]],
   addVaultSecret: ["POST", "/vaults/{id}/secrets", ["files:write"]],
   sealVaultSecrets: ["PUT", "/vaults/{id}/secrets", ["files:read"]],
+  listUploadUrls: ["GET", "/vaults/{id}/upload-urls", ["files:upload"]],
+  revokeUploadUrl: ["DELETE", "/vaults/{id}/upload-urls/{uploadUrl}", ["files:upload"]],
+  getUploadUrl: ["GET", "/vaults/{id}/upload-urls/{uploadUrl}", ["files:upload"]],
   listWalrusSites: ["GET", "/walrus-sites", ["files:read"]],
   refreshWalrusSites: ["POST", "/walrus-sites/refresh", ["cache:purge"]],
   preloadWalrusSite: ["POST", "/walrus-sites/{site}/preload", ["cache:preload"]],

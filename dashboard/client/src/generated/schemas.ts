@@ -1134,6 +1134,16 @@ export type Invalidation = {
    * renewing vault. Other purges skip such files.
    */
   all?: boolean | null;
+  /**
+   * Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allFiles?: boolean;
+  /**
+   * Confirms that file filters without `vault` or `owner` select from every vault.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allVaults?: boolean;
   /** Count the matching blobs without purging them. */
   dryRun?: boolean;
   /** Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again. */
@@ -1309,6 +1319,11 @@ export type KeyImpactItem = {
 
 /** Updates to an API key. Omitted fields are unchanged, and null clears a field. */
 export type KeyPatch = {
+  /**
+   * Confirms that the update removes the key's last restriction to vaults or tenants.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allTenants?: boolean;
   endsIfNotRotated?: boolean | null;
   expiresAt?: string | null;
   maxBytes?: number | null;
@@ -1342,6 +1357,12 @@ export type KeyTransfer = {
 
 /** A signed URL. The server does not store signed URLs, so save the URL from this response. */
 export type Link = {
+  /** Name of the file that the URL covers, or of the folder with a trailing "/". Omitted for the whole vault. */
+  coveredPath?: string;
+  /** What the URL covers. Older servers omit this field. */
+  covers?: LinkCoverage;
+  /** The only variant that the URL serves. Omitted if the request fixed none. */
+  image?: LinkImage;
   /** Path of the signed URL, valid on any edge. */
   path: string;
   /** Time when the URL expires. */
@@ -1353,6 +1374,21 @@ export type Link = {
   url?: string;
   /** Full signed URL for an edge in each available region. */
   urls: Record<string, string>;
+};
+
+/** The files to which a signed URL gives access: one file, every file below a folder, or every file in the vault. */
+export type LinkCoverage = "file" | "folder" | "vault";
+
+/** The only variant of an image that a signed URL serves. Without any field, it is the largest variant. */
+export type LinkImage = {
+  /** How the image fits both a width and a height: "contain" or "cover". Default: "contain". */
+  fit?: string | null;
+  /** Format: "auto", "webp", "jpeg" or "png". Default: the format of the original. */
+  format?: string | null;
+  /** Height in pixels. */
+  height?: number | null;
+  /** Width in pixels. */
+  width?: number | null;
 };
 
 /** A request to add files to a vault when their content is already stored on Walrus. */
@@ -1380,6 +1416,8 @@ export type LinkSecret = {
   number: number;
   /** The deployment's public URL (`cdn.public_url`). Omitted if it is not set. */
   publicUrl?: string;
+  /** Whether the vault resizes images, without which a URL that fixes a variant serves nothing. Older servers omit this field. */
+  resizeImages?: boolean;
   /** The 32-byte signing secret, in hexadecimal. */
   secret: string;
 };
@@ -1655,6 +1693,11 @@ export type NewInvitation = {
 
 /** Settings for a new API key. */
 export type NewKey = {
+  /**
+   * Confirms that the key is not restricted to vaults or tenants.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allTenants?: boolean;
   /** Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`. */
   endsIfNotRotated?: boolean;
   /** Time when the key expires. Null for no expiry. */
@@ -1721,6 +1764,7 @@ export type NewLimits = {
 
 /** Settings for a new signed URL: the files that it gives access to, and when it expires. */
 export type NewLink = {
+  covers?: LinkCoverage | null;
   /**
    * Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
    * hour.
@@ -1728,6 +1772,7 @@ export type NewLink = {
   expiresIn?: string | null;
   /** Whether the URL only allows HEAD requests, which return the file's headers without its content. */
   headOnly?: boolean;
+  image?: LinkImage | null;
   /** IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address. */
   network?: string | null;
   /** File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault. */
@@ -1804,6 +1849,11 @@ export type NewSession = {
 
 /** Settings for a new silence. */
 export type NewSilence = {
+  /**
+   * Confirms that `rule` is empty, so the silence matches every rule.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allRules?: boolean;
   /** How long to mute notifications, such as "2h". */
   for?: string | null;
   reason: string;
@@ -1867,10 +1917,20 @@ export type NewTrustRule = {
 
 /** Settings for a new upload URL. */
 export type NewUploadUrl = {
+  /**
+   * Confirms that `types` is empty, so the URL accepts any type.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  anyType?: boolean;
   /** Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days. */
   expiresIn?: string | null;
   /** Maximum file size in bytes. */
   maxBytes: number;
+  /**
+   * Metadata to add to the file, which webhook events also carry. The uploader can neither read nor change it. At most 50
+   * fields and 2 KiB, with names of 1 to 100 characters and values of at most 1,000 characters.
+   */
+  metadata?: Record<string, string>;
   /** Name of the file. If the file exists, the upload adds a version. */
   name: string;
   /**
@@ -1965,6 +2025,11 @@ export type NewVault = {
 
 /** Settings for a new webhook. */
 export type NewWebhook = {
+  /**
+   * Confirms that `vaults` is empty, so the webhook receives the events of every vault.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allVaults?: boolean;
   /** Event types to receive, such as "file.certified" or "file.*". Default: all types. */
   events?: string[];
   name: string;
@@ -3004,10 +3069,46 @@ export type Upload = {
 export type UploadUrl = {
   /** Time by which the upload must be complete. */
   expiresAt?: string | null;
+  /** ID with which to get or revoke the URL. It is not a secret. */
+  id: string;
   /** Path of the upload URL on the control plane. */
   path: string;
   /** Full upload URL. Null if `uploads.public_url` is not set. */
   url?: string | null;
+};
+
+/** The file version that an upload URL created, as it was at that time. */
+export type UploadUrlFile = {
+  /** Detected media type. */
+  contentType: string;
+  id: string;
+  name: string;
+  /** Size in bytes. */
+  size: number;
+  version: number;
+};
+
+/** The settings and the result of an upload URL, without its secret. */
+export type UploadUrlStatus = {
+  /** Time by which the upload must be complete. Null if a database restore expired the URL. */
+  expiresAt?: string | null;
+  file?: UploadUrlFile | null;
+  id: string;
+  /** ID of the API key that created the URL. */
+  keyId: string;
+  /** Maximum file size in bytes. */
+  maxBytes: number;
+  /** Metadata that the upload adds to the file. */
+  metadata: Record<string, string>;
+  /** Name of the file. */
+  name: string;
+  /**
+   * State of the URL: "unused", "used", "expired", or "invalid" if its API key was revoked or rotated, has expired or lost
+   * the `files:upload` scope.
+   */
+  state: string;
+  /** Allowed media types. Empty for any type. */
+  types: string[];
 };
 
 /** The uploaded files, in the order of the form. */
@@ -3467,6 +3568,11 @@ export type Webhook = {
  * null to receive events for all vaults.
  */
 export type WebhookPatch = {
+  /**
+   * Confirms that the update removes the vault filter.
+   * The control plane's `api.require_explicit_targets` setting requires this.
+   */
+  allVaults?: boolean;
   /** Enabling the webhook of a revoked or expired API key transfers it to the caller's key. */
   enabled?: boolean | null;
   events?: string[] | null;

@@ -2266,8 +2266,8 @@ class Operations(BaseClient):
         Anyone with an upload URL can upload one file under the given name, without an API key and from any web page. Send
         the file to the URL with `PUT`, or use the URL as a tus endpoint. `GET` on the URL returns the result.
 
-        The upload counts against your API key's quotas. The URL stops working when your key is revoked, expires or loses
-        access to the vault.
+        The upload counts against your API key's quotas. The URL stops working when you revoke it, or when your key is
+        revoked, expires or loses access to the vault.
 
         Requires an API key with the scope `files:upload`.
         """
@@ -2630,6 +2630,59 @@ class Operations(BaseClient):
         - `id`: Vault ID or name.
         """
         self._call("PUT", f"/vaults/{quote_segment(id)}/secrets", body=body)
+
+    def list_upload_urls(
+        self,
+        id: str,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.UploadUrlStatus]:
+        """List upload URLs
+
+        Lists a vault's upload URLs in order of expiry, without their secrets. A URL is listed until ten minutes after it
+        expires. An owner of the vault with the `files:write` scope sees all URLs. Other API keys see those that they created.
+
+        Requires an API key with the scope `files:upload`.
+
+        - `id`: Vault ID or name.
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list(
+            "GET",
+            f"/vaults/{quote_segment(id)}/upload-urls",
+            query={"cursor": cursor, "limit": limit},
+        )
+
+    def revoke_upload_url(self, id: str, upload_url: str) -> None:
+        """Revoke an upload URL
+
+        The URL stops working immediately, and an upload in progress is discarded. A URL that has uploaded its file cannot be
+        revoked.
+
+        Requires an API key with the scope `files:upload`.
+
+        - `id`: Vault ID or name.
+        - `upload_url`: Upload URL ID.
+        """
+        self._call("DELETE", f"/vaults/{quote_segment(id)}/upload-urls/{quote_segment(upload_url)}")
+
+    def get_upload_url(self, id: str, upload_url: str) -> api.UploadUrlStatus:
+        """Get an upload URL
+
+        Returns the URL's state and the file that it uploaded, until ten minutes after the URL expires.
+
+        Requires an API key with the scope `files:upload`.
+
+        - `id`: Vault ID or name.
+        - `upload_url`: Upload URL ID.
+        """
+        result: api.UploadUrlStatus = self._call(
+            "GET",
+            f"/vaults/{quote_segment(id)}/upload-urls/{quote_segment(upload_url)}",
+        )
+        return result
 
     def list_walrus_sites(
         self,

@@ -1445,6 +1445,14 @@ class Invalidation(TypedDict):
     """Purge all cached content. Fails with `LAST_COPY_AT_RISK` while edges may hold the last copy of expired files of a
     renewing vault. Other purges skip such files.
     """
+    allFiles: NotRequired[bool]
+    """Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
+    allVaults: NotRequired[bool]
+    """Confirms that file filters without `vault` or `owner` select from every vault.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     dryRun: NotRequired[bool]
     """Count the matching blobs without purging them."""
     force: NotRequired[bool]
@@ -1579,6 +1587,10 @@ class KeyImpactItem(TypedDict):
 class KeyPatch(TypedDict):
     """Updates to an API key. Omitted fields are unchanged, and null clears a field."""
 
+    allTenants: NotRequired[bool]
+    """Confirms that the update removes the key's last restriction to vaults or tenants.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     endsIfNotRotated: NotRequired[bool | None]
     expiresAt: NotRequired[str | None]
     maxBytes: NotRequired[int | None]
@@ -1615,6 +1627,12 @@ class KeyTransfer(TypedDict):
 class Link(TypedDict):
     """A signed URL. The server does not store signed URLs, so save the URL from this response."""
 
+    coveredPath: NotRequired[str]
+    """Name of the file that the URL covers, or of the folder with a trailing "/". Omitted for the whole vault."""
+    covers: NotRequired[LinkCoverage]
+    """What the URL covers. Older servers omit this field."""
+    image: NotRequired[LinkImage]
+    """The only variant that the URL serves. Omitted if the request fixed none."""
     path: str
     """Path of the signed URL, valid on any edge."""
     until: NotRequired[str | None]
@@ -1625,6 +1643,23 @@ class Link(TypedDict):
     """
     urls: dict[str, str]
     """Full signed URL for an edge in each available region."""
+
+
+LinkCoverage: TypeAlias = "Literal[\"file\", \"folder\", \"vault\"]"
+"""The files to which a signed URL gives access: one file, every file below a folder, or every file in the vault."""
+
+
+class LinkImage(TypedDict):
+    """The only variant of an image that a signed URL serves. Without any field, it is the largest variant."""
+
+    fit: NotRequired[str | None]
+    """How the image fits both a width and a height: "contain" or "cover". Default: "contain"."""
+    format: NotRequired[str | None]
+    """Format: "auto", "webp", "jpeg" or "png". Default: the format of the original."""
+    height: NotRequired[int | None]
+    """Height in pixels."""
+    width: NotRequired[int | None]
+    """Width in pixels."""
 
 
 class LinkList(TypedDict):
@@ -1654,6 +1689,8 @@ class LinkSecret(TypedDict):
     """Version number of the signing secret. Every signed URL includes the version number of the secret that signed it."""
     publicUrl: NotRequired[str]
     """The deployment's public URL (`cdn.public_url`). Omitted if it is not set."""
+    resizeImages: NotRequired[bool]
+    """Whether the vault resizes images, without which a URL that fixes a variant serves nothing. Older servers omit this field."""
     secret: str
     """The 32-byte signing secret, in hexadecimal."""
 
@@ -1943,6 +1980,10 @@ class NewInvitation(TypedDict):
 class NewKey(TypedDict):
     """Settings for a new API key."""
 
+    allTenants: NotRequired[bool]
+    """Confirms that the key is not restricted to vaults or tenants.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     endsIfNotRotated: NotRequired[bool]
     """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`."""
     expiresAt: NotRequired[str | None]
@@ -2007,12 +2048,14 @@ class NewLimits(TypedDict):
 class NewLink(TypedDict):
     """Settings for a new signed URL: the files that it gives access to, and when it expires."""
 
+    covers: NotRequired[LinkCoverage | None]
     expiresIn: NotRequired[str | None]
     """Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
     hour.
     """
     headOnly: NotRequired[bool]
     """Whether the URL only allows HEAD requests, which return the file's headers without its content."""
+    image: NotRequired[LinkImage | None]
     network: NotRequired[str | None]
     """IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address."""
     path: NotRequired[str]
@@ -2095,6 +2138,9 @@ class NewSession(TypedDict):
 NewSilence = TypedDict(
     "NewSilence",
     {
+        # Confirms that `rule` is empty, so the silence matches every rule.
+        # The control plane's `api.require_explicit_targets` setting requires this.
+        "allRules": "NotRequired[bool]",
         # How long to mute notifications, such as "2h".
         "for": "NotRequired[str | None]",
         "reason": "str",
@@ -2162,10 +2208,18 @@ class NewTrustRule(TypedDict):
 class NewUploadUrl(TypedDict):
     """Settings for a new upload URL."""
 
+    anyType: NotRequired[bool]
+    """Confirms that `types` is empty, so the URL accepts any type.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     expiresIn: NotRequired[str | None]
     """Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days."""
     maxBytes: int
     """Maximum file size in bytes."""
+    metadata: NotRequired[dict[str, str]]
+    """Metadata to add to the file, which webhook events also carry. The uploader can neither read nor change it. At most 50
+    fields and 2 KiB, with names of 1 to 100 characters and values of at most 1,000 characters.
+    """
     name: str
     """Name of the file. If the file exists, the upload adds a version."""
     types: NotRequired[list[str]]
@@ -2250,6 +2304,10 @@ class NewVault(TypedDict):
 class NewWebhook(TypedDict):
     """Settings for a new webhook."""
 
+    allVaults: NotRequired[bool]
+    """Confirms that `vaults` is empty, so the webhook receives the events of every vault.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     events: NotRequired[list[str]]
     """Event types to receive, such as "file.certified" or "file.*". Default: all types."""
     name: str
@@ -3287,10 +3345,47 @@ class UploadUrl(TypedDict):
 
     expiresAt: NotRequired[str | None]
     """Time by which the upload must be complete."""
+    id: str
+    """ID with which to get or revoke the URL. It is not a secret."""
     path: str
     """Path of the upload URL on the control plane."""
     url: NotRequired[str | None]
     """Full upload URL. Null if `uploads.public_url` is not set."""
+
+
+class UploadUrlFile(TypedDict):
+    """The file version that an upload URL created, as it was at that time."""
+
+    contentType: str
+    """Detected media type."""
+    id: str
+    name: str
+    size: int
+    """Size in bytes."""
+    version: int
+
+
+class UploadUrlStatus(TypedDict):
+    """The settings and the result of an upload URL, without its secret."""
+
+    expiresAt: NotRequired[str | None]
+    """Time by which the upload must be complete. Null if a database restore expired the URL."""
+    file: NotRequired[UploadUrlFile | None]
+    id: str
+    keyId: str
+    """ID of the API key that created the URL."""
+    maxBytes: int
+    """Maximum file size in bytes."""
+    metadata: dict[str, str]
+    """Metadata that the upload adds to the file."""
+    name: str
+    """Name of the file."""
+    state: str
+    """State of the URL: "unused", "used", "expired", or "invalid" if its API key was revoked or rotated, has expired or lost
+    the `files:upload` scope.
+    """
+    types: list[str]
+    """Allowed media types. Empty for any type."""
 
 
 class UploadedFiles(TypedDict):
@@ -3575,6 +3670,10 @@ class WebhookPatch(TypedDict):
     null to receive events for all vaults.
     """
 
+    allVaults: NotRequired[bool]
+    """Confirms that the update removes the vault filter.
+    The control plane's `api.require_explicit_targets` setting requires this.
+    """
     enabled: NotRequired[bool | None]
     """Enabling the webhook of a revoked or expired API key transfers it to the caller's key."""
     events: NotRequired[list[str] | None]
