@@ -85,6 +85,7 @@ impl Store {
             host,
             certificate_id,
             walrus_site: parse_walrus_site_id(&vault).is_some(),
+            vault_id: String::new(),
         });
         Ok(hosts.collect())
     }

@@ -5,6 +5,9 @@ pub mod manifest_delta;
 /// The name whose change announces a new list of custom domains or certificates.
 pub const HOSTS_LOOKUP_NAME: &str = "/";
 
+/// The start of a signed URL's path. On a vault's custom domain, every other path is the name of a file.
+pub const SIGNED_PATH_PREFIX: &str = "/cdn/l/";
+
 /// Maximum number of names in one `ListRoutes` request.
 pub const MAX_ROUTE_NAMES: usize = 200;
 

@@ -1,4 +1,4 @@
-//! The table of host names that belong to sites.
+//! The table of host names that belong to sites and vaults.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -28,6 +28,8 @@ pub(super) struct HostTable {
     pub(super) walrus_sites_domain: String,
     /// The custom domains that serve Walrus Sites.
     pub(super) walrus_custom_domains: HashSet<String, foldhash::fast::RandomState>,
+    /// The custom domains that serve vaults.
+    pub(super) vault_domains: HashMap<String, Arc<VaultHost>, foldhash::fast::RandomState>,
     /// Custom domains that are pending or were removed.
     pub(super) inactive_hosts: HashSet<String, foldhash::fast::RandomState>,
     /// The deployment's own hosts below the sites domain.
@@ -39,6 +41,55 @@ pub(super) struct HostTable {
 pub(super) struct DomainCertificate {
     pub(super) id: Arc<str>,
     pub(super) key: Arc<CertifiedKey>,
+}
+
+/// A host name whose paths are not the CDN's own.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum TenantHost {
+    Site(SiteHost),
+    Vault(Arc<VaultHost>),
+}
+
+impl TenantHost {
+    /// Returns the host name as the access log shows it.
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Self::Site(site) => site.name(),
+            Self::Vault(vault) => vault.name(),
+        }
+    }
+
+    /// Returns whether the host name serves nothing, whatever a lookup would return.
+    pub(super) fn is_unused(&self) -> bool {
+        matches!(self, Self::Site(site) if site.is_unused())
+    }
+}
+
+/// A custom domain that serves a vault's files by name.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct VaultHost {
+    lookup_name: String,
+    vault_id: String,
+}
+
+impl VaultHost {
+    pub(super) fn new(host: &str, vault_id: &str) -> Self {
+        Self { lookup_name: lookup_name(host), vault_id: vault_id.to_owned() }
+    }
+
+    /// Returns the name of the route that confirms that the domain still belongs to the vault.
+    pub(crate) fn lookup_name(&self) -> &str {
+        &self.lookup_name
+    }
+
+    /// Returns the custom domain.
+    pub(crate) fn name(&self) -> &str {
+        self.lookup_name.trim_start_matches('/')
+    }
+
+    pub(crate) fn vault_id(&self) -> &str {
+        &self.vault_id
+    }
 }
 
 /// The site that a request's host name selects. It may not exist.
@@ -85,9 +136,12 @@ impl HostTable {
             && self.walrus_sites_domain.is_empty()
     }
 
-    /// Returns the site for a `Host` header. Allocates only if there is one.
-    pub(super) fn find(&self, host: &[u8]) -> Option<SiteHost> {
+    /// Returns the site or vault for a `Host` header. Allocates only for a site.
+    pub(super) fn find(&self, host: &[u8]) -> Option<TenantHost> {
         with_normalized(host, |host| {
+            if let Some(vault) = self.vault_domains.get(host) {
+                return Some(TenantHost::Vault(Arc::clone(vault)));
+            }
             let is_custom_domain = self.custom_domains.contains_key(host);
             let (lookup_name, is_walrus_site) = match self.subdomain(host) {
                 _ if is_custom_domain => {
@@ -99,7 +153,7 @@ impl HostTable {
                 None if !self.inactive_hosts.contains(host) => return None,
                 Some(Subdomain::Unused) | None => (String::new(), false),
             };
-            Some(SiteHost { lookup_name, is_custom_domain, is_walrus_site })
+            Some(TenantHost::Site(SiteHost { lookup_name, is_custom_domain, is_walrus_site }))
         })
     }
 
@@ -144,7 +198,11 @@ mod tests {
         ] {
             let expected =
                 SiteHost { lookup_name: name.to_owned(), is_custom_domain, is_walrus_site: false };
-            assert_eq!(table("sites.test").find(host.as_bytes()), Some(expected), "{host}");
+            assert_eq!(
+                table("sites.test").find(host.as_bytes()),
+                Some(TenantHost::Site(expected)),
+                "{host}"
+            );
         }
     }
 
@@ -162,8 +220,11 @@ mod tests {
             ("test", None),
             ("docstest", None),
         ] {
-            let site = table.find(host.as_bytes());
-            let found = site.as_ref().map(|site| (site.lookup_name(), site.is_walrus_site()));
+            let selected = table.find(host.as_bytes());
+            let found = selected.as_ref().map(|selected| match selected {
+                TenantHost::Site(site) => (site.lookup_name(), site.is_walrus_site()),
+                TenantHost::Vault(vault) => panic!("{vault:?}"),
+            });
             assert_eq!(found, expected, "{host}");
         }
     }

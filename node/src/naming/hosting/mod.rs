@@ -2,7 +2,7 @@
 //!
 //! - `api`: the control plane calls that load this state
 //! - `store`: copies on disk, for a restart without a control plane
-//! - `hosts`: the table of host names that belong to sites
+//! - `hosts`: the table of host names that belong to sites and vaults
 //! - `refresh`, `saved_hosts`: updates of that table, in memory and on disk
 //! - `replicate`, `metrics`: loading every site in advance, and whether that is complete
 //! - `transfer`: copying the host list to a new edge
@@ -42,7 +42,7 @@ use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
 pub(crate) use self::{
     api::{CallError, CallFuture, HostingApi, ManifestStream},
-    hosts::SiteHost,
+    hosts::{SiteHost, TenantHost, VaultHost},
     manifest::Manifest,
     manifests::ManifestError,
     metrics::SitesReadyGauge,
@@ -102,15 +102,15 @@ impl Hosting {
         self.api.get_or_init(|| Box::new(api));
     }
 
-    /// Returns the site that a request is for. `host` returns the request's host, and is called only if sites exist.
-    pub(crate) fn find_site<'a>(
+    /// Returns the site or vault that a request's host selects. `host` is called only if any host selects one.
+    pub(crate) fn find_host<'a>(
         &self,
         host: impl FnOnce() -> Option<&'a [u8]>,
-    ) -> Option<SiteHost> {
+    ) -> Option<TenantHost> {
         let hosts = self.hosts.load();
         let host = (!hosts.is_empty()).then(host)??;
         // Any tenant can add a pending domain, which must not take one of the CDN's host names down.
-        hosts.find(host).filter(|site| !site.is_unused() || !self.is_own_host(host))
+        hosts.find(host).filter(|found| !found.is_unused() || !self.is_own_host(host))
     }
 
     /// Returns whether a control plane has sent the host list, or none is configured.

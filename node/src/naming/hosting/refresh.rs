@@ -17,7 +17,7 @@ use wcdn_types::{
 
 use super::{
     CallError, Hosting,
-    hosts::{DomainCertificate, HostTable},
+    hosts::{DomainCertificate, HostTable, VaultHost},
     saved_hosts::SavedHosts,
 };
 use crate::{
@@ -147,11 +147,16 @@ fn build_table(
         (host.clone(), certificate)
     };
     let walrus_hosts = list.hosts.iter().filter(|custom| custom.walrus_site);
+    let vault_hosts = list.hosts.iter().filter(|custom| !custom.vault_id.is_empty());
+    let vault_entry = |CustomHost { host, vault_id, .. }: &CustomHost| {
+        (host.clone(), Arc::new(VaultHost::new(host, vault_id)))
+    };
     HostTable {
         sites_domain: list.sites_domain.clone(),
         custom_domains: list.hosts.iter().map(entry).collect(),
         walrus_sites_domain: list.walrus_sites_domain.clone(),
         walrus_custom_domains: walrus_hosts.map(|custom| custom.host.clone()).collect(),
+        vault_domains: vault_hosts.map(vault_entry).collect(),
         inactive_hosts: list.inactive_hosts.iter().cloned().collect(),
         own_hosts: match list.has_own_hosts {
             true => list.own_hosts.clone(),

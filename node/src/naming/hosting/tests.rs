@@ -94,7 +94,7 @@ impl HostingApi for FakeControlPlane {
         let custom = |it: &HostCertificate| CustomHost {
             host: it.host.clone(),
             certificate_id: it.certificate_id.clone(),
-            walrus_site: false,
+            ..CustomHost::default()
         };
         let hosts: Vec<_> = self.0.lock().certificates.iter().map(custom).collect();
         let version = format!("{hosts:?}").into();
@@ -237,7 +237,8 @@ async fn certificates_are_selected_by_sni_and_survive_a_restart() {
     refresh(&mut replica(dir.path(), &api).1).await.unwrap();
 
     let hosting = start(dir.path(), None);
-    assert!(hosting.find_site(|| Some(b"shop.test")).unwrap().is_custom_domain());
+    let found = hosting.find_host(|| Some(b"shop.test"));
+    assert!(matches!(found, Some(super::TenantHost::Site(site)) if site.is_custom_domain()));
     for (name, id) in [
         ("Shop.test", "one"),
         ("a.sites.test", "wildcard"),
@@ -276,7 +277,7 @@ async fn a_certificate_is_kept_until_it_is_replaced_or_its_domain_is_removed() {
     api.0.lock().failing = Some(("certificates", CallError::Failed("timeout".into())));
     refresh(&mut replica).await.unwrap_err();
     assert!(
-        selects(&hosting, "shop.test", "one") && hosting.find_site(|| Some(b"new.test")).is_some()
+        selects(&hosting, "shop.test", "one") && hosting.find_host(|| Some(b"new.test")).is_some()
     );
     api.0.lock().failing = None;
     refresh(&mut replica).await.unwrap();

@@ -90,6 +90,11 @@ impl VaultSettings {
         self.settings.route.as_ref()
     }
 
+    /// Returns whether this is the route of a vault's custom domain. It has only the vault's ID, and no settings.
+    pub(crate) fn is_vault_route(&self) -> bool {
+        self.route().is_some_and(|route| route.serves_vault)
+    }
+
     /// Returns the date of all files on the host name of a deployed site.
     pub(crate) fn route_last_modified(&self) -> Option<&LastModified> {
         self.route_last_modified.as_ref()

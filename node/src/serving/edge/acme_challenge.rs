@@ -25,11 +25,11 @@ pub(super) fn answer(edge: &Edge, head: &Parts) -> Option<Response<Body>> {
 
 /// Returns the host and the token, if the request is for a challenge path on a custom domain.
 pub(super) fn custom_domain_challenge(request: &Request) -> Option<(&str, &str)> {
-    let site = request.site.as_ref().filter(|site| site.is_custom_domain())?;
+    let host = request.custom_domain()?;
     let token = request.path.as_ref()?.path().strip_prefix(PATH_PREFIX)?;
     let is_base64url =
         token.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
-    (is_base64url && (1..=MAX_TOKEN_BYTES).contains(&token.len())).then_some((site.name(), token))
+    (is_base64url && (1..=MAX_TOKEN_BYTES).contains(&token.len())).then_some((host, token))
 }
 
 /// Returns the key authorization of a custom domain's challenge, if a control plane reports that it is pending.

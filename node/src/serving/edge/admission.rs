@@ -16,13 +16,13 @@ use super::{
 };
 use crate::{hosting::SiteHost, overload::ShedReason};
 
-/// Returns whether a request is a valid health check. On a site's host name, the path belongs to the site.
+/// Returns whether a request is a valid health check. On the host name of a site or a vault, the path belongs to it.
 #[inline]
 pub(super) fn is_health_check(edge: &Edge, head: &Parts) -> bool {
     head.uri.path() == "/health"
         && matches!(head.method, Method::GET | Method::HEAD)
         && names_one_host(head, &head.headers)
-        && edge.hosting.find_site(|| host(head, &head.headers)).is_none()
+        && edge.hosting.find_host(|| host(head, &head.headers)).is_none()
 }
 
 /// What the client must pass.
@@ -86,8 +86,8 @@ pub(super) fn pass(
         Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &request.headers).into()))),
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
-    if request.site.is_some() {
-        return route_to_site(edge, request, head).map_err(refusal);
+    if request.site.is_some() || request.vault_host.is_some() {
+        return route_by_host(edge, request, head).map_err(refusal);
     }
     let target = path::parse(head.uri.path()).map_err(|error| match error {
         PathError::Unknown if may_be_unknown_site(edge, head, &request.headers) => {
@@ -124,8 +124,8 @@ fn may_be_unknown_site(edge: &Edge, head: &Parts, headers: &HeaderMap) -> bool {
         && host(head, headers).is_some_and(is_domain)
 }
 
-/// Routes any path on a site's host name to the site.
-fn route_to_site(edge: &Edge, request: &mut Request, head: &Parts) -> Result<Target, ServeError> {
+/// Routes any path on the host name of a site or a vault to it.
+fn route_by_host(edge: &Edge, request: &mut Request, head: &Parts) -> Result<Target, ServeError> {
     let Connection { is_encrypted, is_proxy, server_name, .. } = &*request.connection;
     let is_covered = |host| edge.hosting.connection_covers(server_name.as_deref(), host);
     if *is_encrypted && !*is_proxy && !host(head, &request.headers).is_some_and(is_covered) {
@@ -136,7 +136,9 @@ fn route_to_site(edge: &Edge, request: &mut Request, head: &Parts) -> Result<Tar
     if request.site.as_ref().is_some_and(SiteHost::is_unused) {
         return Err(ServeError::site_not_found());
     }
-    request.authority = head.uri.authority().cloned();
+    if request.site.is_some() || request.headers.contains_key(header::REFERER) {
+        request.authority = head.uri.authority().cloned();
+    }
     request.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
     Ok(Target::Named)
 }

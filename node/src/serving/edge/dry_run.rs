@@ -82,7 +82,9 @@ fn build_request(edge: &Edge, query: DryRunRequest) -> Result<(Request, Parts), 
     let connection = Arc::new(Connection::for_dry_run(edge, client, tls_host));
     let mut request = Request::new(edge, &connection, &head);
     request.is_dry_run = true;
-    request.site = edge.hosting.find_site(|| admission::host(&head, &head.headers));
+    if let Some(host) = edge.hosting.find_host(|| admission::host(&head, &head.headers)) {
+        request.set_host(host);
+    }
     Ok((request, head))
 }
 

@@ -6,6 +6,7 @@ use percent_encoding::percent_decode_str;
 use wcdn_types::{
     link::{Link, SignedUrlScope},
     normalize_nfc,
+    site::SIGNED_PATH_PREFIX,
 };
 
 use super::path::PathError;
@@ -33,7 +34,7 @@ impl<'a> NamedUrlPath<'a> {
     /// # Errors
     /// [`PathError::Unknown`] if it names no vault, [`PathError::Identifier`] if the file name is invalid.
     pub(super) fn parse(path: &'a str) -> Result<Self, PathError> {
-        let (link, rest) = match path.strip_prefix("/cdn/l/") {
+        let (link, rest) = match path.strip_prefix(SIGNED_PATH_PREFIX) {
             Some(rest) => {
                 let (link, rest) = rest.split_once('/').ok_or(PathError::Unknown)?;
                 (Some(percent_decode_segment(link)?), rest)
@@ -62,6 +63,18 @@ impl<'a> NamedUrlPath<'a> {
         let name = parse_name(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
         let name = wcdn_site::merge_slashes(name);
         Ok(Self { link: None, vault: lookup_name.into(), name: Some(name), base: "" })
+    }
+
+    /// Parses a path on a vault's custom domain. A signed URL has the same path as on any other host, and names its own vault.
+    ///
+    /// # Errors
+    /// As for [`Self::parse`].
+    pub(super) fn on_vault_host(vault_id: &'a str, path: &'a str) -> Result<Self, PathError> {
+        if path.starts_with(SIGNED_PATH_PREFIX) {
+            return Self::parse(path);
+        }
+        let name = parse_name(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
+        Ok(Self { link: None, vault: vault_id.into(), name: Some(name), base: "" })
     }
 
     /// Returns the name used for signatures and website rules.
@@ -241,6 +254,25 @@ mod tests {
         assert_eq!((&read.link, &*read.vault, read.name()), (&None, "/blog", "cdn/l/x/a b"));
         for path in ["*", "/a/%2e%2e/b"] {
             assert!(NamedUrlPath::on_site_host("/blog", path).is_err(), "{path}");
+        }
+    }
+
+    #[test]
+    fn on_a_vault_domain_every_path_but_a_signed_one_is_a_file_name() {
+        let table: [(&str, Read<'_>); 5] = [
+            ("/", (None, "vlt_1", Some(""), "")),
+            ("/a%20b/./c", (None, "vlt_1", Some("a b/c"), "")),
+            ("/cdn/n/other/a", (None, "vlt_1", Some("cdn/n/other/a"), "")),
+            ("/cdn%2Fl/x", (None, "vlt_1", Some("cdn/l/x"), "")),
+            ("/cdn/l/1~1~f~x/v/a", (Some("1~1~f~x"), "v", Some("a"), "/cdn/l/1~1~f~x/v")),
+        ];
+        for (path, expected) in table {
+            let read = NamedUrlPath::on_vault_host("vlt_1", path).unwrap();
+            let read = (read.link.as_deref(), &*read.vault, read.name.as_deref(), read.base);
+            assert_eq!(read, expected, "{path}");
+        }
+        for path in ["*", "/a/%2e%2e/b", "/cdn/l/x/%2Fblog/a"] {
+            assert!(NamedUrlPath::on_vault_host("vlt_1", path).is_err(), "{path}");
         }
     }
 

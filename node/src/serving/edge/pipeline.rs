@@ -17,7 +17,6 @@ use super::{
     error::ServeError,
     health,
     outgoing::Outgoing,
-    path::Family,
     read::{
         self,
         source::{Content, ReadRequest},
@@ -136,10 +135,9 @@ fn admit(
         );
     }
     mem::swap(&mut request.headers, &mut head.headers);
-    if let Some(site) = edge.hosting.find_site(|| admission::host(head, &request.headers)) {
-        request.log.iter_mut().for_each(|log| log.set_site(site.name()));
-        request.site = Some(site);
-        request.family = Family::Cdn;
+    if let Some(host) = edge.hosting.find_host(|| admission::host(head, &request.headers)) {
+        request.log.iter_mut().for_each(|log| log.set_site(host.name()));
+        request.set_host(host);
     }
     if let Some(response) = acme_challenge::answer(edge, head) {
         return Err(Box::new(Ok(response.into())));

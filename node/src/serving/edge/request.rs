@@ -23,7 +23,10 @@ use super::{
     request_id::RequestId,
 };
 use crate::{
-    access_log::Pending, clients::Account, content::coding::AcceptedCodings, hosting::SiteHost,
+    access_log::Pending,
+    clients::Account,
+    content::coding::AcceptedCodings,
+    hosting::{SiteHost, TenantHost, VaultHost},
     quilt::IndexRead,
 };
 
@@ -43,6 +46,8 @@ pub(super) struct Request {
     pub(super) path: Option<PathAndQuery>,
     /// The site, if the request is for a site's host name.
     pub(super) site: Option<SiteHost>,
+    /// The domain, if the request is for a vault's custom domain. It is otherwise served like a named URL.
+    pub(super) vault_host: Option<Arc<VaultHost>>,
     /// The URI's authority, if any. Set only for a site, and for a request with a referrer.
     pub(super) authority: Option<Authority>,
     pub(super) is_preflight: bool,
@@ -85,6 +90,7 @@ impl Request {
             byte_range: None,
             path: None,
             site: None,
+            vault_host: None,
             authority: None,
             is_preflight: false,
             is_dry_run: false,
@@ -120,9 +126,24 @@ impl Request {
         self.site.as_ref().is_some_and(SiteHost::is_walrus_site)
     }
 
-    /// Returns whether the request is for a site's custom domain.
+    /// Records the site or vault that the request's host selects.
+    pub(super) fn set_host(&mut self, host: TenantHost) {
+        self.family = Family::Cdn;
+        match host {
+            TenantHost::Site(site) => self.site = Some(site),
+            TenantHost::Vault(vault) => self.vault_host = Some(vault),
+        }
+    }
+
+    /// Returns the request's host, if it is the custom domain of a site or a vault.
+    pub(super) fn custom_domain(&self) -> Option<&str> {
+        let site = self.site.as_ref().filter(|site| site.is_custom_domain());
+        site.map(SiteHost::name).or_else(|| self.vault_host.as_deref().map(VaultHost::name))
+    }
+
+    /// Returns whether the request is for a custom domain.
     pub(super) fn is_custom_domain(&self) -> bool {
-        self.site.as_ref().is_some_and(SiteHost::is_custom_domain)
+        self.custom_domain().is_some()
     }
 
     /// Returns the codings in which an eligible response may be sent.

@@ -9,6 +9,7 @@ use wcdn_types::site::{is_within, lookup_name};
 
 use crate::{
     edge::{context::Edge, request::Request},
+    hosting::TenantHost,
     names::{NameCacheView, NameResolution, VaultSettings},
 };
 
@@ -31,7 +32,7 @@ pub(super) fn is_allowed(
     let Some(host) = referrer.to_str().ok().and_then(host_of_url) else { return false };
     vault.allowed_referrers().iter().any(|pattern| matches_pattern(pattern, &host))
         || requested_host(request).is_some_and(|own| own.eq_ignore_ascii_case(&host))
-        || is_host_of_site(edge, view, vault, &host)
+        || is_own_host(edge, view, vault, &host)
 }
 
 /// Returns whether the viewer followed a link, for example from a search engine.
@@ -53,16 +54,12 @@ fn matches_pattern(pattern: &str, host: &str) -> bool {
     }
 }
 
-/// Returns whether `host` serves the vault's site.
-fn is_host_of_site(
-    edge: &Edge,
-    view: &NameCacheView<'_>,
-    vault: &VaultSettings,
-    host: &str,
-) -> bool {
-    let site = edge.hosting.find_site(|| Some(host.as_bytes()));
-    let Some(site) = site.filter(|site| !site.is_unused() && !site.is_walrus_site()) else {
-        return false;
+/// Returns whether `host` serves the vault or its site.
+fn is_own_host(edge: &Edge, view: &NameCacheView<'_>, vault: &VaultSettings, host: &str) -> bool {
+    let site = match edge.hosting.find_host(|| Some(host.as_bytes())) {
+        Some(TenantHost::Vault(domain)) => return domain.vault_id() == vault.id(),
+        Some(TenantHost::Site(site)) if !site.is_unused() && !site.is_walrus_site() => site,
+        _ => return false,
     };
     // Every edge has the route of `SITE`, but that of `DEPLOY--SITE` would need a lookup.
     let name = match site.name().split_once("--") {

@@ -154,7 +154,10 @@ impl<'a> VaultRequest<'a> {
                 NamedUrlPath { link: None, vault: site.lookup_name().into(), name: None, base: "" }
             }
             Some(site) => NamedUrlPath::on_site_host(site.lookup_name(), path)?,
-            None => NamedUrlPath::parse(path)?,
+            None => match &request.vault_host {
+                Some(host) => NamedUrlPath::on_vault_host(host.vault_id(), path)?,
+                None => NamedUrlPath::parse(path)?,
+            },
         };
 
         Ok(Self { edge, request, path, view: NameCacheView::new(&edge.names) })
@@ -303,6 +306,7 @@ pub(in crate::edge) fn redirect_base<'a>(
     let is_covered = |path| matches!(check_signed_for_vault(url, vault, &path), Ok(Ok(())));
     match NamedUrlPath::parse(&target).is_ok_and(is_covered) {
         true => base.into(),
+        false if url.request.vault_host.is_some() => "".into(),
         false => format!("/cdn/n/{}", base.rsplit('/').next().unwrap_or_default()).into(),
     }
 }

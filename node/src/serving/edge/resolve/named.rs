@@ -1,5 +1,5 @@
-//! URLs that resolve through the name cache: `/cdn/n/{vault}/{name}`, `/cdn/l/{link}/{vault}/{name}`, and every path on a site's
-//! host name. `routing` chooses between `vault`, `website_vault`, `hosted` and `walrus_site`.
+//! URLs that resolve through the name cache: `/cdn/n/{vault}/{name}`, `/cdn/l/{link}/{vault}/{name}`, and every path on the host
+//! name of a site or a vault. `routing` chooses between `vault`, `website_vault`, `hosted` and `walrus_site`.
 
 mod hosted;
 mod outdated;

@@ -17,7 +17,8 @@ use crate::{
         error::ServeError,
         resolve::resolver::{Generated, Resolution},
     },
-    names::NameResolution,
+    hosting::VaultHost,
+    names::{NameCacheView, NameResolution},
 };
 
 /// Routes a request in one step from cached data, so that names and permissions are read at the same moment.
@@ -26,8 +27,17 @@ pub(super) fn next_step(named: &NamedUrlRequest<'_>) -> Result<ResolutionStep, S
     if !edge.names.has_control_plane() {
         return Err(ServeError::untold());
     }
+    if let Some(host) = &request.vault_host
+        && let Some(lookup) = confirm_vault_host(view, host)?
+    {
+        return Ok(ResolutionStep::Lookup(lookup));
+    }
     let is_hosted = request.site.is_some();
     let vault = match view.find_vault(&path.vault) {
+        // The domain has moved from a site to a vault, and the new host list has not arrived yet.
+        NameResolution::Found(route) if route.is_vault_route() => {
+            return Err(ServeError::site_not_found());
+        }
         NameResolution::Found(vault) => vault,
         NameResolution::NotFound if is_hosted => return Err(ServeError::site_not_found()),
         NameResolution::Unknown if is_hosted => {
@@ -37,6 +47,10 @@ pub(super) fn next_step(named: &NamedUrlRequest<'_>) -> Result<ResolutionStep, S
         NameResolution::NotFound => return Err(ServeError::nameless()),
         NameResolution::Unknown => return Ok(ResolutionStep::Lookup(named.initial_lookup())),
     };
+    // A signed URL names its vault, but a domain serves only its own.
+    if request.vault_host.as_ref().is_some_and(|host| host.vault_id() != vault.id()) {
+        return Err(ServeError::nameless());
+    }
     // A Walrus Site is public, and belongs to no tenant.
     if is_hosted
         && (request.is_walrus_site()
@@ -62,6 +76,25 @@ pub(super) fn next_step(named: &NamedUrlRequest<'_>) -> Result<ResolutionStep, S
     match step {
         Err(error) if error.status() == StatusCode::NOT_FOUND => Ok(billed_not_found(named, error)),
         step => step,
+    }
+}
+
+/// Checks a vault's domain against its route, or returns the lookup for that route.
+///
+/// The host list follows events with a delay. The route changes with the event, so a removal is final once this edge confirms it.
+fn confirm_vault_host(
+    view: &NameCacheView<'_>,
+    host: &VaultHost,
+) -> Result<Option<FindNamesRequest>, ServeError> {
+    match view.find_vault(host.lookup_name()) {
+        NameResolution::Found(route) if route.is_vault_route() && route.id() == host.vault_id() => {
+            Ok(None)
+        }
+        NameResolution::Found(_) | NameResolution::NotFound => Err(ServeError::site_not_found()),
+        NameResolution::Unknown => {
+            let vault = host.lookup_name().to_owned();
+            Ok(Some(FindNamesRequest { vault, ..FindNamesRequest::default() }))
+        }
     }
 }
 
