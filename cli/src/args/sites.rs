@@ -11,7 +11,7 @@ use clap::{Arg, Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser
 use self::deploys::{DEPLOY_HELP, PromoteArgs, ROLLBACK_HELP};
 pub(crate) use self::{
     deploys::{DeployArgs, DeploysArgs, DeploysCommand, NoWaitArgs, RollbackArgs},
-    domains::{DomainsArgs, DomainsCommand},
+    domains::{DomainTarget, DomainsArgs, DomainsCommand},
     walrus_sites::WalrusSitesCommand,
 };
 use super::{
@@ -85,12 +85,13 @@ pub(crate) enum HostingCommand {
         #[command(subcommand)]
         command: Option<SitesCommand>,
     },
-    /// A site's custom domains: list, show, create HOST, check (DNS), certificate, delete
+    /// Custom domains of sites and vaults: list, show, create HOST, check (DNS), certificate, delete
     ///
     /// Without a subcommand, lists each domain's state, and the DNS records that were expected and found.
     #[command(after_long_help = examples(&[
         "wcdn domains list",
         "wcdn domains create www.example.com --site blog",
+        "wcdn domains create assets.example.com --vault media",
     ]) + domains::HELP)]
     Domains(DomainsArgs),
 }

@@ -20,7 +20,7 @@ pub struct Sites {
     pub retained_deploys: u32,
     /// Whether live sites are kept warm in all regions, unless a site has its own setting.
     pub keep_warm: bool,
-    /// Maximum number of custom domains per site.
+    /// Maximum number of custom domains per site or vault.
     pub max_domains: u32,
     /// Host names that cannot be custom domains. Each entry includes its subdomains.
     pub reserved_hosts: Vec<String>,

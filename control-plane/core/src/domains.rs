@@ -15,7 +15,7 @@ mod schedule;
 use std::{collections::BTreeSet, sync::Arc};
 
 use tokio_rustls::rustls::RootCertStore;
-use wcdn_config::{Config, Sites};
+use wcdn_config::{Config, Sites, is_host_name};
 use wcdn_daemon::config::Problems;
 use wcdn_proto::{site::is_within, walrus_site::WalrusSiteName};
 use wcdn_store::{
@@ -30,7 +30,10 @@ use wcdn_store::{
 use wcdn_walrus::BaseUrl;
 
 use self::{dns::DnsChecker, job::DomainJob, schedule::Schedule};
-use crate::{fleet::Nodes, jobs::Jobs};
+use crate::{
+    fleet::{Nodes, urls::BaseUrls},
+    jobs::Jobs,
+};
 
 /// The settings and clients that domain operations share with the background job. Clones share them.
 #[derive(Debug, Clone)]
@@ -108,13 +111,33 @@ impl DomainManager {
         Schedule { config: &self.config, sealer: &self.sealer, now_ms: now_ms() }
     }
 
-    /// Returns the CNAME target for a site's custom domains, or `None` if its kind of site has no domain.
-    fn cname_target(&self, site: &str) -> Option<String> {
-        let (label, domain) = match parse_walrus_site_id(site) {
+    /// Returns the CNAME target for a claim, or `None` if the deployment has no suitable host name.
+    fn cname_target(&self, claim: &Domain) -> Option<String> {
+        let (label, domain) = match parse_walrus_site_id(&claim.site) {
             Some(id) => (WalrusSiteName::Object(id).subdomain(), &*self.walrus_sites_domain),
-            None => (site.to_owned(), self.config.domain.as_str()),
+            None if !claim.serves_vault() => (claim.site.clone(), self.config.domain.as_str()),
+            None if self.config.domain.is_empty() => return self.public_host(),
+            // Any label matches the wildcard record of sites. The ID is used because a vault can be renamed.
+            None => (claim.vault.replace('_', "-"), self.config.domain.as_str()),
         };
         (!domain.is_empty()).then(|| format!("{label}.{domain}"))
+    }
+
+    /// Returns the host name in the URL that viewers are given, unless it is an IP address.
+    fn public_host(&self) -> Option<String> {
+        let url: BaseUrl = BaseUrls::of(&self.nodes).preferred("")?.parse().ok()?;
+        Some(url.host().to_ascii_lowercase()).filter(|host| is_host_name(host))
+    }
+
+    /// Returns whether the API's URLs may use a vault's domain. They would fail before its DNS records and certificate are in
+    /// place, and signed URLs could leak once the records point elsewhere.
+    fn is_reachable(&self, claim: &Domain) -> bool {
+        let needs_certificate = self.config.url_scheme.as_str() == "https";
+        claim.serves_vault()
+            && claim.is_verified
+            && claim.status.was_routed
+            && claim.failure().is_none()
+            && (claim.certificate.is_some() || !needs_certificate)
     }
 
     /// Changes the stored state of a claim, and schedules its next check. Returns `None` if it was removed.
@@ -127,6 +150,7 @@ impl DomainManager {
         let change = Box::new(|current: &mut Domain| {
             change(current);
             self.schedule().apply(current);
+            current.is_reachable = self.is_reachable(current);
         });
         let store = &self.store;
         store.update_domain(&domain.vault, &domain.host, updater, change).await
@@ -138,7 +162,7 @@ impl DomainManager {
         domain: &Domain,
         updater: Updater<'_>,
     ) -> Result<Option<Domain>, StoreError> {
-        let (target, edges) = (self.cname_target(&domain.site), self.edge_hosts());
+        let (target, edges) = (self.cname_target(domain), self.edge_hosts());
         let (ownership, routing) =
             Box::pin(self.dns.check(domain, target.as_deref(), &edges)).await;
         self.update(domain, updater, |current| {

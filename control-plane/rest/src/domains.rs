@@ -1,5 +1,7 @@
 //! REST handlers for the custom domains of sites.
 
+pub(crate) mod vaults;
+
 use axum::{Json, body::Body};
 use wcdn_core::auth::Operation;
 use wcdn_json::{
@@ -18,18 +20,23 @@ list_query! {
         #[serde(default)]
         #[param(required = false)]
         site: String,
+        /// Only return the domains of the vault with this ID or name.
+        #[serde(default)]
+        #[param(required = false)]
+        vault: String,
     }
 }
 
 /// List custom domains
 ///
-/// Returns the domains of the sites that the API key can access, sorted by host name.
+/// Returns the domains of the sites and vaults that the API key can access, sorted by host name.
 #[utoipa::path(get, path = "/domains", tag = "domains", operation_id = "listDomains", params(DomainsQuery),
     responses((status = 200, body = Page<Domain>)))]
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Domain>>, Problem> {
     let (caller, query) = call.admit_asking::<DomainsQuery>(Operation::ListDomains).await?;
     let request = admin::ListDomainsRequest {
         site: query.site,
+        vault: query.vault,
         page_size: query.limit.0,
         page_token: query.cursor,
     };
@@ -56,7 +63,8 @@ pub(crate) async fn add(
     let caller = call.admit(Operation::AddDomain).await?;
     let site = site.read()?;
     let NewDomain { host } = read::json(&call.head, body, read::BODY).await?;
-    let response = call.services.run(&caller, admin::AddDomainRequest { site, host }).await?;
+    let request = admin::AddDomainRequest { site, host, ..Default::default() };
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -72,7 +80,8 @@ pub(crate) async fn check(
 ) -> Result<Json<Domain>, Problem> {
     let caller = call.admit(Operation::CheckDomain).await?;
     let (site, host) = path.read()?;
-    let response = call.services.run(&caller, admin::CheckDomainRequest { site, host }).await?;
+    let request = admin::CheckDomainRequest { site, host, ..Default::default() };
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -124,6 +133,7 @@ pub(crate) async fn remove(
 ) -> Result<Json<Removal>, Problem> {
     let caller = call.admit(Operation::RemoveDomain).await?;
     let (site, host) = path.read()?;
-    let response = call.services.run(&caller, admin::RemoveDomainRequest { site, host }).await?;
+    let request = admin::RemoveDomainRequest { site, host, ..Default::default() };
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.change.into()))
 }

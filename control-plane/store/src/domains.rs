@@ -1,4 +1,4 @@
-//! Storage of custom domains. Any number of sites may claim a host name, and at most one claim is verified.
+//! Storage of custom domains. Any number of sites and vaults may claim a host name, and at most one claim is verified.
 //!
 //! A transaction that changes a claim locks all claims to its host name first.
 //!
@@ -19,23 +19,43 @@ use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
     number, sql,
-    vaults::{model::VaultScope, restrict_to_scope},
+    vaults::{
+        model::{VaultId, VaultScope},
+        restrict_to_scope,
+    },
 };
 
 const CORRUPT_DOMAIN: StoreError = StoreError::Damaged { what: "domain" };
 
-const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, COALESCE(s.name, d.vault) AS site, \
+const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, \
+    CASE WHEN d.serves_vault = 1 THEN '' ELSE COALESCE(s.name, d.vault) END AS site, \
+    CASE WHEN d.serves_vault = 1 THEN v.name ELSE '' END AS vault_name, d.is_reachable, \
     COALESCE(v.owner, '') AS owner, d.token, d.created_at_ms, \
     d.next_check_at_ms, d.status, h.certificate, h.sealed_key, h.challenge_token, h.key_authorization \
     FROM domains d LEFT JOIN sites s ON s.vault = d.vault LEFT JOIN vaults v ON v.id = d.vault \
     LEFT JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault \
-    WHERE (s.name IS NOT NULL AND v.id IS NOT NULL OR d.vault LIKE '0x%') AND ";
+    WHERE ((s.name IS NOT NULL OR d.serves_vault = 1) AND v.id IS NOT NULL \
+    OR d.vault LIKE '0x%') AND ";
+
+/// SQL for the host name in the URLs of a vault's files: the oldest reachable domain, or the empty string.
+macro_rules! url_host_of_vault {
+    ($vault:literal) => {
+        concat!(
+            "COALESCE((SELECT dom.host FROM domains dom WHERE dom.vault = ",
+            $vault,
+            " AND dom.is_reachable = 1 ORDER BY dom.created_at_ms, dom.host LIMIT 1), '')"
+        )
+    };
+}
+pub(crate) use url_host_of_vault;
 
 from_row! {
     struct Row {
         host: String,
         vault: String,
         site: String,
+        vault_name: String,
+        is_reachable: i64,
         owner: String,
         token: String,
         created_at_ms: i64,
@@ -58,6 +78,12 @@ impl Store {
         Ok(select.bind(host).fetch_optional(&self.readers).await?)
     }
 
+    /// Returns the custom domain that the URLs of a vault's files use, or the empty string.
+    pub async fn url_host(&self, vault: &VaultId) -> Result<String, StoreError> {
+        let select = sqlx::query_scalar(concat!("SELECT ", url_host_of_vault!("$1")));
+        Ok(select.bind(vault.as_str()).fetch_one(&self.readers).await?)
+    }
+
     /// Returns the object ID of the Walrus Site that has verified `host`.
     pub async fn walrus_site_of_host(&self, host: &str) -> Result<Option<ObjectId>, StoreError> {
         let select = sqlx::query_scalar("SELECT vault FROM verified_hosts WHERE host = $1");
@@ -77,16 +103,19 @@ impl Store {
     /// Lists every verified host name with its certificate ID, which is empty if it has no certificate.
     pub async fn verified_hosts(&self) -> Result<Vec<CustomHost>, StoreError> {
         let select = sqlx::query_as(
-            "SELECT h.host, h.certificate_id, h.vault FROM verified_hosts h LEFT JOIN vaults v ON v.id = h.vault \
+            "SELECT h.host, h.certificate_id, h.vault, COALESCE(d.serves_vault, 0) FROM verified_hosts h \
+             LEFT JOIN domains d ON d.host = h.host AND d.vault = h.vault \
+             LEFT JOIN vaults v ON v.id = h.vault \
              WHERE v.id IS NOT NULL OR h.vault LIKE '0x%' ORDER BY h.host",
         );
-        let rows: Vec<(String, String, String)> = select.fetch_all(&self.readers).await?;
-        let hosts = rows.into_iter().map(|(host, certificate_id, vault)| CustomHost {
-            host,
-            certificate_id,
-            walrus_site: parse_walrus_site_id(&vault).is_some(),
-            vault_id: String::new(),
-        });
+        let rows: Vec<(String, String, String, i64)> = select.fetch_all(&self.readers).await?;
+        let hosts =
+            rows.into_iter().map(|(host, certificate_id, vault, serves_vault)| CustomHost {
+                host,
+                certificate_id,
+                walrus_site: parse_walrus_site_id(&vault).is_some(),
+                vault_id: if serves_vault == 0 { String::new() } else { vault },
+            });
         Ok(hosts.collect())
     }
 
@@ -116,7 +145,7 @@ impl Store {
         .await
     }
 
-    /// Returns one site's claim to `host`.
+    /// Returns one site's or vault's claim to `host`.
     pub async fn domain(&self, vault: &str, host: &str) -> Result<Option<Domain>, StoreError> {
         load(&mut *self.readers.acquire().await?, vault, host).await
     }
@@ -195,6 +224,8 @@ impl Row {
             host: self.host,
             vault: self.vault,
             site: self.site,
+            vault_name: self.vault_name,
+            is_reachable: self.is_reachable != 0,
             owner: self.owner,
             token: self.token,
             created_at_ms: number(self.created_at_ms),

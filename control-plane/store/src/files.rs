@@ -47,6 +47,7 @@ from_row! {
         vault: String,
         vault_name: String,
         hosted_site: String,
+        url_host: String,
         name: Vec<u8>,
         tags: String,
         metadata: String,
@@ -101,6 +102,8 @@ macro_rules! select {
     ($tags_and_metadata:literal, $is_live:expr, $rest:literal) => {
         $crate::db::states::with_states!(concat!(
             "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, ",
+            $crate::domains::url_host_of_vault!("f.vault"),
+            " AS url_host, ",
             $tags_and_metadata,
             ", f.latest, f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, \
              r.blob, b.length, r.media_type, r.created_at_ms AS version_at_ms, \
@@ -196,6 +199,7 @@ impl Row {
             id: self.id.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
             vault: self.vault.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
             vault_name: self.vault_name,
+            url_host: self.url_host,
             hosted_site: self.hosted_site,
             name: name.ok_or(CORRUPT_FILE_ERROR)?,
             tags: tags::decode(&self.tags),

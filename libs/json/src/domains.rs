@@ -1,4 +1,4 @@
-//! JSON types for the custom domains of sites.
+//! JSON types for the custom domains of sites and vaults.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,21 +6,30 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{InvalidField, some, time, word};
 
-/// A custom domain of a site.
+/// A custom domain of a site or a vault.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Domain {
     /// Host name, in lowercase ASCII (Punycode).
     #[schema(example = "www.example.com")]
     pub host: String,
-    /// Name of the site, or object ID of the Walrus Site.
+    /// Name of the site, or object ID of the Walrus Site. Empty for a vault's domain.
     pub site: String,
+    /// Name of the vault whose files the domain serves. Omitted for a site's domain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub vault: Option<String>,
+    /// Whether a vault's domain has its DNS records and its certificate. The URLs that the API returns for the vault use the
+    /// oldest such domain. Omitted for a site's domain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub reachable: Option<bool>,
     /// State of the domain:
     ///
-    /// - `pending`: ownership is not verified yet, and the site is not served at this host name.
-    /// - `verified`: ownership is verified and edges serve the site, but there is no certificate yet.
-    /// - `active`: edges serve the site with a valid certificate.
-    /// - `failing`: edges still serve the site, but a DNS check or a certificate order failed.
+    /// - `pending`: ownership is not verified yet, and nothing is served at this host name.
+    /// - `verified`: ownership is verified and edges serve the host name, but there is no certificate yet.
+    /// - `active`: edges serve the host name with a valid certificate.
+    /// - `failing`: edges still serve the host name, but a DNS check or a certificate order failed.
     #[schema(example = "active")]
     pub state: String,
     /// The DNS records that the domain needs, with the values found at the last check.
@@ -77,7 +86,7 @@ pub struct DomainCertificate {
     pub uploaded: bool,
 }
 
-/// A custom domain to add to a site.
+/// A custom domain to add to a site or a vault.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewDomain {
@@ -105,6 +114,8 @@ impl From<admin::Domain> for Domain {
             state: word(domain.state().as_str_name(), "DOMAIN_STATE_"),
             host: domain.host,
             site: domain.site,
+            reachable: (!domain.vault.is_empty()).then_some(domain.reachable),
+            vault: some(domain.vault),
             records: domain.records.into_iter().map(DnsRecord::from).collect(),
             certificate: domain.certificate.map(DomainCertificate::from),
             problem: some(domain.problem),
@@ -148,6 +159,12 @@ impl NewCertificate {
             let problem = "is empty; send the certificate chain in PEM format";
             return Err(InvalidField::new("certificatePem", problem));
         }
-        Ok(admin::SetDomainCertificateRequest { site, host, certificate_pem, key_pem })
+        Ok(admin::SetDomainCertificateRequest {
+            site,
+            vault: String::new(),
+            host,
+            certificate_pem,
+            key_pem,
+        })
     }
 }

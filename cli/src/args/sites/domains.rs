@@ -15,13 +15,14 @@ JSON output:
   list: {domains: [DOMAIN]}
   delete: {change}; with --wait, the same as for `wcdn edges receipt`
 
-  `site` is the name of the site, or the object ID of a Walrus Site.
+  `site` is the name of the site, or the object ID of a Walrus Site. A vault's domain has an empty `site`, the name of its
+  `vault`, and `reachable`, which is true once the vault's URLs can use the domain.
 
   A domain's `state` is one of:
-    pending   Ownership is not verified yet, so the site is not served at this host name
-    verified  The site is served, but the domain has no certificate yet
-    active    The site is served with a valid certificate
-    failing   The site is still served, but a DNS check or a certificate order failed";
+    pending   Ownership is not verified yet, so nothing is served at this host name
+    verified  The domain is served, but has no certificate yet
+    active    The domain is served with a valid certificate
+    failing   The domain is still served, but a DNS check or a certificate order failed";
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -40,6 +41,10 @@ pub(crate) struct DomainFilterArgs {
     /// Include only the domains of the Walrus Site with this object ID, in hexadecimal or base36
     #[arg(long, value_name = "ID", value_parser = parse_walrus_site, conflicts_with = "site")]
     walrus_site: Option<ObjectId>,
+    /// Include only this vault's domains
+    #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(conflicts_with_all = ["site", "walrus_site"])]
+    vault: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -55,13 +60,14 @@ pub(crate) enum DomainsCommand {
         #[command(flatten)]
         filter: DomainFilterArgs,
     },
-    /// Add a domain to a site, and print the DNS records to create
+    /// Add a domain to a site or a vault, and print the DNS records to create
     ///
     /// The control plane checks the records periodically. Once the TXT record proves that you own the domain, edges
-    /// serve the site at this host name, and the control plane orders a certificate.
+    /// serve the site or the vault's files at this host name, and the control plane orders a certificate.
     #[command(name = "create")]
     #[command(after_long_help = examples(&[
         "wcdn domains create www.example.com --site blog",
+        "wcdn domains create assets.example.com --vault media",
         "wcdn domains create example.com --walrus-site 29gjzk8yjl1v7zm2etee1siyzaqfj9jaru5ufs6yyh1yqsgun2",
     ]))]
     Add(DomainArgs),
@@ -90,7 +96,7 @@ pub(crate) enum DomainsCommand {
         #[arg(long, conflicts_with_all = ["cert", "key"])]
         clear: bool,
     },
-    /// Remove a domain from a site, and delete its certificate
+    /// Remove a domain from a site or a vault, and delete its certificate
     #[command(name = "delete")]
     #[command(after_long_help = examples(&["wcdn domains delete www.example.com --site blog --wait"]))]
     Rm {
@@ -101,9 +107,9 @@ pub(crate) enum DomainsCommand {
     },
 }
 
-/// One domain of a site.
+/// One domain of a site or a vault.
 #[derive(Debug, ClapArgs)]
-#[command(group = ArgGroup::new("target").args(["site", "walrus_site"]))]
+#[command(group = ArgGroup::new("target").args(["site", "walrus_site", "vault"]))]
 pub(crate) struct DomainArgs {
     /// Host name, such as www.example.com
     host: String,
@@ -113,6 +119,16 @@ pub(crate) struct DomainArgs {
     /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn sites walrus list` lists the IDs
     #[arg(long, value_name = "ID", value_parser = parse_walrus_site)]
     walrus_site: Option<ObjectId>,
+    /// Name or ID of a vault, whose files the domain serves at its root
+    #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+    vault: Option<String>,
+}
+
+/// The API's `site` and `vault` fields. At most one is set.
+#[derive(Debug)]
+pub(crate) struct DomainTarget {
+    pub(crate) site: String,
+    pub(crate) vault: String,
 }
 
 impl DomainsArgs {
@@ -124,27 +140,32 @@ impl DomainsArgs {
             C::Add(domain)
             | C::Check(domain)
             | C::Certificate { domain, .. }
-            | C::Rm { domain, .. } => domain.walrus_site.is_none().then_some(&mut domain.site),
+            | C::Rm { domain, .. } => {
+                let has_other_target = domain.walrus_site.is_some() || domain.vault.is_some();
+                (!has_other_target).then_some(&mut domain.site)
+            }
         }
     }
 }
 
 impl DomainFilterArgs {
-    /// Returns the API's `site` filter, which is empty for all sites.
-    pub(crate) fn site_filter(&self) -> String {
-        site_field(self.site.clone(), self.walrus_site)
+    /// Returns the API's filter, which is empty for all domains.
+    pub(crate) fn into_target(self) -> DomainTarget {
+        DomainTarget::new(self.site, self.walrus_site, self.vault)
     }
 }
 
 impl DomainArgs {
-    /// Returns the API's `host` and `site` fields.
-    pub(crate) fn into_host_and_site(self) -> (String, String) {
-        (self.host, site_field(self.site, self.walrus_site))
+    pub(crate) fn into_host_and_target(self) -> (String, DomainTarget) {
+        (self.host, DomainTarget::new(self.site, self.walrus_site, self.vault))
     }
 }
 
-fn site_field(site: Option<String>, walrus_site: Option<ObjectId>) -> String {
-    walrus_site.map(|id| id.to_string()).or(site).unwrap_or_default()
+impl DomainTarget {
+    fn new(site: Option<String>, walrus_site: Option<ObjectId>, vault: Option<String>) -> Self {
+        let site = walrus_site.map(|id| id.to_string()).or(site).unwrap_or_default();
+        Self { site, vault: vault.unwrap_or_default() }
+    }
 }
 
 /// Parses an object ID in hexadecimal or base36, or a URL whose host starts with the ID.

@@ -1,4 +1,4 @@
-//! `wcdn domains`: the custom domains of sites, their DNS records and their certificates.
+//! `wcdn domains`: the custom domains of sites and vaults, their DNS records and their certificates.
 
 use std::{io, path::Path, time::Duration};
 
@@ -13,14 +13,14 @@ use super::{
     PAGE_SIZE, confirm_deletion, date, fetch_pages, or_dash, report_deletion, walrus_sites,
 };
 use crate::{
-    args::sites::{DomainsArgs, DomainsCommand},
+    args::sites::{DomainTarget, DomainsArgs, DomainsCommand},
     client::{Admin, Client},
     failure::{Failure, SiteError, UploadError},
     files,
     outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
-    text::NOTHING,
+    text::{NOTHING, quoted},
 };
 
 const DOMAIN_LABEL: &str = "the domain";
@@ -47,53 +47,57 @@ pub(super) async fn run(
     use DomainsCommand as C;
     let is_check = matches!(args.command, Some(C::Check(_)));
     let domain = match args.command {
-        None => return list(client, output, &args.list.site_filter()).await,
-        Some(C::List(filter)) => return list(client, output, &filter.site_filter()).await,
+        None => return list(client, output, &args.list.into_target()).await,
+        Some(C::List(filter)) => return list(client, output, &filter.into_target()).await,
         Some(C::Show { host, filter }) => {
-            let mut domains = fetch_domains(client, &filter.site_filter()).await?;
+            let mut domains = fetch_domains(client, &filter.into_target()).await?;
             domains.retain(|domain| domain.host.eq_ignore_ascii_case(host.trim_end_matches('.')));
             if domains.len() != 1 {
                 let problem = match domains.len() {
                     0 => "not found; run `wcdn domains list` to list domains",
-                    _ => "was added to several sites; select one with --site",
+                    _ => "was added to several sites or vaults; select one with --site or --vault",
                 };
                 return Err(Failure::Declined { told: format!("domain {host} {problem}") });
             }
             domains.pop()
         }
         Some(C::Add(domain)) => {
-            let (host, site) = domain.into_host_and_site();
+            let (host, DomainTarget { site, vault }) = domain.into_host_and_target();
             if site.len() == OBJECT_ID_LENGTH {
                 client.raise_call_timeout(walrus_sites::MIN_CALL_TIMEOUT);
             }
             let rpc = async |admin: &mut Admin, request| admin.domains.add_domain(request).await;
-            client.call(DOMAIN_LABEL, AddDomainRequest { site, host }, rpc).await?.domain
+            client.call(DOMAIN_LABEL, AddDomainRequest { site, vault, host }, rpc).await?.domain
         }
         Some(C::Check(domain)) => {
-            let (host, site) = domain.into_host_and_site();
+            let (host, DomainTarget { site, vault }) = domain.into_host_and_target();
             client.raise_call_timeout(MIN_CHECK_TIMEOUT);
             let rpc = async |admin: &mut Admin, request| admin.domains.check_domain(request).await;
-            client.call(DOMAIN_LABEL, CheckDomainRequest { site, host }, rpc).await?.domain
+            client.call(DOMAIN_LABEL, CheckDomainRequest { site, vault, host }, rpc).await?.domain
         }
         Some(C::Certificate { domain, cert, key, clear }) => {
-            let (host, site) = domain.into_host_and_site();
+            let (host, DomainTarget { site, vault }) = domain.into_host_and_target();
             let (certificate_pem, key_pem) = match cert.zip(key).filter(|_| !clear) {
                 Some((cert, key)) => (read_pem(&cert)?, read_pem(&key)?),
                 None => Default::default(),
             };
-            let request = SetDomainCertificateRequest { site, host, certificate_pem, key_pem };
+            let request =
+                SetDomainCertificateRequest { site, vault, host, certificate_pem, key_pem };
             let rpc = async |admin: &mut Admin, request| {
                 admin.domains.set_domain_certificate(request).await
             };
             client.call(DOMAIN_LABEL, request, rpc).await?.domain
         }
         Some(C::Rm { domain, deletion }) => {
-            let (host, site) = domain.into_host_and_site();
-            let subject = format!("domain {host} of site {site:?}");
+            let (host, DomainTarget { site, vault }) = domain.into_host_and_target();
+            let subject = match vault.is_empty() {
+                true => format!("domain {host} of site {site:?}"),
+                false => format!("domain {host} of vault {vault:?}"),
+            };
             confirm_deletion(&deletion, &subject)?;
             let rpc = async |admin: &mut Admin, request| admin.domains.remove_domain(request).await;
             let response =
-                client.call(DOMAIN_LABEL, RemoveDomainRequest { site, host }, rpc).await?;
+                client.call(DOMAIN_LABEL, RemoveDomainRequest { site, vault, host }, rpc).await?;
             return report_deletion(client, output, &subject, response.change, &deletion.wait)
                 .await;
         }
@@ -114,10 +118,14 @@ fn read_pem(path: &Path) -> Result<String, Failure> {
     Ok(pem)
 }
 
-async fn fetch_domains(client: &mut Client, site: &str) -> Result<Vec<Domain>, Failure> {
+async fn fetch_domains(client: &mut Client, target: &DomainTarget) -> Result<Vec<Domain>, Failure> {
     fetch_pages(client, DOMAIN_LIST_LABEL, async |client, page_token| {
-        let request =
-            ListDomainsRequest { site: site.to_owned(), page_size: PAGE_SIZE, page_token };
+        let request = ListDomainsRequest {
+            site: target.site.clone(),
+            vault: target.vault.clone(),
+            page_size: PAGE_SIZE,
+            page_token,
+        };
         let rpc = async |admin: &mut Admin, request| admin.domains.list_domains(request).await;
         let page = client.call(DOMAIN_LIST_LABEL, request, rpc).await?;
         Ok((page.domains, page.next_page_token))
@@ -125,14 +133,20 @@ async fn fetch_domains(client: &mut Client, site: &str) -> Result<Vec<Domain>, F
     .await
 }
 
-async fn list(client: &mut Client, output: &Output, site: &str) -> Result<CommandOutcome, Failure> {
-    let domains = fetch_domains(client, site).await?;
+async fn list(
+    client: &mut Client,
+    output: &Output,
+    target: &DomainTarget,
+) -> Result<CommandOutcome, Failure> {
+    let domains = fetch_domains(client, target).await?;
     if output.is_json() {
         let domains = domains.into_iter().map(Into::into).collect();
         output.document(&DomainListJson { domains })?;
     } else if domains.is_empty() {
-        let option =
-            if is_walrus_site(site) { site_option(site) } else { "--site NAME".to_owned() };
+        let option = match is_walrus_site(&target.site) || !target.vault.is_empty() {
+            true => target_option(&target.site, &target.vault),
+            false => "--site NAME".to_owned(),
+        };
         output
             .remark(&format!("no domains; to add one, run: wcdn domains create HOST {option}"))?;
     } else {
@@ -147,11 +161,14 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
         return output.document(&json::Domain::from(domain));
     }
     print_tables(output, std::slice::from_ref(&domain))?;
-    let Domain { host, site, records, .. } = domain;
+    let Domain { host, site, vault, records, reachable, .. } = domain;
     if records.iter().all(|record| record.ok || !record.lookup_error.is_empty()) {
+        if !vault.is_empty() && !reachable {
+            output.remark("the vault's URLs will use this domain once it is active")?;
+        }
         return Ok(());
     }
-    let option = site_option(&site);
+    let option = target_option(&site, &vault);
     output.remark("")?;
     output.remark(&format!(
         "create these records at your DNS provider, then run: wcdn domains check {host} {option}"
@@ -168,19 +185,30 @@ fn is_walrus_site(site: &str) -> bool {
     site.starts_with("0x") && site.len() == OBJECT_ID_LENGTH
 }
 
-/// Returns the command-line option that selects a site.
-fn site_option(site: &str) -> String {
+/// Returns the command-line option that selects a site or a vault.
+fn target_option(site: &str, vault: &str) -> String {
+    if !vault.is_empty() {
+        let separator = if vault.starts_with('-') { '=' } else { ' ' };
+        return format!("--vault{separator}{}", quoted(vault));
+    }
     format!("{} {site}", if is_walrus_site(site) { "--walrus-site" } else { "--site" })
 }
 
 /// Prints a table of the domains, then one of their DNS records.
 fn print_tables(output: &Output, domains: &[Domain]) -> io::Result<()> {
-    let mut states = Table::new(["HOST", "SITE", "STATE", "CERTIFICATE", "PROBLEM"]);
+    let has_vaults = domains.iter().any(|domain| !domain.vault.is_empty());
+    let target_heading = if has_vaults { "SERVES" } else { "SITE" };
+    let mut states = Table::new(["HOST", target_heading, "STATE", "CERTIFICATE", "PROBLEM"]);
     let mut records = Table::new(["TYPE", "NAME", "EXPECTED", "STATUS", "FOUND"]);
     for domain in domains {
+        let target = match domain.vault.as_str() {
+            "" if has_vaults => format!("site {}", domain.site),
+            "" => domain.site.clone(),
+            vault => format!("vault {vault}"),
+        };
         states.row([
             (&domain.host).into(),
-            (&domain.site).into(),
+            target.into(),
             state_cell(domain.state()),
             describe_certificate(domain).into(),
             or_dash(&domain.problem).into(),

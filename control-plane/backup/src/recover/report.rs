@@ -124,8 +124,9 @@ impl fmt::Display for Report {
                      an earlier deploy may lack deleted files."
                 )),
                 NoticeKind::DomainAdded => lost.push(format!("Domain {name:?}. Add it again.")),
-                NoticeKind::DomainRemoved => dropped
-                    .push(format!("Domain {name:?} was removed, and may serve its site again.")),
+                NoticeKind::DomainRemoved => {
+                    dropped.push(format!("Domain {name:?} was removed, and may be served again."))
+                }
                 NoticeKind::KeyCreated => {
                     lost.push(format!("{}. Create it again.", key_label(name)))
                 }

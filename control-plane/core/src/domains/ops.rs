@@ -24,7 +24,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     sites,
-    vaults::ops::try_notify_edges,
+    vaults::{self, ops::try_notify_edges},
     walrus_sites::{WalrusSites, ops::with_timeout},
 };
 
@@ -37,7 +37,7 @@ pub async fn add(
     caller: &Caller,
     request: admin::AddDomainRequest,
 ) -> Result<admin::AddDomainResponse, Refusal> {
-    let site = find_site(records, caller, &request.site).await?;
+    let site = find_target(records, caller, &request.site, &request.vault).await?;
     let host = host::parse(&request.host)?;
     let edge_urls = domains.nodes.viewer_urls();
     host::check_claimable(&host, &domains.config, &domains.walrus_sites_domain, &edge_urls)?;
@@ -49,9 +49,10 @@ pub async fn add(
     let times = (now, now + MIN_RECHECK_MS);
     let insert = records.store.add_domain(&site, &host, times, limit, &author);
     let domain = insert.await?.map_err(|refused| match refused {
-        DomainRefused::NoSite => Refusal::NoSite { site: request.site },
+        DomainRefused::NoSite if request.vault.is_empty() => Refusal::NoSite { site: request.site },
+        DomainRefused::NoSite => Refusal::NoVault { vault: request.vault },
         DomainRefused::LimitReached => {
-            Refusal::LimitReached { what: "domains per site", most: limit.into() }
+            Refusal::LimitReached { what: "domains per site or vault", most: limit.into() }
         }
     })?;
     Ok(admin::AddDomainResponse { domain: Some(to_wire(domains, &domain)) })
@@ -64,9 +65,9 @@ pub async fn list(
     request: admin::ListDomainsRequest,
 ) -> Result<admin::ListDomainsResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
-    let site = match request.site.as_str() {
-        "" => None,
-        name => Some(find_site(records, caller, name).await?),
+    let site = match (request.site.as_str(), request.vault.as_str()) {
+        ("", "") => None,
+        (site, vault) => Some(find_target(records, caller, site, vault).await?),
     };
     let scope = caller.accessible_vaults(&records.store).await?;
     while let Some(rows) = page.next_batch_size() {
@@ -91,7 +92,7 @@ pub async fn check(
     caller: &Caller,
     request: admin::CheckDomainRequest,
 ) -> Result<admin::CheckDomainResponse, Refusal> {
-    let before = find(records, caller, &request.site, &request.host).await?;
+    let before = find(records, caller, &request.site, &request.vault, &request.host).await?;
     let checked = domains.check_dns(&before, Updater::Caller(&caller.author())).await?;
     let domain = checked.ok_or(Refusal::NoDomain { host: before.host })?;
     if domain.is_verified && !before.is_verified {
@@ -107,7 +108,7 @@ pub async fn set_certificate(
     caller: &Caller,
     request: admin::SetDomainCertificateRequest,
 ) -> Result<admin::SetDomainCertificateResponse, Refusal> {
-    let before = find(records, caller, &request.site, &request.host).await?;
+    let before = find(records, caller, &request.site, &request.vault, &request.host).await?;
     let (host, chain, key) = (&before.host, &request.certificate_pem, &request.key_pem);
     if !before.is_verified {
         return Err(Refusal::DomainNotVerified { host: before.host });
@@ -142,7 +143,8 @@ pub async fn remove(
     caller: &Caller,
     request: admin::RemoveDomainRequest,
 ) -> Result<admin::RemoveDomainResponse, Refusal> {
-    let Domain { vault, host, .. } = find(records, caller, &request.site, &request.host).await?;
+    let Domain { vault, host, .. } =
+        find(records, caller, &request.site, &request.vault, &request.host).await?;
     let (store, author) = (&records.store, caller.author());
     let removed = store.remove_domain(&vault, &host, &author).await?;
     let change = match removed.ok_or(Refusal::NoDomain { host })?.is_verified {
@@ -156,12 +158,35 @@ async fn find(
     records: &Records,
     caller: &Caller,
     site: &str,
+    vault: &str,
     host: &str,
 ) -> Result<Domain, Refusal> {
-    let site = find_site(records, caller, site).await?.to_string();
+    let site = find_target(records, caller, site, vault).await?.to_string();
     let host = host::parse(host)?;
     let found = records.store.in_time(records.store.domain(&site, &host)).await?;
     found.ok_or(Refusal::NoDomain { host })
+}
+
+/// Finds the site or the vault that a request names.
+async fn find_target(
+    records: &Records,
+    caller: &Caller,
+    site: &str,
+    vault: &str,
+) -> Result<DomainSite, Refusal> {
+    if vault.is_empty() {
+        return find_site(records, caller, site).await;
+    }
+    if !site.is_empty() {
+        return Err(Refusal::invalid("vault", "cannot be combined with site"));
+    }
+    let vault = vaults::ops::find(records, caller, vault).await?;
+    // Its files include unpublished deploys, and the site's password does not protect their names.
+    if records.store.in_time(records.store.is_site_vault(&vault.id)).await? {
+        let problem = format!("is {:?}, which belongs to a site; use the site instead", vault.name);
+        return Err(Refusal::invalid("vault", problem));
+    }
+    Ok(DomainSite::Vault(vault.id))
 }
 
 /// Finds a deployed site by name, or accepts the object ID of a Walrus Site without reading the chain. A restricted key
@@ -183,7 +208,7 @@ fn to_wire(domains: &DomainManager, domain: &Domain) -> admin::Domain {
     };
     let txt_name = format!("{OWNERSHIP_PREFIX}{host}");
     let mut records = vec![record("TXT", txt_name, domain.token.clone(), &status.ownership)];
-    let target = domains.cname_target(&domain.site);
+    let target = domains.cname_target(domain);
     records.extend(target.map(|target| record("CNAME", host.clone(), target, &status.routing)));
 
     let state = match (domain.is_verified, domain.failure(), certificate) {
@@ -207,6 +232,8 @@ fn to_wire(domains: &DomainManager, domain: &Domain) -> admin::Domain {
     admin::Domain {
         host: host.clone(),
         site: domain.site.clone(),
+        vault: domain.vault_name.clone(),
+        reachable: domain.is_reachable,
         state: state.into(),
         records,
         certificate: certificate.as_ref().map(|certificate| admin::DomainCertificate {

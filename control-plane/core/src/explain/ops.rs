@@ -99,6 +99,7 @@ impl Explainer<'_> {
             }
             if address::host(&next) != address::host(&report.url)
                 && self.find_site(&next).await?.is_none()
+                && self.find_vault_of_host(&next).await?.is_none()
             {
                 let location = VaultUrl::redact(next.as_str());
                 report.cause("REDIRECT", format!("The URL redirects to {location}."));
@@ -113,6 +114,9 @@ impl Explainer<'_> {
     async fn explain(&self, report: &mut Report) -> Result<(), Refusal> {
         if let Some((site, deploy)) = self.find_site(&report.url).await? {
             return Box::pin(self.explain_site(report, &site, deploy)).await;
+        }
+        if let Some(vault) = self.find_vault_of_host(&report.url).await? {
+            return Box::pin(self.explain_on_domain(report, &vault)).await;
         }
         let host = address::host(&report.url);
         let is_subdomain = subdomain_of(host, &self.hosts.list.sites_domain).is_some();

@@ -32,9 +32,9 @@ const REMOVED_HOST_RETENTION_MS: u64 = 365 * 86_400_000;
 /// The reason why a claim cannot be added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DomainRefused {
-    /// The site was deleted.
+    /// The site or vault was deleted.
     NoSite,
-    /// The site has the maximum number of claims.
+    /// The site or vault has the maximum number of claims.
     LimitReached,
 }
 
@@ -69,14 +69,15 @@ impl Store {
                 return Ok(Rollback(Err(DomainRefused::LimitReached)));
             }
             sqlx::query(
-                "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status) \
-                 VALUES ($1, $2, $3, $4, $5, '{}')",
+                "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status, \
+                 serves_vault) VALUES ($1, $2, $3, $4, $5, '{}', $6)",
             )
             .bind(host)
             .bind(vault)
             .bind(new_token())
             .bind(sql(now_ms))
             .bind(sql(first_check_at_ms))
+            .bind(i64::from(matches!(site, DomainSite::Vault(_))))
             .execute(&mut *tx)
             .await?;
             let Some(domain) = load(&mut tx, vault, host).await? else {
@@ -159,7 +160,7 @@ impl Store {
     }
 }
 
-/// Deletes all claims and certificates of the site that owns `vault`.
+/// Deletes all claims and certificates of a vault, or of the site that owns it.
 pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &str) -> Result<(), StoreError> {
     let hosts = sqlx::query_scalar("SELECT host FROM domains WHERE vault = $1 ORDER BY host");
     let hosts: Vec<String> = hosts.bind(vault).fetch_all(&mut **tx).await?;
@@ -211,7 +212,9 @@ async fn inherited_backoff(tx: &mut Tx, host: &str) -> Result<serde_json::Value,
 /// Keeps other transactions from adding a claim for `site`.
 async fn lock_site(tx: &mut Tx, site: &DomainSite) -> Result<(), StoreError> {
     match site {
-        DomainSite::Deployed(vault) => drop(load_and_lock(tx, vault).await?),
+        DomainSite::Deployed(vault) | DomainSite::Vault(vault) => {
+            drop(load_and_lock(tx, vault).await?)
+        }
         // SQLite has a single writer.
         DomainSite::Walrus(_) if tx.backend_name() == "SQLite" => {}
         // A Walrus Site need not have a row to lock.
@@ -241,14 +244,15 @@ async fn revoke_other_claim(
     tx: &mut Tx,
     successor: &mut Domain,
 ) -> Result<Option<AuditDraft>, StoreError> {
-    const PROBLEM: &str = "another site proved ownership of this host name; to move it back, create the TXT \
-        record with its new value";
+    const PROBLEM: &str = "another site or vault proved ownership of this host name; to move it back, \
+        create the TXT record with its new value";
     let verified = select(tx, |query| {
         query.push("h.host = ").bind(successor.host.clone());
     });
     let Some(mut former) = verified.await?.pop() else { return Ok(None) };
     successor.certificate = former.certificate.take().filter(|it| !it.is_uploaded);
     (former.is_verified, former.token) = (false, new_token());
+    former.is_reachable = false;
     former.status = DomainStatus::default();
     PROBLEM.clone_into(&mut former.status.ownership.problem);
     save(tx, &former).await?;
@@ -259,12 +263,13 @@ async fn revoke_other_claim(
 
 async fn save(tx: &mut Tx, domain: &Domain) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE domains SET token = $1, next_check_at_ms = $2, status = $3 \
-         WHERE host = $4 AND vault = $5",
+        "UPDATE domains SET token = $1, next_check_at_ms = $2, status = $3, is_reachable = $4 \
+         WHERE host = $5 AND vault = $6",
     )
     .bind(&domain.token)
     .bind(sql(domain.next_check_at_ms))
     .bind(serde_json::to_string(&domain.status).map_err(|_| CORRUPT_DOMAIN)?)
+    .bind(i64::from(domain.is_reachable))
     .bind(&domain.host)
     .bind(&domain.vault)
     .execute(&mut **tx)
@@ -299,8 +304,16 @@ async fn notify_edges(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreE
     names::enqueue_vault(tx, &[vault, &site::lookup_name(host), site::HOSTS_LOOKUP_NAME]).await
 }
 
+fn audit_detail(domain: &Domain) -> serde_json::Value {
+    let mut detail = json!({ "site": domain.site, "owner": domain.owner, "host": domain.host });
+    if domain.serves_vault() {
+        detail["vault"] = json!(domain.vault_name);
+    }
+    detail
+}
+
 fn audit_entry(action: AuditAction, domain: &Domain, updater: Updater<'_>) -> AuditDraft {
-    let detail = json!({ "site": domain.site, "owner": domain.owner, "host": domain.host });
+    let detail = audit_detail(domain);
     match updater {
         Updater::Job(_) => AuditDraft::system(action, &domain.vault, detail),
         Updater::Caller(author) => AuditDraft {
@@ -326,8 +339,7 @@ fn certificate_entry(domain: &Domain, updater: Updater<'_>) -> AuditDraft {
 
 /// Builds an entry whose author is the control plane, because its cause may be another tenant's request.
 fn failure_entry(domain: &Domain, problem: &str) -> AuditDraft {
-    let detail = json!({
-        "site": domain.site, "owner": domain.owner, "host": domain.host, "problem": problem,
-    });
+    let mut detail = audit_detail(domain);
+    detail["problem"] = json!(problem);
     AuditDraft::system(AuditAction::DOMAIN_FAIL, &domain.vault, detail)
 }

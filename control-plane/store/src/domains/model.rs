@@ -1,4 +1,4 @@
-//! A site's claim to a host name, and its certificate.
+//! The claim of a site or a vault to a host name, and its certificate.
 
 use std::fmt;
 
@@ -13,23 +13,27 @@ const FULL_OBJECT_ID_LENGTH: usize = 66;
 /// How long a record keeps its previous result while its lookups fail.
 const LOOKUP_GRACE_MS: u64 = 5 * 60_000;
 
-/// The site that claims a host name. It prints as the value of [`Domain::vault`].
+/// The site or vault that claims a host name. It prints as the value of [`Domain::vault`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DomainSite {
     /// A deployed site, identified by its vault.
     Deployed(VaultId),
     /// A Walrus Site, or an object that points to one.
     Walrus(ObjectId),
+    /// A vault whose files are served by name.
+    Vault(VaultId),
 }
 
-/// A site's claim to a host name.
+/// A claim to a host name.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Domain {
     pub host: String,
-    /// The ID of the site's vault, or the object ID of a Walrus Site.
+    /// The ID of the vault or of the site's vault, or the object ID of a Walrus Site.
     pub vault: String,
-    /// The name of the site, or the object ID of a Walrus Site.
+    /// The name of the site, or the object ID of a Walrus Site. Empty for a vault's claim.
     pub site: String,
+    /// The name of the vault. Empty for a site's claim.
+    pub vault_name: String,
     /// Empty for a Walrus Site, which belongs to no tenant.
     pub owner: String,
     /// The value of the TXT record that proves this claim.
@@ -37,6 +41,8 @@ pub struct Domain {
     pub created_at_ms: u64,
     pub next_check_at_ms: u64,
     pub is_verified: bool,
+    /// Whether the URLs that the API returns for a vault may use this host name.
+    pub is_reachable: bool,
     pub status: DomainStatus,
     /// Always `None` unless the claim is verified.
     pub certificate: Option<Certificate>,
@@ -111,7 +117,7 @@ pub struct Challenge {
 impl fmt::Display for DomainSite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Deployed(vault) => vault.fmt(f),
+            Self::Deployed(vault) | Self::Vault(vault) => vault.fmt(f),
             Self::Walrus(id) => id.fmt(f),
         }
     }
@@ -161,6 +167,11 @@ impl DomainStatus {
 }
 
 impl Domain {
+    /// Returns whether the claim is a vault's, and not a site's.
+    pub fn serves_vault(&self) -> bool {
+        !self.vault_name.is_empty()
+    }
+
     /// Returns why the domain is in the failing state.
     pub fn failure(&self) -> Option<&str> {
         self.certificate_failure().or(self.dns_failure())

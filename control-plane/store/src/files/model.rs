@@ -32,6 +32,8 @@ pub struct File {
     pub vault_name: String,
     /// The site whose vault holds the file, if its name could be a deploy's. Read it with [`File::site_and_path`].
     pub hosted_site: String,
+    /// The vault's custom domain that the file's URL uses; empty if there is none.
+    pub url_host: String,
     pub name: FileName,
     pub tags: Vec<String>,
     pub metadata: BTreeMap<String, String>,

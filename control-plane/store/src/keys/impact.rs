@@ -53,7 +53,7 @@ pub struct Impact {
     pub kind: ImpactKind,
     pub id: String,
     pub name: String,
-    /// The vault of a member, or the site of a domain; otherwise empty. A Walrus Site has only an ID.
+    /// The vault of a member, or the site of a domain; otherwise empty. A Walrus Site, and the vault of a domain, have only an ID.
     pub vault_id: String,
     pub vault_name: String,
     /// 0 if it never expires, or the time is unknown.

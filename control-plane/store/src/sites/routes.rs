@@ -1,4 +1,4 @@
-//! The routes from host names to live deploys, for lookups and for events.
+//! The routes from host names to live deploys and vaults, for lookups and for events.
 
 use std::collections::BTreeMap;
 
@@ -65,7 +65,7 @@ fn select_live(connection: &AnyConnection, host: &'static str, from: &'static st
 }
 
 impl Store {
-    /// Returns the routes of live deploys by lookup name: those of `names`, or all.
+    /// Returns the routes of live deploys and of vaults' domains by lookup name: those of `names`, or all.
     pub async fn live_routes(
         &self,
         names: Option<&[String]>,
@@ -138,8 +138,7 @@ async fn select_routes(
     ] {
         let mut select = select_live(connection, column, from);
         if let Some(names) = names {
-            let hosts = names.iter().filter_map(|name| name.strip_prefix('/').map(str::to_owned));
-            let hosts: Vec<String> = hosts.filter(|host| host.contains('.') == is_domain).collect();
+            let hosts = hosts_among(names, is_domain);
             if hosts.is_empty() {
                 continue;
             }
@@ -150,7 +149,39 @@ async fn select_routes(
             routes.insert(name, route);
         }
     }
+    routes.extend(select_vault_routes(connection, names).await?);
     Ok(routes)
+}
+
+/// Returns the routes of vaults' domains. Each only points to its vault, whose settings edges load as for named URLs.
+async fn select_vault_routes(
+    connection: &mut AnyConnection,
+    names: Option<&[String]>,
+) -> Result<Vec<(String, NamedVault)>, StoreError> {
+    let mut select = Statement::new(
+        connection,
+        "SELECT h.host, h.vault FROM verified_hosts h \
+         JOIN domains d ON d.host = h.host AND d.vault = h.vault WHERE d.serves_vault = 1",
+    );
+    if let Some(names) = names {
+        let hosts = hosts_among(names, true);
+        if hosts.is_empty() {
+            return Ok(Vec::new());
+        }
+        select.push(" AND h.host IN ").list(hosts);
+    }
+    let rows: Vec<(String, String)> = select.build_as().fetch_all(connection).await?;
+    let to_route = |(host, id): (String, String)| {
+        let route = Some(SiteRoute { serves_vault: true, ..SiteRoute::default() });
+        (lookup_name(&host), NamedVault { id, route, ..NamedVault::default() })
+    };
+    Ok(rows.into_iter().map(to_route).collect())
+}
+
+/// Returns the custom domains among lookup names, or else the labels of sites.
+fn hosts_among(names: &[String], are_domains: bool) -> Vec<String> {
+    let hosts = names.iter().filter_map(|name| name.strip_prefix('/'));
+    hosts.filter(|host| host.contains('.') == are_domains).map(str::to_owned).collect()
 }
 
 /// Decodes a row of [`select_live`] into its lookup name and its route.

@@ -187,6 +187,7 @@ pub(crate) async fn delete_empty_vault(
     tags::replace_tags(tx, id.as_str(), &[]).await?;
     members::delete_for_vault(tx, id).await?;
     sites::delete_for_vault(tx, vault, author).await?;
+    crate::domains::delete_for_vault(tx, id.as_str()).await?;
     sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut **tx).await?;
     names::enqueue_vault(tx, &[id.as_str(), &vault.name]).await?;
     let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});

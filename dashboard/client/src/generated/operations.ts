@@ -393,7 +393,7 @@ export interface Operations {
   /**
    * List custom domains
    *
-   * Returns the domains of the sites that the API key can access, sorted by host name.
+   * Returns the domains of the sites and vaults that the API key can access, sorted by host name.
    *
    * Requires an API key with the scope `files:read`.
    */
@@ -404,6 +404,8 @@ export interface Operations {
     limit?: number;
     /** Only return the domains of the site with this name, or of the Walrus Site with this object ID. */
     site?: string;
+    /** Only return the domains of the vault with this ID or name. */
+    vault?: string;
   }; gives: Api.Page<Api.Domain> };
   /**
    * Estimate the cost of an upload or a deploy
@@ -1888,6 +1890,74 @@ export interface Operations {
     body: Api.VaultPatch;
   }; gives: Api.ChangedVault };
   /**
+   * Add a custom domain to a vault
+   *
+   * Returns the DNS records to create. Once its TXT record verifies ownership, the domain serves the vault's files at
+   * its root, under the vault's access rules. WCDN then orders and renews a TLS certificate by ACME. Repeating the
+   * request returns the same records.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  addVaultDomain: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    body: Api.NewDomain;
+  }; gives: Api.Domain };
+  /**
+   * Remove a custom domain from a vault
+   *
+   * Edges stop serving the vault at this host name, and the domain's certificate is deleted. URLs on this domain stop
+   * working, including signed URLs.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  removeVaultDomain: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Removal };
+  /**
+   * Delete the uploaded certificate of a vault's domain
+   *
+   * Returns the domain to automatic certificates.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  deleteVaultDomainCertificate: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Domain };
+  /**
+   * Upload the certificate of a vault's domain
+   *
+   * Replaces the automatic certificate of a verified domain. An uploaded certificate is not renewed automatically.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  setVaultDomainCertificate: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Host name. */
+    host: string;
+    body: Api.NewCertificate;
+  }; gives: Api.Domain };
+  /**
+   * Check the DNS records of a vault's domain
+   *
+   * Checks the records now instead of at `nextCheckAt`, and schedules a certificate order if one is needed.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  checkVaultDomain: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Domain };
+  /**
    * Delete all files in a vault
    *
    * Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
@@ -2440,6 +2510,11 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   deleteVault: ["DELETE", "/vaults/{id}", ["files:write"]],
   getVault: ["GET", "/vaults/{id}", ["files:read"]],
   updateVault: ["PATCH", "/vaults/{id}", ["files:write"]],
+  addVaultDomain: ["POST", "/vaults/{id}/domains", ["files:write"]],
+  removeVaultDomain: ["DELETE", "/vaults/{id}/domains/{host}", ["files:write"]],
+  deleteVaultDomainCertificate: ["DELETE", "/vaults/{id}/domains/{host}/certificate", ["files:write"]],
+  setVaultDomainCertificate: ["PUT", "/vaults/{id}/domains/{host}/certificate", ["files:write"]],
+  checkVaultDomain: ["POST", "/vaults/{id}/domains/{host}/check", ["files:write"]],
   emptyVault: ["POST", "/vaults/{id}/empty", ["files:write"]],
   exportCatalog: ["POST", "/vaults/{id}/export", ["files:write"]],
   deleteInvitation: ["DELETE", "/vaults/{id}/invitations", ["files:write"]],

@@ -662,7 +662,7 @@ export type DnsRecord = {
   type: string;
 };
 
-/** A custom domain of a site. */
+/** A custom domain of a site or a vault. */
 export type Domain = {
   certificate?: DomainCertificate | null;
   /** Time of the last DNS check. Null if there was none. */
@@ -674,19 +674,26 @@ export type Domain = {
   nextCheckAt?: string | null;
   /** Reason why the domain is not active, or why its certificate cannot be renewed. */
   problem?: string | null;
+  /**
+   * Whether a vault's domain has its DNS records and its certificate. The URLs that the API returns for the vault use the
+   * oldest such domain. Omitted for a site's domain.
+   */
+  reachable?: boolean;
   /** The DNS records that the domain needs, with the values found at the last check. */
   records: DnsRecord[];
-  /** Name of the site, or object ID of the Walrus Site. */
+  /** Name of the site, or object ID of the Walrus Site. Empty for a vault's domain. */
   site: string;
   /**
    * State of the domain:
    *
-   * - `pending`: ownership is not verified yet, and the site is not served at this host name.
-   * - `verified`: ownership is verified and edges serve the site, but there is no certificate yet.
-   * - `active`: edges serve the site with a valid certificate.
-   * - `failing`: edges still serve the site, but a DNS check or a certificate order failed.
+   * - `pending`: ownership is not verified yet, and nothing is served at this host name.
+   * - `verified`: ownership is verified and edges serve the host name, but there is no certificate yet.
+   * - `active`: edges serve the host name with a valid certificate.
+   * - `failing`: edges still serve the host name, but a DNS check or a certificate order failed.
    */
   state: string;
+  /** Name of the vault whose files the domain serves. Omitted for a site's domain. */
+  vault?: string;
 };
 
 /** The public details of a custom domain's TLS certificate. */
@@ -1631,7 +1638,7 @@ export type NewDeploy = {
   redirects?: string | null;
 };
 
-/** A custom domain to add to a site. */
+/** A custom domain to add to a site or a vault. */
 export type NewDomain = {
   /** Host name, without a scheme or a port. */
   host: string;

@@ -216,12 +216,14 @@ operations! {
     PreloadWalrusSite   [CachePreload]               -           PRELOAD              [preloadWalrusSite(404, 409)];
 
     // Domains
-    AddDomain           [FilesWrite]                 Owner       DOMAIN_ADD           [addDomain(404, 409)];
+    AddDomain           [FilesWrite]                 Owner       DOMAIN_ADD           [addDomain(404, 409), addVaultDomain(404, 409)];
     ListDomains         [FilesRead]                  Viewer      -                    [listDomains(404)];
-    CheckDomain         [FilesWrite]                 Owner       -                    [checkDomain(404, 409)];
+    CheckDomain         [FilesWrite]                 Owner       -                    [checkDomain(404, 409), checkVaultDomain(404, 409)];
     SetDomainCertificate [FilesWrite]                 Owner       DOMAIN_CERTIFICATE   [setDomainCertificate(404, 409),
-                                                                                       deleteDomainCertificate(404, 409)];
-    RemoveDomain        [FilesWrite]                 Owner       DOMAIN_REMOVE        [removeDomain(404)];
+                                                                                       deleteDomainCertificate(404, 409),
+                                                                                       setVaultDomainCertificate(404, 409),
+                                                                                       deleteVaultDomainCertificate(404, 409)];
+    RemoveDomain        [FilesWrite]                 Owner       DOMAIN_REMOVE        [removeDomain(404), removeVaultDomain(404)];
 
     // Imports
     BeginImport         [FilesWrite]                 -           IMPORT_BEGIN         [beginImport];

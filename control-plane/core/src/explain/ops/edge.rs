@@ -19,10 +19,14 @@ impl Explainer<'_> {
         Box::pin(self.dry_run(report, request)).await;
     }
 
-    /// Routes the URL's path as on an edge's own host, for a viewer with the IP address `client`, which may be empty.
+    /// Routes a named or signed URL for a viewer with the IP address `client`, which may be empty. The host counts only if it is
+    /// the vault's domain.
     pub(super) async fn route_by_path(&self, report: &mut Report, client: String) {
-        // An IP address never selects a site.
-        let url = format!("http://0.0.0.0{}", report.path_and_query());
+        let url = match report.is_on_vault_domain {
+            true => report.url.to_string(),
+            // An IP address never selects a site.
+            false => format!("http://0.0.0.0{}", report.path_and_query()),
+        };
         Box::pin(self.dry_run(report, DryRunRequest { url, client })).await;
     }
 

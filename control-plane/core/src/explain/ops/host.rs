@@ -51,7 +51,7 @@ impl Explainer<'_> {
             explain_unverified(report, &claim);
             return Ok(());
         }
-        let text = format!("This API key can access no site with the domain {host}.");
+        let text = format!("This API key can access no site or vault with the domain {host}.");
         report.cause("DOMAIN_NOT_FOUND", text);
         let read = store.in_time(store.list_domains(&self.scope, None, ("", ""), MAX_CANDIDATES));
         let mut domains = store.in_turn(self.caller.owner_key(), read).await?;
@@ -72,14 +72,19 @@ fn without_www(host: &str) -> &str {
 
 fn explain_unverified(report: &mut Report, claim: &Domain) {
     report.response.site.clone_from(&claim.site);
-    report.cause("DOMAIN_UNVERIFIED", "The domain was added to the site, but is not verified.");
+    report.response.vault.clone_from(&claim.vault_name);
+    report.cause("DOMAIN_UNVERIFIED", "The domain was added, but is not verified.");
     let problem = &claim.status.ownership.problem;
     if !problem.is_empty() {
         report.note(format!("Last DNS check: {problem}"));
     }
-    // A Walrus Site has its object ID in both fields.
-    let option = if claim.site == claim.vault { "--walrus-site" } else { "--site" };
-    let arguments = format!("{} {option} {}", quote(&claim.host), claim.site);
+    let option = match claim.serves_vault() {
+        true => format!("--vault={}", quote(&claim.vault_name)),
+        // A Walrus Site has its object ID in both fields.
+        false if claim.site == claim.vault => format!("--walrus-site {}", claim.site),
+        false => format!("--site {}", claim.site),
+    };
+    let arguments = format!("{} {option}", quote(&claim.host));
     report.suggest_command(
         format!(
             "Create the DNS records that `wcdn domains show {arguments}` lists, then check them"

@@ -18,6 +18,8 @@ pub(super) struct Report {
     pub(super) response: admin::ExplainUrlResponse,
     /// The existing file that a forced redirect rule hides.
     pub(super) shadowed_file: Option<String>,
+    /// Whether the host is the domain of a vault that the caller can access.
+    pub(super) is_on_vault_domain: bool,
 }
 
 impl Report {
@@ -30,6 +32,7 @@ impl Report {
             routed: Default::default(),
             response: Default::default(),
             shadowed_file: None,
+            is_on_vault_domain: false,
         }
     }
 

@@ -1,5 +1,6 @@
 //! Named, signed and S3 URLs.
 
+use url::Url;
 use wcdn_proto::link::Link;
 use wcdn_site::{PathResolution, RequestUrl, candidate_names, file_name_of_key};
 use wcdn_store::{
@@ -16,7 +17,7 @@ use super::{
     shell::{last_argument, quote},
 };
 use crate::{
-    purge::ops::urls::{address, named::UrlParts},
+    purge::ops::urls::{address, hosts::HostKind, named::UrlParts},
     refusal::Refusal,
 };
 
@@ -32,6 +33,38 @@ impl Explainer<'_> {
         }
         let vault = self.store.in_time(self.store.vault(name)).await?;
         Ok(vault.filter(|vault| self.scope.includes(vault)))
+    }
+
+    /// Returns the vault whose domain is the URL's host, if the caller can access it.
+    pub(super) async fn find_vault_of_host(&self, url: &Url) -> Result<Option<Vault>, Refusal> {
+        match self.hosts.classify(url) {
+            Some(HostKind::Vault(id)) => self.find_vault(&id).await,
+            _ => Ok(None),
+        }
+    }
+
+    pub(super) async fn explain_on_domain(
+        &self,
+        report: &mut Report,
+        vault: &Vault,
+    ) -> Result<(), Refusal> {
+        report.is_on_vault_domain = true;
+        report.response.vault.clone_from(&vault.name);
+        let Some(parts) = UrlParts::on_domain(vault.id.as_str(), &report.url) else {
+            self.route_by_host(report).await;
+            report.cause_from_edge("INVALID_PATH");
+            return Ok(());
+        };
+        if self.find_vault(&parts.vault).await?.is_none_or(|named| named.id != vault.id) {
+            let text = format!(
+                "The signed URL names the vault {:?}, but this domain serves only the vault {:?}.",
+                parts.vault, vault.name
+            );
+            report.cause("VAULT_NOT_FOUND", text);
+            suggest_file(report, "Use the domain's vault", vault, &parts.name);
+            return Ok(());
+        }
+        self.explain_named(report, &parts).await
     }
 
     pub(super) async fn explain_named(
@@ -279,7 +312,10 @@ pub(super) fn suggest_file(report: &mut Report, text: &str, vault: &Vault, name:
     let segment = if vault.name.contains('/') { vault.id.as_str() } else { vault.name.as_str() };
     let path = format!("{segment}/{name}");
     if vault.settings.access == VaultAccessPolicy::Public {
-        let url = report.with_path(&format!("cdn/n/{path}"));
+        let url = match report.is_on_vault_domain {
+            true => report.with_path(name),
+            false => report.with_path(&format!("cdn/n/{path}")),
+        };
         report.suggest_url(text, url);
     } else {
         let command = format!("wcdn links create {}", last_argument(&path));

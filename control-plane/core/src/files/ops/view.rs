@@ -7,6 +7,7 @@ use wcdn_config::{Config, Sites};
 use wcdn_proto::{
     ContentId,
     pb::admin::v1::{self as admin, VersionState},
+    site::SIGNED_PATH_PREFIX,
 };
 use wcdn_store::{
     Store, StoreError,
@@ -22,7 +23,7 @@ use crate::{
     },
     log::Log,
     renewal::text,
-    sites::site_url,
+    sites::{host_url, site_url},
     uploads::UploadSpec,
 };
 
@@ -157,6 +158,10 @@ impl FileView {
         // The name of a trashed file does not resolve.
         let path = (file.trashed_at_ms == 0).then(|| named_url_path(file));
         let served_path = path.as_deref().filter(|_| !current.needs_pin);
+        let url = served_path.and_then(|path| {
+            let on_domain = self.file_url_on_domain(&file.url_host, file.name.as_str());
+            on_domain.or_else(|| edges.bases.preferred(path))
+        });
         admin::File {
             id: file.id.to_string(),
             vault_id: file.vault.to_string(),
@@ -172,9 +177,24 @@ impl FileView {
             revision: file.revision,
             warning: file.warning.clone(),
             site_url: self.url_on_site(file).unwrap_or_default(),
-            url: served_path.and_then(|path| edges.bases.preferred(path)).unwrap_or_default(),
+            url: url.unwrap_or_default(),
             urls: path.map(|path| edges.bases.by_region(&path)).unwrap_or_default(),
         }
+    }
+
+    /// Returns the URL of an encoded path on a vault's domain, or `None` if `host` is empty.
+    pub(crate) fn url_on_domain(&self, host: &str, path: &str) -> Option<String> {
+        (!host.is_empty())
+            .then(|| [host_url(&self.sites, host).trim_end_matches('/'), path].concat())
+    }
+
+    /// Like [`Self::url_on_domain`], for a file name. Returns `None` if an edge would read the name as a signed URL.
+    pub(crate) fn file_url_on_domain(&self, host: &str, name: &str) -> Option<String> {
+        if host.is_empty() {
+            return None;
+        }
+        let path = encode_segments(name.split('/'));
+        self.url_on_domain(host, &path).filter(|_| !path.starts_with(SIGNED_PATH_PREFIX))
     }
 
     fn url_on_site(&self, file: &File) -> Option<String> {
@@ -350,6 +370,7 @@ mod tests {
             vault: VaultId::new(1),
             vault_name: vault.to_owned(),
             hosted_site: String::new(),
+            url_host: String::new(),
             name: FileName::parse(name).unwrap(),
             tags: Vec::new(),
             metadata: BTreeMap::new(),

@@ -203,7 +203,8 @@ pub(super) async fn delete(tx: &mut Tx, id: &str) -> Result<(), StoreError> {
     if vault.files > 0 {
         let hide = sqlx::query("UPDATE vaults SET access = $1 WHERE id = $2");
         hide.bind(VaultAccessPolicy::Private.to_number()).bind(id).execute(&mut **tx).await?;
-        return sites::delete_for_vault(tx, &vault, &author()).await;
+        sites::delete_for_vault(tx, &vault, &author()).await?;
+        return crate::domains::delete_for_vault(tx, id).await;
     }
     crate::s3::markers::delete_for_vault(tx, &vault.id).await?;
     vaults::change::delete_empty_vault(tx, &vault, &author()).await

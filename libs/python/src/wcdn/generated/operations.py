@@ -596,18 +596,24 @@ class Operations(BaseClient):
         cursor: str | None = None,
         limit: int | None = None,
         site: str | None = None,
+        vault: str | None = None,
     ) -> Pages[api.Domain]:
         """List custom domains
 
-        Returns the domains of the sites that the API key can access, sorted by host name.
+        Returns the domains of the sites and vaults that the API key can access, sorted by host name.
 
         Requires an API key with the scope `files:read`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `site`: Only return the domains of the site with this name, or of the Walrus Site with this object ID.
+        - `vault`: Only return the domains of the vault with this ID or name.
         """
-        return self._list("GET", "/domains", query={"cursor": cursor, "limit": limit, "site": site})
+        return self._list(
+            "GET",
+            "/domains",
+            query={"cursor": cursor, "limit": limit, "site": site, "vault": vault},
+        )
 
     def estimate_cost(self, body: api.PlannedUpload) -> api.CostEstimate:
         """Estimate the cost of an upload or a deploy
@@ -2394,6 +2400,91 @@ class Operations(BaseClient):
             f"/vaults/{quote_segment(id)}",
             headers={"If-Match": if_match},
             body=body,
+        )
+        return result
+
+    def add_vault_domain(self, id: str, body: api.NewDomain) -> api.Domain:
+        """Add a custom domain to a vault
+
+        Returns the DNS records to create. Once its TXT record verifies ownership, the domain serves the vault's files at
+        its root, under the vault's access rules. WCDN then orders and renews a TLS certificate by ACME. Repeating the
+        request returns the same records.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        """
+        result: api.Domain = self._call("POST", f"/vaults/{quote_segment(id)}/domains", body=body)
+        return result
+
+    def remove_vault_domain(self, id: str, host: str) -> api.Removal:
+        """Remove a custom domain from a vault
+
+        Edges stop serving the vault at this host name, and the domain's certificate is deleted. URLs on this domain stop
+        working, including signed URLs.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        - `host`: Host name.
+        """
+        result: api.Removal = self._call(
+            "DELETE",
+            f"/vaults/{quote_segment(id)}/domains/{quote_segment(host)}",
+        )
+        return result
+
+    def delete_vault_domain_certificate(self, id: str, host: str) -> api.Domain:
+        """Delete the uploaded certificate of a vault's domain
+
+        Returns the domain to automatic certificates.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "DELETE",
+            f"/vaults/{quote_segment(id)}/domains/{quote_segment(host)}/certificate",
+        )
+        return result
+
+    def set_vault_domain_certificate(
+        self,
+        id: str,
+        host: str,
+        body: api.NewCertificate,
+    ) -> api.Domain:
+        """Upload the certificate of a vault's domain
+
+        Replaces the automatic certificate of a verified domain. An uploaded certificate is not renewed automatically.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "PUT",
+            f"/vaults/{quote_segment(id)}/domains/{quote_segment(host)}/certificate",
+            body=body,
+        )
+        return result
+
+    def check_vault_domain(self, id: str, host: str) -> api.Domain:
+        """Check the DNS records of a vault's domain
+
+        Checks the records now instead of at `nextCheckAt`, and schedules a certificate order if one is needed.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "POST",
+            f"/vaults/{quote_segment(id)}/domains/{quote_segment(host)}/check",
         )
         return result
 

@@ -997,7 +997,7 @@ class DnsRecord(TypedDict):
 
 
 class Domain(TypedDict):
-    """A custom domain of a site."""
+    """A custom domain of a site or a vault."""
 
     certificate: NotRequired[DomainCertificate | None]
     checkedAt: NotRequired[str | None]
@@ -1009,18 +1009,24 @@ class Domain(TypedDict):
     """Time of the next automatic DNS check or certificate order."""
     problem: NotRequired[str | None]
     """Reason why the domain is not active, or why its certificate cannot be renewed."""
+    reachable: NotRequired[bool]
+    """Whether a vault's domain has its DNS records and its certificate. The URLs that the API returns for the vault use the
+    oldest such domain. Omitted for a site's domain.
+    """
     records: list[DnsRecord]
     """The DNS records that the domain needs, with the values found at the last check."""
     site: str
-    """Name of the site, or object ID of the Walrus Site."""
+    """Name of the site, or object ID of the Walrus Site. Empty for a vault's domain."""
     state: str
     """State of the domain:
 
-    - `pending`: ownership is not verified yet, and the site is not served at this host name.
-    - `verified`: ownership is verified and edges serve the site, but there is no certificate yet.
-    - `active`: edges serve the site with a valid certificate.
-    - `failing`: edges still serve the site, but a DNS check or a certificate order failed.
+    - `pending`: ownership is not verified yet, and nothing is served at this host name.
+    - `verified`: ownership is verified and edges serve the host name, but there is no certificate yet.
+    - `active`: edges serve the host name with a valid certificate.
+    - `failing`: edges still serve the host name, but a DNS check or a certificate order failed.
     """
+    vault: NotRequired[str]
+    """Name of the vault whose files the domain serves. Omitted for a site's domain."""
 
 
 class DomainCertificate(TypedDict):
@@ -1916,7 +1922,7 @@ class NewDeploy(TypedDict):
 
 
 class NewDomain(TypedDict):
-    """A custom domain to add to a site."""
+    """A custom domain to add to a site or a vault."""
 
     host: str
     """Host name, without a scheme or a port."""

@@ -34,8 +34,11 @@ pub(super) fn to_wire(impact: &Impact) -> admin::KeyImpactItem {
 }
 
 fn describe(impact: &Impact) -> (&'static str, String) {
-    let Impact { name, vault_name, vault_id, .. } = impact;
-    let site = if vault_name.is_empty() { vault_id } else { vault_name };
+    let Impact { name, vault_name, .. } = impact;
+    let target = match domain_target(impact) {
+        ["--vault", vault] => format!("vault {vault}"),
+        [_, site] => format!("site {site:?}"),
+    };
     match impact.kind {
         Kind::Webhook => ("webhook", format!("Webhook {name:?}")),
         Kind::Hook => ("hook", format!("Purge hook {name:?}")),
@@ -64,7 +67,7 @@ fn describe(impact: &Impact) -> (&'static str, String) {
         }
         Kind::Domain => (
             "domain",
-            format!("Domain {name} of site {site:?}; keep it only if you control its DNS records"),
+            format!("Domain {name} of {target}; keep it only if you control its DNS records"),
         ),
         Kind::Certificate => ("certificate", format!("Private key of the certificate for {name}")),
         Kind::SitePassword => ("site_password", format!("Password of site {name:?}")),
@@ -81,10 +84,7 @@ fn describe(impact: &Impact) -> (&'static str, String) {
 /// Returns the arguments of the `wcdn` command that revokes the access, if there is one.
 fn revoking_arguments(impact: &Impact) -> Option<Vec<String>> {
     let Impact { name, id, vault_name, vault_id, .. } = impact;
-    let site = match vault_name.as_str() {
-        "" => vec!["--walrus-site", vault_id.as_str()],
-        site => vec!["--site", site],
-    };
+    let site = domain_target(impact).to_vec();
     let (command, options) = match impact.kind {
         Kind::ChildKey => ("keys delete", vec![]),
         Kind::TrustRule => ("team trust delete", vec![]),
@@ -120,6 +120,15 @@ fn revoking_arguments(impact: &Impact) -> Option<Vec<String>> {
         false => [vec![target], options].concat(),
     };
     Some(command.split(' ').chain(rest).map(str::to_owned).collect())
+}
+
+/// Returns the option that selects the site or vault of a domain.
+fn domain_target(impact: &Impact) -> [&str; 2] {
+    match impact.vault_name.as_str() {
+        "" if impact.vault_id.starts_with("0x") => ["--walrus-site", &impact.vault_id],
+        "" => ["--vault", &impact.vault_id],
+        site => ["--site", site],
+    }
 }
 
 /// Returns the name, unless the resource has an ID and the name could be mistaken for shell syntax, an option or another ID.

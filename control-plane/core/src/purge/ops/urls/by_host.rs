@@ -1,4 +1,4 @@
-//! Resolution of the URLs whose host decides: those of sites, Walrus Sites and the S3 API.
+//! Resolution of the URLs whose host decides: those of sites, Walrus Sites, vaults and the S3 API.
 
 use url::Url;
 use wcdn_daemon::fair::OwnerKey;
@@ -44,6 +44,7 @@ impl UrlResolver<'_> {
         let host = address::host(&url).to_owned();
         let site = match (kind, self.last_site.take().filter(|(last, _)| *last == host)) {
             (HostKind::S3(bucket), _) => return self.resolve_object(bucket, &url).await,
+            (HostKind::Vault(id), _) => return Box::pin(self.resolve_on_domain(&id, &url)).await,
             (HostKind::Unused, _) => return Err(UNUSED_HOST.into()),
             (_, Some((_, site))) => site,
             (HostKind::Site(name), None) => self.load_site(&name).await?,
@@ -80,6 +81,7 @@ impl UrlResolver<'_> {
         let store = &self.records.store;
         match kind {
             HostKind::S3(bucket) => Ok(self.find_bucket(bucket, url).await?.0),
+            HostKind::Vault(id) => self.find_vault(&id).await,
             HostKind::Site(name) => {
                 let settings = store.in_time(resolve_host(store, &name)).await?;
                 self.find_site_vault(&settings.ok_or(UNKNOWN_SITE)?.id).await

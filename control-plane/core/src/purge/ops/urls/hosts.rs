@@ -17,6 +17,8 @@ pub(crate) enum HostKind {
     /// A site, by its custom domain, `SITE` or `DEPLOY--SITE`.
     Site(String),
     WalrusSite,
+    /// The files of the vault with this ID.
+    Vault(String),
     /// The S3 API, with the bucket if the host names it.
     S3(Option<String>),
     Unused,
@@ -50,6 +52,7 @@ impl Hosts {
         let inactive = list.inactive_hosts.drain(..).map(|host| (host, HostKind::Unused));
         let verified = list.hosts.drain(..).map(|it| match it.walrus_site {
             true => (it.host, HostKind::WalrusSite),
+            false if !it.vault_id.is_empty() => (it.host, HostKind::Vault(it.vault_id)),
             false => (it.host.clone(), HostKind::Site(it.host)),
         });
         let custom = inactive.chain(verified).collect();
@@ -102,7 +105,14 @@ mod tests {
         let list = ListHostsResponse {
             sites_domain: "sites.example".into(),
             walrus_sites_domain: "wal.sites.example".into(),
-            hosts: vec![CustomHost { host: "shop.test".into(), ..Default::default() }],
+            hosts: vec![
+                CustomHost { host: "shop.test".into(), ..Default::default() },
+                CustomHost {
+                    host: "assets.test".into(),
+                    vault_id: "vlt_1".into(),
+                    ..Default::default()
+                },
+            ],
             inactive_hosts: vec!["old.test".into()],
             own_hosts: vec!["cdn.sites.example".into()],
             ..Default::default()
@@ -116,6 +126,7 @@ mod tests {
             ("shop.test:4550", Some(HostKind::Site("shop.test".into()))),
             ("a.b.wal.sites.example", Some(HostKind::WalrusSite)),
             ("www.blog.sites.example", Some(HostKind::Unused)),
+            ("assets.test", Some(HostKind::Vault("vlt_1".into()))),
             ("old.test", Some(HostKind::Unused)),
             ("s3.example", Some(HostKind::S3(None))),
             ("10.0.0.1:4550", Some(HostKind::S3(None))),

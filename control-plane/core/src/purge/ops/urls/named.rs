@@ -6,10 +6,12 @@ use std::collections::BTreeSet;
 
 use std::net::Ipv4Addr;
 
+use url::{Position, Url};
 use wcdn_proto::{
     RemovalTarget, Scope, VaultUrl,
     link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
     pb::admin::v1::VersionState,
+    site::SIGNED_PATH_PREFIX,
 };
 use wcdn_site::{file_name_of_key, remove_dot_segments};
 use wcdn_store::{
@@ -39,6 +41,20 @@ impl UrlResolver<'_> {
         self.find_vault(&UrlParts::parse(url).ok_or(INVALID_URL)?.vault).await
     }
 
+    /// Resolves a URL on the domain of the vault `id`, as its named or signed URL.
+    pub(super) async fn resolve_on_domain(
+        &mut self,
+        id: &str,
+        url: &Url,
+    ) -> Result<Resolved, ResolveError> {
+        let parts = UrlParts::on_domain(id, url).ok_or(INVALID_URL)?;
+        let resolved = self.resolve_parts(parts, false).await?;
+        match resolved.vault.as_ref().is_some_and(|vault| vault.id.as_str() == id) {
+            true => Ok(Resolved { is_by_host: true, ..resolved }),
+            false => Err(NOT_FOUND_MESSAGE.into()),
+        }
+    }
+
     /// Returns the content of the file, or of the files of a signed folder URL. `with_pending` returns both the certified
     /// version and a pending overwrite.
     pub(super) async fn resolve_named(
@@ -46,7 +62,14 @@ impl UrlResolver<'_> {
         url: &VaultUrl,
         with_pending: bool,
     ) -> Result<Resolved, ResolveError> {
-        let parts = UrlParts::parse(url).ok_or(INVALID_URL)?;
+        self.resolve_parts(UrlParts::parse(url).ok_or(INVALID_URL)?, with_pending).await
+    }
+
+    async fn resolve_parts(
+        &mut self,
+        parts: UrlParts,
+        with_pending: bool,
+    ) -> Result<Resolved, ResolveError> {
         let vault = self.find_vault(&parts.vault).await?;
         let covers = match &parts.link {
             Some(link) => Some(self.verify_signature(&vault, link, &parts.name).await?),
@@ -181,10 +204,19 @@ impl UrlParts {
         Self::from_path(url.expose())
     }
 
+    /// Parses a URL on the domain of the vault `id`.
+    pub(crate) fn on_domain(id: &str, url: &Url) -> Option<Self> {
+        let path = &url[Position::BeforePath..Position::AfterQuery];
+        match path.starts_with(SIGNED_PATH_PREFIX) {
+            true => Self::from_path(path),
+            false => Self::from_path(&format!("/cdn/n/{id}{path}")),
+        }
+    }
+
     /// Parses a path with an optional query.
     pub(crate) fn from_path(text: &str) -> Option<Self> {
         let (path, query) = split_query(text);
-        let (link, rest) = match path.strip_prefix("/cdn/l/") {
+        let (link, rest) = match path.strip_prefix(SIGNED_PATH_PREFIX) {
             Some(rest) => rest.split_once('/').map(|(link, rest)| (Some(link), rest))?,
             None => (None, path.strip_prefix("/cdn/n/")?),
         };
