@@ -154,20 +154,33 @@ export const handlers: MockHandlers = {
   publishDeploy: ({ deploy }) =>
     publish(findDeploy(deploy), previews.value.has(deploy) ? "preview" : "live"),
   rollBackSite: ({ body }) => publish(findDeploy(body?.deploy), "live"),
-  listDomains: ({ site }) => ({
-    items: store.value.domains.filter((domain) => !site || domain.site === site),
+  listDomains: ({ site, vault }) => ({
+    items: store.value.domains.filter(
+      (domain) => (!site || domain.site === site) && (!vault || domain.vault === vault),
+    ),
   }),
   addDomain: ({ site, body: { host } }) => {
     const domain = mockDomain(site, host);
     store.value.domains.push(domain);
     return domain;
   },
-  checkDomain: ({ host }) => {
-    const domain = store.value.domains.find((item) => item.host === host);
-    return Object.assign(found(domain, "DOMAIN_UNKNOWN"), { checkedAt: isoTimeAgo(0) });
+  addVaultDomain: ({ id, body: { host } }) => {
+    const domain = { ...mockDomain("files", host), site: "", vault: id, reachable: false };
+    store.value.domains.push(domain);
+    return domain;
   },
-  removeDomain: ({ host }) => {
-    store.value.domains = store.value.domains.filter((domain) => domain.host !== host);
-    return { change: null };
-  },
+  checkDomain,
+  checkVaultDomain: checkDomain,
+  removeDomain,
+  removeVaultDomain: removeDomain,
 };
+
+function checkDomain({ host }: { host: string }) {
+  const domain = store.value.domains.find((item) => item.host === host);
+  return Object.assign(found(domain, "DOMAIN_UNKNOWN"), { checkedAt: isoTimeAgo(0) });
+}
+
+function removeDomain({ host }: { host: string }) {
+  store.value.domains = store.value.domains.filter((domain) => domain.host !== host);
+  return { change: null };
+}

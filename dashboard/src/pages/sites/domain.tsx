@@ -113,27 +113,28 @@ function DnsRecordItem({ record, isChecked }: { record: DnsRecord; isChecked: bo
   );
 }
 
-function DomainActions({ domain: { site, host } }: { domain: Domain }) {
+function DomainActions({ domain: { site, vault, host } }: { domain: Domain }) {
   const [isRemoving, setRemoving] = useState(false);
   const showChange = useChangeToast();
-  const check = useApiMutation("checkDomain", {
+  const target = vault ? { id: vault, host } : { site, host };
+  const check = useApiMutation(vault ? "checkVaultDomain" : "checkDomain", {
     invalidates: INVALIDATED_BY_SITE_CHANGE,
     successMessage: (domain) => text.checked(host, stateLabel(domain)),
     errorMessage: text.checkFailed,
   });
-  const removal = useApiMutation("removeDomain", {
+  const removal = useApiMutation(vault ? "removeVaultDomain" : "removeDomain", {
     invalidates: INVALIDATED_BY_SITE_CHANGE,
     errorMessage: text.removeFailed,
   });
   // This component unmounts with the domain, which would drop the callbacks of `mutate`.
   const remove = () =>
-    removal.mutateAsync({ site, host }).then(
+    removal.mutateAsync(target).then(
       ({ change }) => showChange(text.removed(host), change),
       () => setRemoving(false),
     );
   return (
     <div className="ml-auto flex gap-2">
-      <Button disabled={check.isPending} onClick={() => check.mutate({ site, host })}>
+      <Button disabled={check.isPending} onClick={() => check.mutate(target)}>
         {text.check}
       </Button>
       <Button kind="danger" onClick={() => setRemoving(true)}>
@@ -148,7 +149,7 @@ function DomainActions({ domain: { site, host } }: { domain: Domain }) {
         isRunning={removal.isPending}
         isDestructive
       >
-        {text.removeDetail}
+        {vault ? text.removeFromVaultDetail : text.removeDetail}
       </ConfirmDialog>
     </div>
   );

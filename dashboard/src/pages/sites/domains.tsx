@@ -1,4 +1,4 @@
-/** The custom domains of a site, and the dialog that adds one. */
+/** The custom domains of a site or a vault, and the dialog that adds one. */
 
 import { Globe, Plus } from "lucide-react";
 import { useState } from "react";
@@ -17,8 +17,11 @@ import { words } from "./words";
 
 const { domains: text } = words;
 
-export function DomainsPanel({ site }: { site: string }) {
-  const domains = useDomains(site);
+/** A site's name or object ID, or a vault's name. */
+type Target = { site: string; vault?: undefined } | { site?: undefined; vault: string };
+
+export function DomainsPanel(target: Target) {
+  const domains = useDomains(target.site, target.vault);
   const [isAdding, setAdding] = useState(false);
   return (
     <Panel
@@ -37,7 +40,7 @@ export function DomainsPanel({ site }: { site: string }) {
         empty={(items) =>
           items.length === 0 && (
             <EmptyState icon={Globe} title={text.none}>
-              {text.noneDetail}
+              {target.vault ? text.noneForVault : text.noneDetail}
             </EmptyState>
           )
         }
@@ -50,28 +53,34 @@ export function DomainsPanel({ site }: { site: string }) {
           </ul>
         )}
       </QueryStateView>
-      {isAdding && <AddDomainDialog site={site} close={() => setAdding(false)} />}
+      {isAdding && <AddDomainDialog target={target} close={() => setAdding(false)} />}
     </Panel>
   );
 }
 
-function AddDomainDialog({ site, close }: { site: string; close: () => void }) {
+function AddDomainDialog({ target, close }: { target: Target; close: () => void }) {
   const [input, setInput] = useState("");
   const host = input.trim();
-  const isWalrusSite = isObjectId(site);
-  const add = useApiMutation("addDomain", { invalidates: ["listDomains"] });
+  const name = target.vault ?? target.site;
+  const isWalrusSite = !target.vault && isObjectId(name);
+  const addToSite = useApiMutation("addDomain", { invalidates: ["listDomains"] });
+  const addToVault = useApiMutation("addVaultDomain", { invalidates: ["listDomains"] });
+  const submit = () =>
+    target.vault
+      ? addToVault.mutate({ id: name, body: { host } }, { onSuccess: close })
+      : addToSite.mutate({ site: name, body: { host } }, { onSuccess: close });
   return (
     <FormDialog
-      title={isWalrusSite ? text.addToWalrusSite : text.addTitle(site)}
+      title={isWalrusSite ? text.addToWalrusSite : text.addTitle(name)}
       submitLabel={text.add}
       close={close}
-      onSubmit={() => add.mutate({ site, body: { host } }, { onSuccess: close })}
-      mutation={add}
+      onSubmit={submit}
+      mutation={target.vault ? addToVault : addToSite}
       isReady={host !== ""}
       command={wcdnCommand(
         "domains create",
         [host || "HOST"],
-        isWalrusSite ? { "walrus-site": site } : { site },
+        isWalrusSite ? { "walrus-site": name } : target,
       )}
     >
       <Field label={text.host} hint={text.hostHint}>
@@ -81,7 +90,7 @@ function AddDomainDialog({ site, close }: { site: string; close: () => void }) {
             autoCapitalize="none"
             spellCheck={false}
             value={input}
-            onChange={({ target }) => setInput(target.value)}
+            onChange={(event) => setInput(event.target.value)}
           />
         )}
       </Field>

@@ -24,7 +24,7 @@ export function SiteListPage({ deployButton }: { deployButton: ReactNode }) {
   const sites = useSites();
   const filter = search.trim().toLowerCase();
   const matches = useSites(filter);
-  const domains = useDomains().items ?? [];
+  const domains = useDomains().items?.filter((domain) => !domain.vault) ?? [];
   const walrusSites = useWalrusSites();
   const status =
     sites.items &&

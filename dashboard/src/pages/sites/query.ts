@@ -23,9 +23,9 @@ export function useSite(name = "") {
 }
 
 /** Lists the custom domains of one site or of all sites, if the API key can read them. */
-export function useDomains(site?: string) {
-  const options = { pollSeconds: site ? 10 : 30, enabled: useCanCall("listDomains") };
-  return useApiList("listDomains", { site, limit: PAGE_SIZE }, options);
+export function useDomains(site?: string, vault?: string) {
+  const options = { pollSeconds: site || vault ? 10 : 30, enabled: useCanCall("listDomains") };
+  return useApiList("listDomains", { site, vault, limit: PAGE_SIZE }, options);
 }
 
 /** Returns all suspensions and traffic caps. Undefined while loading, or if the API key cannot read them. */

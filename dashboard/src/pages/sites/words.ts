@@ -145,6 +145,8 @@ export const words = selectTranslation({
       none: "No custom domains",
       noneDetail:
         "Add a domain that you own to serve this site at it, with an automatic certificate.",
+      noneForVault:
+        "Add a domain that you own to serve this vault's files at it, with an automatic certificate.",
       open: "Add domain",
       addTitle: (site: string) => `Add a domain to ${site}`,
       addToWalrusSite: "Add a domain to this Walrus Site",
@@ -181,6 +183,8 @@ export const words = selectTranslation({
       removeTitle: (host: string) => `Remove domain ${host}?`,
       removeDetail:
         "Edges stop serving the site at this domain, and its certificate is deleted. Delete its DNS records afterwards.",
+      removeFromVaultDetail:
+        "All URLs on this domain stop working, including signed URLs, and its certificate is deleted. Delete its DNS records afterwards.",
       removeAction: "Remove domain",
       removed: (host: string) => `Domain ${host} removed`,
       removeFailed: "Could not remove the domain",
