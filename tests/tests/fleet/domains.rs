@@ -7,6 +7,8 @@ mod bootstrap;
 mod checks;
 #[path = "domains/outage.rs"]
 mod outage;
+#[path = "domains/vaults.rs"]
+mod vaults;
 
 use std::{fs, net::SocketAddr, path::Path};
 

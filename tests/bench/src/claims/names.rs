@@ -10,7 +10,7 @@ use tokio::runtime::Builder;
 use wcdn_dev::{ProcessCluster, Topology};
 use wcdn_node::{config, event_log::Log, names::NameCache};
 use wcdn_proto::{ByteSize, ContentId, Name, NameKey, NameTarget, NamedFile, Position};
-use wcdn_tests::{bytes, client::Client};
+use wcdn_tests::{bytes, client::Client, dns::NameServer};
 
 use super::uploads::form;
 use crate::{
@@ -22,6 +22,9 @@ use crate::{
 };
 
 const SIZE: usize = 1_024;
+
+/// The custom domain of the public vault.
+const DOMAIN: &str = "assets.bench.test";
 
 /// Connections of the client.
 const CONNECTIONS: u32 = 64;
@@ -54,7 +57,9 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     let (rounds, seconds) = if is_quick { (1, 1) } else { (7, 1) };
     let runtime = Builder::new_multi_thread().enable_all().build()?;
-    let topology = Topology { control_plane: true, ..Topology::for_tests() };
+    let dns = runtime.block_on(NameServer::start());
+    let mut topology = Topology { control_plane: true, ..Topology::for_tests() };
+    topology.control.sites.dns_servers = vec![dns.address()];
     let region = runtime.block_on(Box::pin(ProcessCluster::start(&topology)))?;
     let edge = region.edges().first().context("the cluster has no edge")?;
     let paths = runtime.block_on(addresses(&region))?;
@@ -67,14 +72,20 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
         };
         wait_until(&format!("{path} is a hit"), || is_hit(&mut viewer))?;
     }
+    runtime.block_on(add_domain(&region, &dns))?;
+    let domain_url = format!("{}/hot", edge.url);
+    wait_until("the vault's domain is a hit", || runtime.block_on(is_hit_on_domain(&domain_url)))?;
     let pid = edge.run.pid;
     pin(pid)?;
     let mut costs = [Vec::new(), Vec::new(), Vec::new()];
+    let mut domain_costs = Vec::new();
     for _ in 0..rounds {
         for (path, costs) in paths.iter().zip(&mut costs) {
             let measure = || Cost::of(pid, &format!("{}{path}", edge.url), &[], seconds);
             costs.push(cpu::undisturbed(|cost: &Cost| cost.foreign, measure)?.millis);
         }
+        let measure = || Cost::of(pid, &domain_url, &[("Host", DOMAIN)], seconds);
+        domain_costs.push(cpu::undisturbed(|cost: &Cost| cost.foreign, measure)?.millis);
     }
     runtime.block_on(region.stop());
     let [by_id, by_name, by_link] = costs.map(|mut costs| quantile(&mut costs, 0.5));
@@ -82,7 +93,24 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     figures.context("blob URL", by_id, Unit::Millis);
     figures.at_most("named URL, relative to blob URL", by_name / by_id, 1.10, Unit::Times);
     figures.note("signed URL, relative to blob URL", by_link / by_id, Unit::Times);
+    let by_domain = quantile(&mut domain_costs, 0.5);
+    figures.at_most("vault domain, relative to named URL", by_domain / by_name, 1.05, Unit::Times);
     Ok(figures)
+}
+
+async fn add_domain(region: &ProcessCluster, dns: &NameServer) -> anyhow::Result<()> {
+    const JSON: &str = "application/json";
+    let claim =
+        ask(region, "vaults/open/domains", JSON, json!({"host": DOMAIN}).to_string()).await?;
+    let token = claim["records"][0]["expected"].as_str().context("the domain has no TXT record")?;
+    dns.txt(&format!("_wcdn.{DOMAIN}"), &[token]);
+    ask(region, &format!("vaults/open/domains/{DOMAIN}/check"), JSON, "").await?;
+    Ok(())
+}
+
+async fn is_hit_on_domain(url: &str) -> bool {
+    let reply = Client::default().request(Method::GET, url).header("host", DOMAIN).send().await;
+    reply.status == 200 && reply.header("x-cache") == "HIT"
 }
 
 /// Where the same file is had: by its id, by its name, and by a link, without which its name leads nobody there.

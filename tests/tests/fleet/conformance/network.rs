@@ -75,9 +75,9 @@ impl Network {
         reply.json()["files"][0]["id"].as_str().unwrap().to_owned()
     }
 
-    /// Adds a custom domain to a site, and verifies it.
-    pub(super) async fn add_domain(&self, site: &str, host: &str) {
-        let path = format!("/sites/{site}/domains");
+    /// Adds a custom domain to the site or vault with this API path, and verifies it.
+    pub(super) async fn add_domain(&self, target: &str, host: &str) {
+        let path = format!("{target}/domains");
         let claim = self.call(Method::POST, &path, json!({"host": host})).await;
         self.dns.name(host, &["127.0.0.1"]);
         let token = claim["records"][0]["expected"].as_str().unwrap();

@@ -36,6 +36,7 @@ pub(super) enum Kind {
     Site,
     Preview,
     CustomDomain,
+    VaultDomain,
 }
 
 /// A way in which a file is stored or served.
@@ -73,6 +74,7 @@ pub(super) const ROWS: &[Row] = &[
     Row(Site, &[Batched, Compressed]),
     Row(Preview, &[Batched, Compressed]),
     Row(CustomDomain, &[Batched, Compressed]),
+    Row(VaultDomain, &[Batched, Compressed]),
 ];
 
 impl Row {
@@ -82,7 +84,10 @@ impl Row {
 
     /// Returns whether the file is uploaded to the control plane. Only such files can be pending, and have a date.
     pub(super) fn is_uploaded(self) -> bool {
-        matches!(self.0, Name | SignedUrl | WebsiteVault | Site | Preview | CustomDomain)
+        matches!(
+            self.0,
+            Name | SignedUrl | WebsiteVault | Site | Preview | CustomDomain | VaultDomain
+        )
     }
 
     fn content(self, seed: u64) -> Bytes {
@@ -164,7 +169,9 @@ impl Resource {
         let name = format!("row-{index}");
         let content = row.content(index as u64 + 1);
         let (url, file) = match row.0 {
-            Name | SignedUrl | WebsiteVault => upload(network, row, &name, &content).await,
+            Name | SignedUrl | WebsiteVault | VaultDomain => {
+                upload(network, row, &name, &content).await
+            }
             Site | Preview | CustomDomain => deploy(network, row.0, &name, &content).await,
             kind => (publish(network, kind, content.clone()).await, None),
         };
@@ -194,6 +201,11 @@ async fn upload(
         true => network.upload_with_header(vault, name, "Content-Encoding: gzip", content).await,
         false => network.rest.upload_to(vault, name, content).await,
     };
+    if row.0 == VaultDomain {
+        let host = "assets.customer.test";
+        network.add_domain(&format!("/vaults/{vault}"), host).await;
+        return (Url { host: host.into(), path: format!("/{name}") }, Some(file));
+    }
     let path = match row.0 {
         SignedUrl => link(&network.rest, json!({"vault": vault, "path": name})).await,
         WebsiteVault => format!("/cdn/n/{vault}/"),
@@ -219,7 +231,7 @@ async fn deploy(
     let host = match kind {
         Preview => format!("{deploy}--{site}.localhost"),
         CustomDomain => {
-            network.add_domain(site, "www.customer.test").await;
+            network.add_domain(&format!("/sites/{site}"), "www.customer.test").await;
             "www.customer.test".to_owned()
         }
         _ => format!("{site}.localhost"),

@@ -58,8 +58,16 @@ impl Network {
 
     /// Adds a custom domain to a site, and verifies it.
     pub(crate) async fn add_domain(&self, site: &str, host: &str) {
-        let path = format!("/sites/{site}/domains");
-        let claim = self.operator.post(&path, json!({"host": host})).await;
+        self.verify_domain(&format!("/sites/{site}/domains"), host).await;
+    }
+
+    /// Adds a custom domain to a vault, and verifies it.
+    pub(crate) async fn add_vault_domain(&self, vault: &str, host: &str) {
+        self.verify_domain(&format!("/vaults/{vault}/domains"), host).await;
+    }
+
+    async fn verify_domain(&self, path: &str, host: &str) {
+        let claim = self.operator.post(path, json!({"host": host})).await;
         self.dns.name(host, &["127.0.0.1"]);
         self.dns.txt(&format!("_wcdn.{host}"), &[&text(&claim["records"][0]["expected"])]);
         self.operator.post(&format!("{path}/{host}/check"), Value::Null).await;

@@ -52,6 +52,7 @@ impl Case {
         let settings = match row {
             Pending => json!({"batch": true, "batchDelay": 3_600}),
             EncryptedFile => json!({"serverSideEncryption": true}),
+            SignedOnVaultDomain => json!({"access": "private"}),
             ImageVariant => json!({"resizeImages": true}),
             AllowedReferrer => json!({"allowedReferrers": ["app.test"]}),
             _ => json!({"batch": row == Patch, "site": row == WebsiteVault}),
@@ -111,6 +112,15 @@ impl Case {
                 let id = deploy().await.0;
                 network.add_domain(&site, "www.customer.test").await;
                 (id, "http://www.customer.test/".to_owned())
+            }
+            VaultDomain => {
+                network.add_vault_domain(&owner, "assets.customer.test").await;
+                (store().await, "http://assets.customer.test/index.html".to_owned())
+            }
+            SignedOnVaultDomain => {
+                network.add_vault_domain(&owner, "private.customer.test").await;
+                let path = link(&tenant.rest, json!({"vault": owner, "path": "index.html"})).await;
+                (store().await, format!("http://private.customer.test{path}"))
             }
             WalrusSite => {
                 let (chain, object) = (
@@ -284,7 +294,8 @@ async fn assert_survives_restart(
         // Edges keep the routes of sites, but only those names that they have looked up recently, and no content keys.
         let needs_lookup = match case.row {
             Name | RegionFill | Pending | SignedUrl | EncryptedFile | WebsiteVault | Preview
-            | ProtectedSite | SplitFile | UploadUrl | ImageVariant | AllowedReferrer => true,
+            | ProtectedSite | SplitFile | UploadUrl | ImageVariant | AllowedReferrer
+            | VaultDomain | SignedOnVaultDomain => true,
             // A suspended vault is no longer warm.
             WarmFile => matches!(column, Suspension),
             _ => false,

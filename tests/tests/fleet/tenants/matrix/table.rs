@@ -17,6 +17,8 @@ pub(super) enum Row {
     Preview,
     ProtectedSite,
     CustomDomain,
+    VaultDomain,
+    SignedOnVaultDomain,
     WalrusSite,
     S3,
     Ipfs,
@@ -26,7 +28,7 @@ pub(super) enum Row {
     AllowedReferrer,
 }
 
-pub(super) const ROWS: [Row; 20] = [
+pub(super) const ROWS: [Row; 22] = [
     Blob,
     Patch,
     Name,
@@ -40,6 +42,8 @@ pub(super) const ROWS: [Row; 20] = [
     Preview,
     ProtectedSite,
     CustomDomain,
+    VaultDomain,
+    SignedOnVaultDomain,
     WalrusSite,
     S3,
     Ipfs,
