@@ -1,5 +1,6 @@
 //! Decoders. Each checks the dimensions in the header before it allocates pixels.
 
+mod bitmap;
 mod decoded;
 mod gif;
 mod jpeg;
@@ -22,5 +23,7 @@ pub(crate) fn still_image(
         SourceFormat::Png => png::decode(source, max_pixels),
         SourceFormat::Webp => webp::decode(source, max_pixels),
         SourceFormat::Gif => gif::decode(source, max_pixels),
+        SourceFormat::Bmp => bitmap::decode_bmp(source, max_pixels).map(Some),
+        SourceFormat::Ico => bitmap::decode_icon(source, max_pixels),
     }
 }

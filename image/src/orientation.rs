@@ -3,7 +3,7 @@
 use crate::raster::{Raster, Size};
 
 const ORIENTATION_TAG: usize = 0x0112;
-const TYPE_LONG: usize = 4;
+const TYPE_SHORT: usize = 3;
 const ENTRY_BYTES: usize = 12;
 
 /// The steps that turn a stored image upright. The stored image is mirrored first, then transposed.
@@ -55,7 +55,7 @@ impl Orientation {
 
 /// Finds the orientation in the first TIFF directory. Nothing else is parsed, so damaged maker notes do not matter.
 fn orientation_value(exif: &[u8]) -> Option<usize> {
-    // Some WebP encoders keep JPEG's prefix.
+    // Some PNG encoders keep JPEG's prefix.
     let tiff = exif.strip_prefix(b"Exif\0\0").unwrap_or(exif);
     let is_big_endian = tiff.starts_with(b"MM");
     let number = |offset: usize, length: usize| {
@@ -66,6 +66,6 @@ fn orientation_value(exif: &[u8]) -> Option<usize> {
     let directory = number(4, 4)?;
     let mut entries = (0..number(directory, 2)?).map(|index| directory + 2 + index * ENTRY_BYTES);
     let entry = entries.find(|&entry| number(entry, 2) == Some(ORIENTATION_TAG))?;
-    let length = if number(entry + 2, 2)? == TYPE_LONG { 4 } else { 2 };
-    number(entry + 8, length)
+    // Chromium ignores a value of another type.
+    if number(entry + 2, 2)? == TYPE_SHORT { number(entry + 8, 2) } else { None }
 }

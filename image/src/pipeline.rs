@@ -22,7 +22,7 @@ pub(crate) fn run(
     // Resampling comes first, so that the other steps process few pixels.
     let layout = Layout::new(request, decoded.stored_size, decoded.orientation);
     let raster = resample::resize(decoded.raster, layout);
-    let raster = color::to_srgb(raster, &decoded.icc_profile);
+    let raster = color::to_srgb(raster, &decoded.color_space);
     let raster = decoded.orientation.apply(raster);
 
     let format = output_format(request.job.target, source_format, raster.channels);
@@ -43,7 +43,9 @@ fn output_format(target: Target, source: SourceFormat, channels: Channels) -> Fo
         Target::Webp => Format::Webp,
         Target::Source => match source {
             SourceFormat::Jpeg => Format::Jpeg,
-            SourceFormat::Png | SourceFormat::Gif => Format::Png,
+            SourceFormat::Png | SourceFormat::Gif | SourceFormat::Bmp | SourceFormat::Ico => {
+                Format::Png
+            }
             SourceFormat::Webp => Format::Webp,
         },
     }

@@ -41,11 +41,14 @@ impl Raster {
         raster
     }
 
-    pub(crate) fn from_rgb(size: Size, rgb: &[u8]) -> Self {
-        let pixels = rgb.as_chunks::<3>().0.iter();
-        let pixels: Vec<[u8; 4]> =
-            pixels.map(|&[red, green, blue]| [red, green, blue, u8::MAX]).collect();
-        Self { size, channels: Channels::Opaque, bytes: pixels.into_flattened() }
+    /// Converts pixels that have `samples` bytes each. See [`widen`] for their layouts.
+    pub(crate) fn from_samples(size: Size, samples: usize, source: Vec<u8>) -> Self {
+        if samples == 4 {
+            return Self::from_rgba(size, source);
+        }
+        let mut bytes = vec![0; size.pixels() * 4];
+        widen(&source, samples, &mut bytes);
+        Self::from_rgba(size, bytes)
     }
 
     pub(crate) fn pixels(&self) -> &[[u8; 4]] {
@@ -54,6 +57,26 @@ impl Raster {
 
     pub(crate) fn pixels_mut(&mut self) -> &mut [[u8; 4]] {
         self.bytes.as_chunks_mut().0
+    }
+}
+
+/// Copies pixels to `rgba`. They are gray, gray with alpha, RGB or RGBA, for 1 to 4 `samples`.
+pub(crate) fn widen(source: &[u8], samples: usize, rgba: &mut [u8]) {
+    match samples {
+        1 => map_pixels(source, rgba, |[gray]| [gray, gray, gray, u8::MAX]),
+        2 => map_pixels(source, rgba, |[gray, alpha]| [gray, gray, gray, alpha]),
+        3 => map_pixels(source, rgba, |[red, green, blue]| [red, green, blue, u8::MAX]),
+        _ => rgba.copy_from_slice(source),
+    }
+}
+
+fn map_pixels<const N: usize>(
+    source: &[u8],
+    rgba: &mut [u8],
+    to_rgba: impl Fn([u8; N]) -> [u8; 4],
+) {
+    for (from, to) in source.as_chunks().0.iter().zip(rgba.as_chunks_mut().0) {
+        *to = to_rgba(*from);
     }
 }
 

@@ -2,6 +2,11 @@
 //!
 //! The files in `images` are synthetic. Their quadrants are red and green above, and blue and white below.
 
+#[path = "resize/appearance.rs"]
+mod appearance;
+#[path = "resize/large.rs"]
+mod large;
+
 use std::{fs, io::Cursor, path::Path, time::Duration};
 
 use bytes::Bytes;
@@ -30,12 +35,20 @@ fn image(name: &str) -> Bytes {
     fs::read(Path::new(TESTS).join("images").join(name)).expect("the image exists").into()
 }
 
-/// Returns `photo.jpg` with little-endian EXIF data. `rotated.jpg` is big-endian.
+/// Returns a JPEG segment with little-endian EXIF data. `rotated.jpg` is big-endian.
+fn exif_segment(orientation: u8) -> Vec<u8> {
+    let mut bytes = b"\xff\xe1\0\x22Exif\0\0II*\0\x08\0\0\0\x01\0".to_vec();
+    bytes.extend([0x12, 1, 3, 0, 1, 0, 0, 0, orientation, 0, 0, 0, 0, 0, 0, 0]);
+    bytes
+}
+
+fn with_segments(name: &str, segments: &[u8]) -> Bytes {
+    let jpeg = image(name);
+    [&jpeg[..2], segments, &jpeg[2..]].concat().into()
+}
+
 fn with_orientation(value: u8) -> Bytes {
-    let mut bytes = b"\xff\xd8\xff\xe1\0\x22Exif\0\0II*\0\x08\0\0\0\x01\0".to_vec();
-    bytes.extend([0x12, 1, 3, 0, 1, 0, 0, 0, value, 0, 0, 0, 0, 0, 0, 0]);
-    bytes.extend_from_slice(&image("photo.jpg")[2..]);
-    bytes.into()
+    with_segments("photo.jpg", &exif_segment(value))
 }
 
 async fn resize(pool: &Pool, job: impl Into<FramedJob>, source: Bytes) -> (Format, Bytes) {
@@ -45,8 +58,9 @@ async fn resize(pool: &Pool, job: impl Into<FramedJob>, source: Bytes) -> (Forma
     }
 }
 
+/// Checks the size of a PNG, and returns the color at the center of each quadrant.
 #[track_caller]
-fn assert_looks_like(file: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
+fn quadrant_colors(file: &[u8], size: [usize; 2]) -> [Color; 4] {
     let mut decoder = png::Decoder::new(Cursor::new(file));
     decoder.set_transformations(png::Transformations::ALPHA);
     let mut reader = decoder.read_info().expect("the output is a PNG");
@@ -54,8 +68,12 @@ fn assert_looks_like(file: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
     let [width, height] = size;
     let mut pixels = vec![CLEAR; width * height];
     reader.next_frame(pixels.as_flattened_mut()).expect("the PNG is complete");
-    for ([x, y], expected) in [[1, 1], [3, 1], [1, 3], [3, 3]].into_iter().zip(quadrants) {
-        let found = pixels[height * y / 4 * width + width * x / 4];
+    [[1, 1], [3, 1], [1, 3], [3, 3]].map(|[x, y]| pixels[height * y / 4 * width + width * x / 4])
+}
+
+#[track_caller]
+fn assert_looks_like(file: &[u8], size: [usize; 2], quadrants: [Color; 4]) {
+    for (found, expected) in quadrant_colors(file, size).into_iter().zip(quadrants) {
         let is_close = found.into_iter().zip(expected).all(|(a, b)| a.abs_diff(b) <= 32);
         let is_invisible = expected == CLEAR && found[3] == 0;
         assert!(is_close || is_invisible, "{found:?} instead of {expected:?}");
@@ -68,6 +86,10 @@ async fn every_kind_of_source_keeps_its_colors() {
     for (name, quadrants) in [
         ("photo.jpg", UPRIGHT),
         ("progressive.jpg", UPRIGHT),
+        ("3x1.jpg", UPRIGHT),
+        ("1x3.jpg", UPRIGHT),
+        ("arithmetic.jpg", UPRIGHT),
+        ("arithmetic-progressive.jpg", UPRIGHT),
         ("cmyk.jpg", UPRIGHT),
         ("gray.jpg", [WHITE, BLACK, BLACK, WHITE]),
         ("16-bit.png", UPRIGHT),
@@ -215,7 +237,9 @@ async fn small_images_lose_their_metadata_and_are_not_enlarged() {
 async fn animations_and_other_formats_pass_through() {
     let pool = pool(Limits::default());
     let animations = ["animated.gif", "animated.png", "animated.webp"].map(image);
-    for source in animations.into_iter().chain([Bytes::from("<svg/>"), Bytes::new()]) {
+    let others =
+        ["<svg/>", "BMW,Audi,Mercedes-Benz,Opel", "\0\0\x01\0ftypavif", ""].map(Bytes::from);
+    for source in animations.into_iter().chain(others) {
         assert_eq!(pool.resize(THUMBNAIL, &[source]).await, Ok(Outcome::PassThrough));
     }
 }
@@ -223,15 +247,31 @@ async fn animations_and_other_formats_pass_through() {
 #[tokio::test]
 async fn truncated_images_are_rejected_and_trailing_data_is_ignored() {
     let pool = pool(Limits::default());
-    for name in ["photo.jpg", "alpha.png", "lossy.webp", "still.gif"] {
+    for name in ["photo.jpg", "alpha.png", "lossy.webp", "still.gif", "palette.bmp", "bitmap.ico"] {
         let source = image(name);
         let result = pool.resize(THUMBNAIL, &[source.slice(..source.len() / 3)]).await;
         assert!(matches!(result, Err(ResizeError::Damaged(_))), "{name}: {result:?}");
         let result = pool.resize(THUMBNAIL, &[source, Bytes::from("a motion photo's video")]).await;
         assert!(matches!(result, Ok(Outcome::Resized { .. })), "{name}: {result:?}");
     }
+}
+
+#[tokio::test]
+async fn a_jpeg_that_lacks_pixels_is_rejected_wherever_it_is_cut() {
+    let pool = pool(Limits::default());
+    for name in ["photo.jpg", "restarts.jpg", "3x1.jpg", "arithmetic.jpg"] {
+        let whole = image(name);
+        // The last bytes may only repeat a color.
+        for missing in 10..75 {
+            let result = pool.resize(THUMBNAIL, &[whole.slice(..whole.len() - missing)]).await;
+            assert!(
+                matches!(result, Err(ResizeError::Damaged(_))),
+                "{name} - {missing}: {result:?}"
+            );
+        }
+    }
     let photo = image("photo.jpg");
-    let error = pool.resize(THUMBNAIL, &[photo.slice(..photo.len() - 2)]).await.unwrap_err();
+    let error = pool.resize(THUMBNAIL, &[photo.slice(..photo.len() - 60)]).await.unwrap_err();
     assert!(error.to_string().contains("truncated"), "{error}");
 }
 

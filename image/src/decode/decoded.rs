@@ -5,6 +5,7 @@ use std::fmt::Display;
 use wcdn_resize::ResizeError;
 
 use crate::{
+    color::ColorSpace,
     orientation::Orientation,
     raster::{Raster, Size},
 };
@@ -15,8 +16,7 @@ pub(crate) struct Decoded {
     /// The size in the header. The raster of a JPEG may be smaller.
     pub(crate) stored_size: Size,
     pub(crate) orientation: Orientation,
-    /// Empty if the source has none.
-    pub(crate) icc_profile: Vec<u8>,
+    pub(crate) color_space: ColorSpace,
 }
 
 /// Validates the dimensions in a header.

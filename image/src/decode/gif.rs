@@ -1,17 +1,20 @@
 //! GIF sources with one frame.
 
+use std::io::Read as _;
+
 use ::gif::{ColorOutput, DecodeOptions, MemoryLimit};
 use wcdn_resize::ResizeError;
 
 use super::decoded::{Decoded, checked_size, codec_error, damaged};
-use crate::{orientation::Orientation, raster::Raster};
+use crate::{color::ColorSpace, orientation::Orientation, raster::Raster};
 
 pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
     let mut options = DecodeOptions::new();
     options.set_color_output(ColorOutput::RGBA);
     // The process has its own limit.
     options.set_memory_limit(MemoryLimit::Unlimited);
-    let mut decoder = options.read_info(source).map_err(codec_error)?;
+    // A file with all of its pixels may lack the terminator of its last block.
+    let mut decoder = options.read_info(source.chain(&[0][..])).map_err(codec_error)?;
     let frame = decoder.next_frame_info().map_err(codec_error)?;
     let frame = frame.ok_or_else(|| damaged("it has no frame"))?;
     let left = usize::from(frame.left);
@@ -37,6 +40,7 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
         raster: Raster::from_rgba(size, canvas),
         stored_size: size,
         orientation: Orientation::default(),
-        icc_profile: decoder.icc_profile().unwrap_or_default().to_vec(),
+        // Chromium ignores a GIF's profile.
+        color_space: ColorSpace::Srgb,
     }))
 }

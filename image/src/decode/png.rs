@@ -2,53 +2,109 @@
 
 use std::io::Cursor;
 
-use ::png::{ColorType, Decoder, DecodingError, Transformations};
+use ::png::{
+    ColorType, Decoder, DecodingError, Info, InterlaceInfo, Reader, Transformations,
+    expand_interlaced_row,
+};
 use wcdn_resize::ResizeError;
 
 use super::decoded::{Decoded, checked_size, damaged};
 use crate::{
+    color::{ColorModel, ColorSpace},
     orientation::Orientation,
-    raster::{Channels, Raster},
+    raster::{Channels, Raster, Size, widen},
 };
+
+/// The chunks `cLLI` and `mDCV` count luminance in this many steps per nit.
+const STEPS_PER_NIT: f32 = 10_000.0;
 
 pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
     let mut decoder = Decoder::new(Cursor::new(source));
     decoder.set_ignore_text_chunk(true);
+    // Chromium shows a file with wrong checksums.
+    decoder.ignore_checksums(true);
     decoder.set_transformations(Transformations::normalize_to_color8());
     let mut reader = decoder.read_info().map_err(classify)?;
     let info = reader.info();
-    if info.animation_control.is_some() {
+    if is_animated(info) {
         return Ok(None);
     }
     let size = checked_size(info.width as usize, info.height as usize, max_pixels)?;
     let orientation = Orientation::from_exif(info.exif_metadata.as_deref());
-    let icc_profile = info.icc_profile.as_deref().unwrap_or_default().to_vec();
+    let color_space = color_space(info).unwrap_or_default();
 
-    let mut bytes = vec![0; size.pixels() * 4];
-    let color_type = reader.next_frame(&mut bytes).map_err(classify)?.color_type;
-    match color_type {
-        ColorType::Grayscale => widen::<1>(&mut bytes, |[gray]| [gray, gray, gray, u8::MAX]),
-        ColorType::GrayscaleAlpha => {
-            widen::<2>(&mut bytes, |[gray, alpha]| [gray, gray, gray, alpha])
-        }
-        ColorType::Rgb => widen::<3>(&mut bytes, |[red, green, blue]| [red, green, blue, u8::MAX]),
-        ColorType::Rgba => {}
-        ColorType::Indexed => return Err(damaged("its palette cannot be applied")),
-    }
-    let raster = if matches!(color_type, ColorType::GrayscaleAlpha | ColorType::Rgba) {
-        Raster::from_rgba(size, bytes)
-    } else {
-        Raster { size, channels: Channels::Opaque, bytes }
+    let bytes = read_pixels(&mut reader, size)?;
+    let raster = match reader.output_color_type().0 {
+        ColorType::GrayscaleAlpha | ColorType::Rgba => Raster::from_rgba(size, bytes),
+        _ => Raster { size, channels: Channels::Opaque, bytes },
     };
-    Ok(Some(Decoded { raster, stored_size: size, orientation, icc_profile }))
+    Ok(Some(Decoded { raster, stored_size: size, orientation, color_space }))
 }
 
-/// Converts the pixels of `N` bytes at the start of `bytes` to RGBA. Working backward needs no second buffer.
-fn widen<const N: usize>(bytes: &mut [u8], to_rgba: impl Fn([u8; N]) -> [u8; 4]) {
-    for index in (0..bytes.len() / 4).rev() {
-        let pixel = bytes.as_chunks::<N>().0[index];
-        bytes.as_chunks_mut::<4>().0[index] = to_rgba(pixel);
+/// Returns whether a browser shows anything but the default image. That image is a frame only if it has frame control data.
+fn is_animated(info: &Info<'_>) -> bool {
+    let animation = info.animation_control;
+    animation.is_some_and(|animation| animation.num_frames > 1 || info.frame_control.is_none())
+}
+
+/// Reads rows as RGBA until every pixel is known. The rest of the file may be missing or damaged.
+fn read_pixels(reader: &mut Reader<Cursor<&[u8]>>, size: Size) -> Result<Vec<u8>, ResizeError> {
+    let samples = reader.output_color_type().0.samples();
+    let stride = size.width as usize * 4;
+    let mut bytes = vec![0; size.pixels() * 4];
+    let mut pass_row = Vec::new();
+    let mut pixels_read = 0;
+    while pixels_read < size.pixels() {
+        let row = reader.next_interlaced_row().map_err(classify)?;
+        let row = row.ok_or_else(|| damaged("rows are missing"))?;
+        let pixels = row.data().len() / samples;
+        if let InterlaceInfo::Adam7(pass) = row.interlace() {
+            pass_row.resize(pixels * 4, 0);
+            widen(row.data(), samples, &mut pass_row);
+            expand_interlaced_row(&mut bytes, stride, &pass_row, pass, 32);
+        } else {
+            widen(row.data(), samples, &mut bytes[pixels_read * 4..][..stride]);
+        }
+        pixels_read += pixels;
     }
+    Ok(bytes)
+}
+
+/// Reads the color chunks in their order of precedence. Returns `None` for sRGB.
+fn color_space(info: &Info<'_>) -> Option<ColorSpace> {
+    from_cicp(info).or_else(|| from_icc(info)).or_else(|| from_gamma(info))
+}
+
+fn from_cicp(info: &Info<'_>) -> Option<ColorSpace> {
+    let chunk = info.coding_independent_code_points?;
+    let code_points = [
+        chunk.color_primaries,
+        chunk.transfer_function,
+        chunk.matrix_coefficients,
+        chunk.is_video_full_range_image.into(),
+    ];
+    let content_peak = info.content_light_level.map(|level| level.max_content_light_level);
+    let display_peak = info.mastering_display_color_volume.map(|volume| volume.max_luminance);
+    // Zero means unknown.
+    let peak = content_peak.into_iter().chain(display_peak).find(|peak| *peak > 0);
+    ColorSpace::from_cicp(code_points, peak.map(|peak| peak as f32 / STEPS_PER_NIT))
+}
+
+fn from_icc(info: &Info<'_>) -> Option<ColorSpace> {
+    let model = match info.color_type {
+        ColorType::Grayscale | ColorType::GrayscaleAlpha => ColorModel::Gray,
+        ColorType::Rgb | ColorType::Rgba | ColorType::Indexed => ColorModel::Rgb,
+    };
+    ColorSpace::from_icc(info.icc_profile.as_deref()?, model)
+}
+
+fn from_gamma(info: &Info<'_>) -> Option<ColorSpace> {
+    let gamma = info.gama_chunk.filter(|_| info.srgb.is_none())?;
+    let primaries = info.chrm_chunk.map(|chunk| {
+        let points = [chunk.red, chunk.green, chunk.blue, chunk.white];
+        points.map(|(x, y)| [x.into_value().into(), y.into_value().into()])
+    });
+    ColorSpace::from_gamma(gamma.into_value().into(), primaries)
 }
 
 fn classify(error: DecodingError) -> ResizeError {

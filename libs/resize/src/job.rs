@@ -46,22 +46,32 @@ pub enum SourceFormat {
     Webp,
     /// GIF.
     Gif,
+    /// Windows bitmap.
+    Bmp,
+    /// Windows icon.
+    Ico,
 }
 
 impl SourceFormat {
-    /// Detects the format from the first 12 bytes of a file.
+    /// Detects the format from the first 18 bytes of a file.
     pub fn detect(first_bytes: &[u8]) -> Option<Self> {
         match first_bytes {
             [0xff, 0xd8, 0xff, ..] => Some(Self::Jpeg),
             [0x89, b'P', b'N', b'G', ..] => Some(Self::Png),
             [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some(Self::Webp),
             [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => Some(Self::Gif),
+            // These signatures are short, so the next fields must be plausible too.
+            [b'B', b'M', rest @ ..] => {
+                let header_size = u32::from_le_bytes(*rest.get(12..)?.first_chunk()?);
+                (12..=124).contains(&header_size).then_some(Self::Bmp)
+            }
+            [0, 0, 1, 0, 1..=255, 0, _, _, _, _, 0 | 1, 0, ..] => Some(Self::Ico),
             _ => None,
         }
     }
 }
 
-/// Returns whether the first 12 bytes of a file indicate a format that the worker decodes.
+/// Returns whether the first 18 bytes of a file indicate a format that the worker decodes.
 pub fn is_supported(first_bytes: &[u8]) -> bool {
     SourceFormat::detect(first_bytes).is_some()
 }
@@ -75,7 +85,7 @@ pub enum Target {
     Png = 1,
     /// WebP.
     Webp = 2,
-    /// The source's format, or PNG for a GIF.
+    /// The source's format, or PNG for a GIF, BMP or ICO.
     Source = 3,
     /// PNG if any pixel is transparent, otherwise JPEG.
     JpegOrPng = 4,
@@ -178,7 +188,7 @@ pub struct Limits {
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            max_pixels: 120_000_000,
+            max_pixels: 210_000_000,
             memory_bytes: 512 << 20,
             cpu_time: Duration::from_secs(10),
             deadline: Duration::from_secs(30),
