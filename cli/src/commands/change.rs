@@ -53,7 +53,11 @@ impl Asked {
             false => ids::read(&args.ids, MAX_PURGED)?,
         };
         // Filters cannot be empty, so one that is absent was omitted on purpose.
-        let has_filter = args.site.is_some() || files.is_some();
+        let filters = files.clone().unwrap_or_default();
+        let has_vault =
+            args.site.is_some() || !filters.vault.is_empty() || !filters.owner.is_empty();
+        let has_name_filter =
+            [filters.tag, filters.prefix, filters.pattern].iter().any(|text| !text.is_empty());
         let request = PurgeRequest {
             ids,
             all: args.all,
@@ -61,8 +65,8 @@ impl Asked {
             idempotency_token: args.token.text(),
             files,
             dry_run: false,
-            all_vaults: has_filter,
-            all_files: has_filter,
+            all_vaults: has_name_filter && !has_vault,
+            all_files: has_vault && !has_name_filter,
         };
         Ok((Self::Purge(request), urls))
     }

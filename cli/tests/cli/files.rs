@@ -238,10 +238,13 @@ async fn files_are_purged_by_selector() {
     let selector = "FileSelector { vault: \"photos\", owner: \"shop\", tag: \"\", prefix: \"\", \
                     pattern: \"*.png\" }";
     let asked = last_asked(&control_plane);
-    assert!(asked.ends_with(&format!("files: Some({selector}), dry_run: false }}")), "{asked}");
+    let flags = "dry_run: false, all_vaults: false, all_files: false";
+    assert!(asked.ends_with(&format!("files: Some({selector}), {flags} }}")), "{asked}");
     let told = shell.run("purge --tag summer --dry-run --force").await.done();
     assert_eq!(told, "3 blobs would be purged from every edge\n");
-    assert!(last_asked(&control_plane).ends_with("dry_run: true }"));
+    assert!(
+        last_asked(&control_plane).ends_with("dry_run: true, all_vaults: true, all_files: false }")
+    );
     for other in [id(1), "--all".to_owned()] {
         let ran = shell.run(&format!("purge {other} --prefix 2026/")).await;
         assert_eq!(ran.code, Some(2), "{ran:?}");

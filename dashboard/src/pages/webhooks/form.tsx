@@ -39,7 +39,8 @@ export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
   const mutation = existing ? update : create;
   const problems = fieldErrors(mutation.error);
   const submit = () => {
-    const filter = { vaults, ...(vaults.length === 0 && { allVaults: true }) };
+    const becomesUnfiltered = vaults.length === 0 && existing?.vaults.length !== 0;
+    const filter = { vaults, ...(becomesUnfiltered && { allVaults: true }) };
     const body = { name: name.trim(), url: url.trim(), events: isAll ? [] : events, ...filter };
     if (existing) update.mutate({ id: existing.id, body }, { onSuccess: close });
     else create.mutate({ body }, { onSuccess: onCreated });
