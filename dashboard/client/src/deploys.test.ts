@@ -29,6 +29,13 @@ function mock(stored: object, instantError?: string, protection?: string) {
   return { client, sent };
 }
 
+it("does not go live because the branch is empty", async () => {
+  const { client, sent } = mock({ state: "ready" });
+  const files = [{ path: "index.html", content: "hello" }];
+  await expect(client.deploy("blog", files, { branch: "" })).rejects.toThrow("branch is empty");
+  expect(sent.manifest).toBeUndefined();
+});
+
 it("skips hidden files, and sends rule files as rules", async () => {
   const { client, sent } = mock({ state: "ready" });
   const kept = ["index.html", ".well-known/a", "./left-to-the-server"];

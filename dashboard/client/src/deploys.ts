@@ -91,6 +91,9 @@ export async function deploy(
   const { message = null, preview = false, timeout = 600, onProgress, signal } = options;
   // Rejects an invalid timeout before any request.
   deadlineIn(timeout);
+  if (options.branch === "" && !preview) {
+    throw new TypeError("branch is empty, so the deploy would go live; name a branch, or omit it");
+  }
   const { contents, rules, warnings } = await collect(files);
   const { vaultId, protection } = await client.call("getSite", { site }, { signal });
   // Older control planes omit `protection`, and some of them would publish the files without a password.

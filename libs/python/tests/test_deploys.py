@@ -5,7 +5,7 @@ from tempfile import TemporaryDirectory
 from unittest import TestCase
 from unittest.mock import Mock
 
-from wcdn import ApiError, DeployFailed
+from wcdn import ApiError, Client, DeployFailed
 from wcdn.deploys import BATCH_BYTES, Content, Deployment, batches, collect
 
 
@@ -23,6 +23,10 @@ class Deploys(TestCase):
         self.assertRaises(FileNotFoundError, collect, home / "build")
         self.assertEqual(list(collect({".env": b"", "./a": b""})), ["./a"])
         self.assertRaisesRegex(TypeError, "pass bytes or a Path", collect, {"a": "text"})
+
+    def test_a_deploy_does_not_go_live_because_the_branch_is_empty(self) -> None:
+        with self.assertRaisesRegex(ValueError, "branch is empty"):
+            Client("http://127.0.0.1").deploy("blog", {"index.html": b""}, branch="")
 
     def test_small_files_share_a_request(self) -> None:
         files: dict[str, Content] = {str(n): b"x" for n in range(60)}

@@ -182,6 +182,8 @@ class Client(Operations):
         - `timeout`: seconds to wait, after the uploads, for the files to be stored and served
         """
         check_seconds(timeout)
+        if branch == "" and not preview:
+            raise ValueError("branch is empty, so the deploy would go live; name one, or pass None")
         return Deployment(self, site, progress).run(
             files, message, preview, timeout, instant, allow, branch
         )
