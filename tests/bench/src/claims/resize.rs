@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use tokio::runtime::Builder;
-use wcdn_resize::{Job, Limits, Outcome, Pool, Target};
+use wcdn_resize::{Fit, Frame, FramedJob, Job, Limits, Outcome, Pool, Target};
 
 use crate::{
     cpu::{self, Stopwatch},
@@ -30,32 +30,66 @@ const LARGE_PICTURE: &str = "abstract/Elephants_5640x3172.jpg";
 
 const WIDTH: u32 = 512;
 
+/// The width and height of a cropped variant.
+const AVATAR_SIDE: u32 = 256;
+
+/// The largest of an edge's default widths, which needs the most memory.
+const LARGEST_WIDTH: u32 = 2_048;
+
 /// The worker's quality setting, at which libvips is timed too.
 const QUALITY: u8 = 80;
 
-/// An output format, and the options that make libvips write it as the worker does.
+/// The size of an output.
+#[derive(Clone, Copy)]
+enum Shape {
+    Width(u32),
+    /// A crop about the center, with this width and height.
+    Square(u32),
+}
+
+/// An output's shape and format, and the options that make libvips write it as the worker does.
 struct Output {
     name: &'static str,
     target: Target,
+    shape: Shape,
     extension: &'static str,
     options: &'static str,
 }
 
-const OUTPUTS: [Output; 2] = [
-    Output {
-        name: "JPEG",
-        target: Target::Jpeg,
-        extension: "jpg",
-        options: "strip,optimize_coding",
-    },
-    Output { name: "WebP", target: Target::Webp, extension: "webp", options: "strip" },
-];
+const JPEG: Output = Output {
+    name: "JPEG",
+    target: Target::Jpeg,
+    shape: Shape::Width(WIDTH),
+    extension: "jpg",
+    options: "strip,optimize_coding",
+};
+
+const WEBP: Output =
+    Output { name: "WebP", target: Target::Webp, extension: "webp", options: "strip", ..JPEG };
+
+impl Output {
+    fn job(&self) -> FramedJob {
+        let (width, frame) = match self.shape {
+            Shape::Width(width) => (width, None),
+            Shape::Square(side) => (side, Some(Frame { height: side, fit: Fit::Cover })),
+        };
+        FramedJob { job: Job { width, target: self.target }, frame }
+    }
+}
 
 /// The total size and mean SSIM of the thumbnails of all photos.
 #[derive(Clone, Copy, Default)]
 struct Score {
     bytes: f64,
     ssim: f64,
+}
+
+/// The resources that the worker used.
+struct Usage {
+    /// CPU time per photo, including the edge's side of the pipes.
+    millis: f64,
+    /// Peak address space, which is what the memory limit restricts.
+    peak_mib: f64,
 }
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -70,18 +104,15 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
         ("12 MP JPEG", &["large"][..], "jpg", 1.5),
         ("4-5 MP PNG", &PHOTOS[..], "png", 1.0),
     ] {
-        let sources: Vec<PathBuf> =
-            photos.iter().map(|photo| folder.join(photo).with_extension(extension)).collect();
+        let sources = paths(folder, photos, extension);
         // Every case runs as many jobs, because the CPU time of libvips is counted in ticks.
         let rounds = rounds * PHOTOS.len() / sources.len();
-        for output in &OUTPUTS {
+        for output in &[JPEG, WEBP] {
             let case = format!("{source} to {}", output.name);
-            let ours = cpu::pinned_to(0, || worker_millis(&sources, output, rounds))?;
+            let ours = cpu::pinned_to(0, || run_worker(&sources, output, rounds))?;
             let our_score = score(folder, &sources, output)?;
             let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, output, rounds))?;
-            let what = format!("{case}: CPU time, relative to libvips");
-            figures.at_most(what, ours / theirs, cpu_target, Unit::Times);
-            figures.detail(format!("{ours:.1} ms and {theirs:.1} ms per photo"));
+            compare_cpu(&mut figures, &case, [ours.millis, theirs], Some(cpu_target));
 
             let their_bytes = libvips_bytes_at(our_score.ssim, folder, &sources, output)?;
             let what = format!("{case}: bytes at equal SSIM, relative to libvips");
@@ -89,7 +120,52 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
             figures.detail(format!("SSIM {:.4}", our_score.ssim));
         }
     }
-    Ok(vec![figures])
+    Ok(vec![figures, measure_crops(folder, rounds)?, measure_huge_photo(folder, rounds)?])
+}
+
+fn measure_crops(folder: &Path, rounds: usize) -> anyhow::Result<Figures> {
+    let output = Output { shape: Shape::Square(AVATAR_SIDE), ..JPEG };
+    let title = format!("resize: images cropped to {AVATAR_SIDE}x{AVATAR_SIDE}, one thread");
+    let mut figures = Figures::new(title);
+    for (source, photos) in [("4-5 MP JPEG", &PHOTOS[..]), ("12 MP JPEG", &["large"][..])] {
+        let sources = paths(folder, photos, "jpg");
+        let rounds = rounds * PHOTOS.len() / sources.len();
+        let ours = cpu::pinned_to(0, || run_worker(&sources, &output, rounds))?;
+        let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, &output, rounds))?;
+        compare_cpu(&mut figures, &format!("{source} to JPEG"), [ours.millis, theirs], Some(1.2));
+    }
+    Ok(figures)
+}
+
+/// Measures a photo with the dimensions of a 200-megapixel phone camera. It repeats the 12-megapixel photo, and has 65 MB.
+fn measure_huge_photo(folder: &Path, rounds: usize) -> anyhow::Result<Figures> {
+    let mut tile = tool("vips", folder)?;
+    tile.args(["embed", "large.jpg", "huge.jpg[Q=85,subsample_mode=on,strip]"]);
+    run(tile.args(["0", "0", "16320", "12240", "--extend=mirror"]))?;
+    let sources = [folder.join("huge.jpg")];
+    let output = Output { shape: Shape::Width(LARGEST_WIDTH), ..JPEG };
+    let ours = cpu::pinned_to(0, || run_worker(&sources, &output, rounds))?;
+    let theirs = cpu::pinned_to(0, || libvips_millis(folder, &sources, &output, rounds))?;
+
+    let title = format!("resize: a 200 MP JPEG to width {LARGEST_WIDTH}, one thread");
+    let mut figures = Figures::new(title);
+    let limits = Limits::default();
+    let memory_limit = (limits.memory_bytes >> 20) as f64;
+    figures.at_most("peak address space of the worker", ours.peak_mib, memory_limit, Unit::MiB);
+    let cpu_limit = limits.cpu_time.as_secs_f64();
+    figures.at_most("CPU time", ours.millis / 1000.0, cpu_limit, Unit::Seconds);
+    compare_cpu(&mut figures, "200 MP JPEG to JPEG", [ours.millis, theirs], None);
+    Ok(figures)
+}
+
+fn compare_cpu(figures: &mut Figures, case: &str, [ours, theirs]: [f64; 2], target: Option<f64>) {
+    let what = format!("{case}: CPU time, relative to libvips");
+    figures.result(what, ours / theirs, target, Unit::Times);
+    figures.detail(format!("{ours:.1} ms and {theirs:.1} ms per photo"));
+}
+
+fn paths(folder: &Path, photos: &[&str], extension: &str) -> Vec<PathBuf> {
+    photos.iter().map(|photo| folder.join(photo).with_extension(extension)).collect()
 }
 
 /// Writes each photo as JPEG and PNG, and its reference thumbnail. ffmpeg scales that, so it favors neither contender.
@@ -114,11 +190,13 @@ fn prepare(folder: &Path) -> anyhow::Result<()> {
     run(tool("vips", folder)?.args(["black", "tiny.png", "8", "8"]))
 }
 
-/// Writes the worker's thumbnails. Returns the CPU time per photo, including the edge's side of the pipes.
-fn worker_millis(sources: &[PathBuf], output: &Output, rounds: usize) -> anyhow::Result<f64> {
+/// Writes the worker's thumbnails, then measures it.
+fn run_worker(sources: &[PathBuf], output: &Output, rounds: usize) -> anyhow::Result<Usage> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let pool = Pool::new(Some(process::sibling("wcdn-image")?), Limits::default());
-    let job = Job { width: WIDTH, target: output.target };
+    // At idle priority, a slow job would start again in another process.
+    let pool = pool.at_normal_priority();
+    let job = output.job();
     let mut inputs = Vec::new();
     for source in sources {
         let input = [Bytes::from(fs::read(source)?)];
@@ -133,7 +211,12 @@ fn worker_millis(sources: &[PathBuf], output: &Output, rounds: usize) -> anyhow:
     for input in inputs.iter().cycle().take(jobs) {
         runtime.block_on(pool.resize(job, input))?;
     }
-    Ok(stopwatch.seconds()? * 1000.0 / jobs as f64)
+    let millis = stopwatch.seconds()? * 1000.0 / jobs as f64;
+    // The first process of the tree is this one. Workers that have exited report no memory.
+    let children = cpu::tree(std::process::id()).into_iter().skip(1);
+    let peaks = children.filter_map(|(pid, _)| process::resident(pid, "VmPeak:").ok());
+    let peak_mib = peaks.reduce(f64::max).context("the worker has exited")?;
+    Ok(Usage { millis, peak_mib })
 }
 
 /// Returns the CPU time of libvips per photo, without the startup of its process.
@@ -189,7 +272,13 @@ fn run_libvips(
 ) -> anyhow::Result<()> {
     let pattern = thumbnail(&folder.join("%s"), output);
     let mut command = tool("vipsthumbnail", folder)?;
-    command.arg("--vips-concurrency=1").arg(format!("--size={WIDTH}x>"));
+    command.arg("--vips-concurrency=1");
+    match output.shape {
+        Shape::Width(width) => command.arg(format!("--size={width}x>")),
+        Shape::Square(side) => {
+            command.arg(format!("--size={side}x{side}>")).arg("--smartcrop=centre")
+        }
+    };
     command.arg("-o").arg(format!("{}[Q={quality},{}]", pattern.display(), output.options));
     run(command.args(sources))
 }
