@@ -10,9 +10,7 @@ use std::{fmt, str::FromStr};
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_types::{
-    Change, Events, InvalidEvents, Name, NameTarget, Position, Purge, pb::event::v1 as event,
-};
+use wcdn_types::{Change, Events, InvalidEvents, Name, Position, Purge, pb::event::v1 as event};
 
 /// The most bytes of a frame: with the seal and its envelope it fits a datagram of 1,200.
 pub const MAX_FRAME: usize = 1_100;
@@ -23,7 +21,7 @@ pub const MAX_IDS: usize = 24;
 /// The most blobs of one event that tells of their digests: 82 bytes each.
 pub const MAX_CERTIFIED: usize = 10;
 
-/// The most names of one event: 165 bytes each, if what they lead to has a long media type.
+/// Maximum names in one event. [`split`] uses fewer if they are larger than 165 bytes.
 pub const MAX_NAMES: usize = 5;
 
 /// What is signed in front of a body, so that a signature means nothing elsewhere.
@@ -315,12 +313,7 @@ fn split_names(names: Vec<Name>) -> Vec<Vec<Name>> {
     const BYTES_PER_NAME: usize = 165;
     let (mut groups, mut free) = (Vec::<Vec<Name>>::new(), 0);
     for name in names {
-        let bytes = match name.leads_to {
-            Some(NameTarget::Route(_) | NameTarget::Detailed(..)) => {
-                name.to_wire().encoded_len().max(BYTES_PER_NAME)
-            }
-            _ => BYTES_PER_NAME,
-        };
+        let bytes = name.to_wire().encoded_len().max(BYTES_PER_NAME);
         match groups.last_mut() {
             Some(group) if bytes <= free => group.push(name),
             _ => {

@@ -126,13 +126,10 @@ pub struct NamedFile {
     pub file: Box<str>,
     /// The version number.
     pub version: u32,
-    /// Media type derived from the content and name; empty if unknown.
+    /// Media type derived from the content and name, or [`Self::UNKNOWN_MEDIA_TYPE`]. It is empty if an older release
+    /// sent it, and it was unknown or longer than 64 bytes.
     pub media_type: Box<str>,
 }
-
-/// Maximum length of a media type on the wire, in bytes. A longer one is omitted, and detected from the content
-/// instead.
-const MAX_MEDIA_TYPE_BYTES: usize = 64;
 
 impl NameKey {
     /// Length of a key in bytes.
@@ -208,6 +205,17 @@ pub fn composed(path: &str) -> Cow<'_, str> {
 }
 
 impl NamedFile {
+    /// Maximum length of a media type, in bytes. A longer one is invalid, and is sent as unknown.
+    pub const MAX_MEDIA_TYPE_BYTES: usize = 127;
+
+    /// The media type of a file that has none. No release parses it as a type, so edges inspect the content.
+    pub const UNKNOWN_MEDIA_TYPE: &str = "*/*";
+
+    /// Returns whether an older release may have dropped the media type.
+    pub fn may_lack_media_type(&self) -> bool {
+        self.media_type.is_empty()
+    }
+
     /// Converts the version to its protobuf form.
     pub fn to_wire(&self) -> event::NamedFile {
         event::NamedFile {
@@ -215,8 +223,8 @@ impl NamedFile {
             file: self.file.to_string(),
             version: self.version,
             media_type: match self.media_type.len() {
-                0..=MAX_MEDIA_TYPE_BYTES => self.media_type.to_string(),
-                _ => String::new(),
+                0..=Self::MAX_MEDIA_TYPE_BYTES => self.media_type.to_string(),
+                _ => Self::UNKNOWN_MEDIA_TYPE.to_owned(),
             },
         }
     }

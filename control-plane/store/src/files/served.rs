@@ -189,7 +189,10 @@ impl ServedRow {
             );
             return None;
         };
-        let media_type = self.served_type().into();
+        let media_type = match self.served_type() {
+            media if media.is_empty() => NamedFile::UNKNOWN_MEDIA_TYPE.into(),
+            media => media.into(),
+        };
         Some(NamedFile {
             content: content.id(),
             file: self.file.as_str().into(),

@@ -133,9 +133,11 @@ impl Cursor {
 }
 
 fn feed_tag(feed_id: i64, region: &str) -> [u8; 8] {
+    // A new value makes every edge list its set again. Listings before format 2 omit media types above 64 bytes.
+    const RECORD_FORMAT: &[u8] = b"\nrecords 2";
     let mut tag = [0; 8];
     let mut hasher = blake3::Hasher::new();
-    hasher.update(&feed_id.to_be_bytes()).update(region.as_bytes());
+    hasher.update(&feed_id.to_be_bytes()).update(region.as_bytes()).update(RECORD_FORMAT);
     hasher.finalize_xof().fill(&mut tag);
     tag
 }

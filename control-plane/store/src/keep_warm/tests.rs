@@ -312,6 +312,14 @@ async fn a_gap_in_the_feed_makes_edges_list_the_set_again(on: Backend) {
     edge.sync(store).await;
     assert!(store.warm_changes("other", &edge.cursor).await.unwrap().unwrap().reset);
 
+    // An index that an older release filled lacks long media types.
+    let feed_id = sqlx::query_scalar("SELECT feed_id FROM warm_head").fetch_one(&store.readers);
+    let feed_id: i64 = feed_id.await.unwrap();
+    let old_tag =
+        blake3::hash(&[feed_id.to_be_bytes().as_slice(), edge.region.as_bytes()].concat());
+    let old_cursor = [&old_tag.as_bytes()[..8], &edge.cursor[8..]].concat();
+    assert!(store.warm_changes(edge.region, &old_cursor).await.unwrap().unwrap().reset);
+
     scene.delete_first_file().await;
     store.run_warm_step(now_ms() + 25 * 3_600_000).await.unwrap();
     assert!(edge.sync(store).await.reset, "the removal was pruned");

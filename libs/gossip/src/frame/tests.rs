@@ -22,7 +22,7 @@ fn certified(blobs: usize) -> Change {
     Change::Certified(vec![CertifiedBlob { id, length: u64::MAX, digest: [8; 32] }; blobs])
 }
 
-/// Names that take as much room as any may.
+/// Names of the largest size at which [`MAX_NAMES`] fit in one event.
 fn names(count: usize) -> Change {
     let patch = QuiltPatchId::new(BlobId::from_bytes([9; 32]), 1, u16::MAX).unwrap();
     let file = NamedFile {
@@ -183,4 +183,55 @@ fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
         }
     }
     assert_eq!(received, sent);
+}
+
+#[test]
+fn the_largest_names_fit_in_frames_with_their_media_types() {
+    use wcdn_types::pb::event::v1 as event;
+
+    let file = NamedFile {
+        content: ContentId::Patch(
+            QuiltPatchId::new(BlobId::from_bytes([9; 32]), 1, u16::MAX).unwrap(),
+        ),
+        file: format!("fil_{}", "x".repeat(24)).into(),
+        version: u32::MAX,
+        media_type: "x".repeat(NamedFile::MAX_MEDIA_TYPE_BYTES).into(),
+    };
+    let id = || Bytes::from(vec![1; 32]);
+    // The control plane omits longer headers and longer lists of parts.
+    let details = event::FileDetails {
+        revision: u64::MAX,
+        upload: Some(event::UploadedBytes {
+            id: id(),
+            size: u64::MAX,
+            digest: id(),
+            entry: "e".repeat(64),
+        }),
+        headers_digest: vec![1; 16].into(),
+        headers: "h".repeat(160),
+        encryption: Some(event::Encryption { key_id: "k".repeat(40), size: u64::MAX }),
+        etag_id: vec![1; 37].into(),
+        etag_suffix: u32::MAX,
+        last_modified_s: u64::MAX,
+        ..Default::default()
+    };
+    let pending =
+        event::FileDetails { pending: Some(file.to_wire()), alias: id(), ..details.clone() };
+    let parts = vec![event::SplitPart { id: id(), size: 1 << 40 }; 6];
+    let in_parts = event::FileDetails { split: Some(event::SplitFile { parts }), ..details };
+    for target in [
+        NameTarget::Detailed(Some(file.clone()), pending.into()),
+        NameTarget::Detailed(Some(file.clone()), in_parts.into()),
+        NameTarget::File(file),
+    ] {
+        let names = vec![Name { key: NameKey::of_vault("a"), leads_to: Some(target) }; MAX_NAMES];
+        let changes = split(Change::Names(names));
+        let first = Position { epoch: u64::MAX, seq: u64::MAX / 2 };
+        let mut received = Vec::new();
+        for frame in Frame::pack(&key(1), first, u64::MAX, changes.clone()) {
+            let opened = Frame::open(frame.encoded().clone(), &keys(&key(1))).unwrap();
+            received.extend(opened.events().changes.clone());
+        }
+        assert_eq!(received, changes);
+    }
 }

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use wcdn_site::Rules;
+use wcdn_site::{Rules, media_type::of_extension};
 use wcdn_types::{NamedFile, pb::edge::v1::GetManifestResponse};
 
 use super::{WalrusManifest, asset_quilts::AssetQuilts};
@@ -22,6 +22,9 @@ const MANIFEST_OVERHEAD_BYTES: usize = 512;
 
 /// Minimum size of a file whose precompressed copy is served.
 const MIN_PRECOMPRESSED_BYTES: u64 = 1 << 20;
+
+/// Length above which older releases omitted a media type.
+const OLD_MAX_MEDIA_TYPE_BYTES: usize = 64;
 
 /// An immutable manifest.
 #[derive(Debug)]
@@ -43,7 +46,14 @@ impl Manifest {
         let rules = Rules::parse_for_site(&wire.redirects, &wire.headers);
         let mut files = HashMap::with_capacity_and_hasher(wire.files.len(), Default::default());
         for entry in &wire.files {
-            let file = NamedFile::from_wire(entry.file.as_ref()?).ok()?;
+            let mut file = NamedFile::from_wire(entry.file.as_ref()?).ok()?;
+            // An edge never fetches a manifest again, so one from an older release would lack long types forever.
+            if file.may_lack_media_type() {
+                file.media_type = of_extension(&entry.path, false)
+                    .filter(|media| media.len() > OLD_MAX_MEDIA_TYPE_BYTES)
+                    .unwrap_or(NamedFile::UNKNOWN_MEDIA_TYPE)
+                    .into();
+            }
             let file = Arc::new(match &entry.details {
                 Some(details) => FileVersion::with_details(Some(&file), details)?,
                 None => FileVersion::from(&file),

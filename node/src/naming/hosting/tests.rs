@@ -368,3 +368,11 @@ fn the_minimum_memory_holds_two_manifests_of_the_maximum_length() {
     let config = crate::config::Sites { memory: wcdn_types::ByteSize::mib(64) };
     assert!(2 * manifest.size() < config.manifest_bytes());
 }
+
+#[test]
+fn a_manifest_from_an_older_release_gets_the_long_types_that_it_lacks() {
+    let manifest = Manifest::parse(&wire_manifest(&["a.xlsx", "a.bin"], "")).unwrap();
+    let media = |path| manifest.file(path).unwrap().media.as_ref().map(|it| it.as_str());
+    let excel = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+    assert_eq!([media("a.xlsx"), media("a.bin")], [Some(excel), None]);
+}

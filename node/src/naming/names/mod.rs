@@ -280,6 +280,13 @@ impl NameCache {
                     continue;
                 }
             };
+            // Before the first session, the event is better than nothing. That session evicts it.
+            if self.has_had_session()
+                && leads_to.as_deref().is_some_and(FileVersion::may_lack_media_type)
+            {
+                self.files.invalidate(key, at);
+                continue;
+            }
             self.files.apply_event(*key, NameEntry { at, leads_to });
             self.discard_content_key(key);
         }
@@ -329,6 +336,8 @@ impl NameCache {
         if !self.has_had_session.swap(true, Relaxed) {
             self.files.evict_if(FileVersion::may_lack_validators);
         }
+        // The previous session may have been with an older control plane, so every session checks this.
+        self.files.evict_if(FileVersion::may_lack_media_type);
         self.routes.request_listing();
         // The events of an older control plane do not identify new vaults.
         self.replica.request_listing();

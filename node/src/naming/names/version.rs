@@ -50,7 +50,7 @@ pub(crate) struct FileVersion {
     /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
     pub(crate) headers: Option<Arc<StoredHeaders>>,
-    sources: Option<Box<OtherSources>>,
+    extras: Option<Box<Extras>>,
     pub(crate) pending: Option<Box<PendingVersion>>,
     /// Present if `content` and `upload` describe ciphertext.
     pub(crate) encryption: Option<Box<Encryption>>,
@@ -58,11 +58,13 @@ pub(crate) struct FileVersion {
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
 }
 
-/// The sources of a version's bytes other than its content ID. They share a pointer, because most files of a manifest have neither.
-#[derive(Debug, PartialEq, Eq)]
-struct OtherSources {
+/// The properties that most files of a manifest lack. They share a pointer, which keeps those versions small.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Extras {
     upload: Option<Upload>,
     split: Option<Arc<SplitFile>>,
+    /// Whether the version may have no media type only because an older release dropped it.
+    may_lack_media_type: bool,
 }
 
 /// The formatted validators of a version.
@@ -155,14 +157,14 @@ impl FileVersion {
             None => None,
         };
         let upload = details.upload.as_ref().and_then(Upload::from_wire);
-        let has_sources = upload.is_some() || split.is_some();
+        let extras = Extras { upload, split, may_lack_media_type: version.may_lack_media_type() };
         Some(Self {
             revision: details.revision,
             etag_id: ContentId::try_from(&details.etag_id[..]).unwrap_or(version.content),
             etag_suffix: details.etag_suffix,
             last_modified_s: u32::try_from(details.last_modified_s).unwrap_or(0),
             headers: StoredHeaders::parse(details).map(Arc::new),
-            sources: has_sources.then(|| Box::new(OtherSources { upload, split })),
+            extras: extras.boxed(),
             encryption: details.encryption.as_ref().map(|it| {
                 let cache_key = NameKey::of_content_key(&it.key_id);
                 Box::new(Encryption { key_id: it.key_id.clone(), cache_key, size: it.size })
@@ -191,14 +193,14 @@ impl FileVersion {
 
     /// Returns the uploaded bytes if the version is pending, or may have been served while it was.
     pub(crate) fn upload(&self) -> Option<&Upload> {
-        self.sources.as_ref()?.upload.as_ref()
+        self.extras.as_ref()?.upload.as_ref()
     }
 
     /// Returns the parts of a split file. A pending version learns them together with [`Self::certified_as`].
     pub(crate) fn split(&self) -> Option<&Arc<SplitFile>> {
         match &self.pending {
             Some(pending) => pending.certified_parts.get(),
-            None => self.sources.as_ref()?.split.as_ref(),
+            None => self.extras.as_ref()?.split.as_ref(),
         }
     }
 
@@ -215,6 +217,11 @@ impl FileVersion {
     /// Returns whether the version has details, but possibly from a release without validators.
     pub(super) fn may_lack_validators(&self) -> bool {
         self.revision > 0 && self.last_modified_s == 0
+    }
+
+    /// Returns whether a control plane may know a media type that this version lacks.
+    pub(super) fn may_lack_media_type(&self) -> bool {
+        self.extras.as_ref().is_some_and(|extras| extras.may_lack_media_type)
     }
 
     /// Returns another ID by which a pending version can be blocked.
@@ -252,11 +259,12 @@ impl FileVersion {
 
     /// Converts the file to its protobuf form.
     pub(crate) fn to_wire(&self, key: NameKey) -> event::Name {
+        let untyped = if self.may_lack_media_type() { "" } else { NamedFile::UNKNOWN_MEDIA_TYPE };
         let file = NamedFile {
             content: self.content,
             file: self.id.clone(),
             version: self.version,
-            media_type: self.media.as_ref().map_or("", MediaType::as_str).into(),
+            media_type: self.media.as_ref().map_or(untyped, MediaType::as_str).into(),
         };
         let headers = self.headers.as_deref();
         let etag_id = (self.etag_id != self.content).then_some(self.etag_id);
@@ -297,7 +305,7 @@ impl FileVersion {
             + media
             + headers
             + pending
-            + self.sources.as_deref().map_or(0, size_of_val)
+            + self.extras.as_deref().map_or(0, size_of_val)
             + self.encryption.as_deref().map_or(0, |it| size_of_val(it) + it.key_id.len())
             + self.split().map_or(0, |it| ARC_OVERHEAD + it.memory_usage())
             + validators
@@ -332,11 +340,18 @@ impl From<&NamedFile> for FileVersion {
             validators: LazyValidators::default(),
             media: MediaType::declared(&file.media_type),
             headers: None,
-            sources: None,
+            extras: Extras { may_lack_media_type: file.may_lack_media_type(), ..Extras::default() }
+                .boxed(),
             pending: None,
             encryption: None,
             tally: EntryTrafficCounters::default(),
         }
+    }
+}
+
+impl Extras {
+    fn boxed(self) -> Option<Box<Self>> {
+        (self != Self::default()).then(|| Box::new(self))
     }
 }
 

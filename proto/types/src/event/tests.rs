@@ -33,7 +33,7 @@ fn certified() -> impl Strategy<Value = CertifiedBlob> {
 }
 
 fn name() -> impl Strategy<Value = Name> {
-    let file = (content(), "[a-z_0-9]{0,30}", any::<u32>(), "[a-z/]{0,64}");
+    let file = (content(), "[a-z_0-9]{0,30}", any::<u32>(), "[a-z/]{0,127}");
     let file = file.prop_map(|(content, file, version, media_type)| NamedFile {
         content,
         file: file.into(),

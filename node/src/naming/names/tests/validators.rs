@@ -7,7 +7,7 @@ fn content(byte: u8) -> ContentId {
 }
 
 fn named_file(byte: u8) -> NamedFile {
-    NamedFile { content: content(byte), file: "fil_1".into(), version: 1, media_type: "".into() }
+    NamedFile { content: content(byte), file: "fil_1".into(), version: 1, media_type: "a/b".into() }
 }
 
 fn details(byte: u8) -> event::FileDetails {
@@ -77,4 +77,28 @@ async fn the_first_session_evicts_names_without_a_date() {
     names.on_session_start(0);
     assert!(names.files.find(&key("old")).is_none());
     assert!(names.files.find(&key("new")).is_some());
+}
+
+#[tokio::test]
+async fn a_type_that_an_older_release_dropped_is_looked_up_again() {
+    let long = format!("application/{}", "x".repeat(115));
+    let types = [("dropped", ""), ("unknown", NamedFile::UNKNOWN_MEDIA_TYPE), ("long", &long)];
+    let event = types.map(|(path, media)| {
+        moved(path, Some(NameTarget::File(NamedFile { media_type: media.into(), ..named_file(1) })))
+    });
+    let names = names(at(1));
+    let cached = |path: &str| names.files.find(&key(path)).and_then(|entry| entry.leads_to);
+    let are_cached = || types.map(|(path, _)| cached(path).is_some());
+
+    names.apply_event(&event, at(2));
+    for (name, (path, _)) in event.iter().zip(types) {
+        let saved = Name::from_wire(&cached(path).unwrap().to_wire(key(path))).unwrap();
+        assert_eq!(saved, *name, "checkpoints and peers get the same type");
+    }
+    names.on_session_start(0);
+    assert_eq!(are_cached(), [false, true, true]);
+    names.apply_event(&event, at(3));
+    assert_eq!(are_cached(), [false, true, true]);
+    assert_eq!(cached("long").unwrap().media.as_ref().unwrap().as_str(), long);
+    assert_eq!(cached("unknown").unwrap().media, None);
 }
