@@ -194,18 +194,6 @@ impl Uploads {
     }
 }
 
-impl MediaRange {
-    /// Returns whether `media_type` is in this range, ignoring its parameters.
-    #[doc(hidden)]
-    pub fn matches(&self, media_type: &str) -> bool {
-        let essence = media_type.split(';').next().unwrap_or_default().trim();
-        essence.split_once('/').is_some_and(|(kind, subtype)| {
-            kind.eq_ignore_ascii_case(&self.kind)
-                && self.subtype.as_ref().is_none_or(|it| it.eq_ignore_ascii_case(subtype))
-        })
-    }
-}
-
 impl FromStr for MediaRange {
     type Err = InvalidMediaRange;
 
@@ -285,11 +273,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn media_type_pattern_matches_a_category_or_an_exact_type() {
-        let has = |range: &str, media: &str| range.parse::<MediaRange>().unwrap().matches(media);
-        assert!(has("image/*", "image/png") && has("Image/PNG", "image/png"));
-        assert!(has("text/html", "text/html; charset=utf-8"));
-        assert!(!has("image/*", "text/html") && !has("image/png", "image/svg+xml"));
+    fn a_media_range_is_a_wildcard_or_an_exact_type_in_lowercase() {
+        let parse = |range: &str| range.parse::<MediaRange>().unwrap().to_string();
+        assert_eq!([parse("image/*"), parse("Image/PNG")], ["image/*", "image/png"]);
         for wrong in ["", "image", "image/", "/png", "*/*", "image/p ng", "image/png;a=b"] {
             assert!(wrong.parse::<MediaRange>().is_err(), "{wrong}");
         }

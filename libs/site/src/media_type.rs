@@ -1,20 +1,32 @@
-//! What bytes are, decided by us: from what is stored with them, else from how they begin.
+//! The model of media types that uploads, S3, sites and edges share.
 //!
-//! Never from what a viewer asks for: an aggregator copies `Accept` into `Content-Type`, and a
-//! cache that passed it on could be made to call a picture a page, for everybody.
+//! - [`MediaType`]: a parsed type with its charset
+//! - [`canonical`] and [`is_in_range`]: aliases, and ranges such as `image/*`
+//! - [`of_extension`]: the type of a file name
+//! - [`Format`]: the types that content can have, including those inside a container
+//!
+//! A type never comes from a viewer's request. An aggregator copies `Accept` into `Content-Type`, and a cache that
+//! passed it on could be made to serve an image as a page to every viewer.
 
 mod alias;
 mod charset;
+mod container;
 mod extension;
+mod format;
 mod markup;
+mod signature;
 
 use http::HeaderValue;
+use wcdn_types::NamedFile;
 
-use self::markup::sniff_markup;
+use self::markup::{sniff_markup, starts_with_comment};
 pub use self::{
-    alias::canonical,
+    alias::{canonical, is_in_range},
     charset::{EncodingScan, TextEncoding},
+    container::directory_range,
     extension::{MPEG_TS, is_misdeclared_text, of_extension},
+    format::{Format, UNKNOWN_TYPE},
+    signature::of_signature,
 };
 
 /// A media type, ready to be sent.
@@ -31,7 +43,7 @@ pub const SNIFFED: usize = 512;
 pub const MARKUP: usize = 4 << 10;
 
 /// The longest media type that is believed.
-const MAX_DECLARED: usize = 127;
+const MAX_DECLARED: usize = NamedFile::MAX_MEDIA_TYPE_BYTES;
 
 /// Kinds of which a browser runs nothing, with the exceptions in [`ACTIVE`]. Everything else gets a
 /// sandbox, so that a blob cannot act in the name of the host it is served from: what is missing
@@ -142,7 +154,7 @@ impl MediaType {
 
     /// Returns the type without parameters, such as `text/html`.
     pub fn essence(&self) -> &str {
-        self.as_str().split(';').next().unwrap_or_default()
+        essence(self.as_str())
     }
 
     /// Returns the `charset` parameter.
@@ -206,6 +218,22 @@ impl MediaType {
     }
 }
 
+/// Returns a type without its parameters.
+pub fn essence(media: &str) -> &str {
+    media.split(';').next().unwrap_or_default().trim()
+}
+
+/// Returns whether a lowercase type is HTML, SVG, XML or JavaScript.
+pub fn can_run_scripts(media: &str) -> bool {
+    let endings = ["/html", "/xml", "+xml", "/xsl", "/javascript", "/x-javascript"];
+    endings.iter().any(|ending| essence(media).ends_with(ending))
+}
+
+/// Returns whether a lowercase type is an image, audio, video or font that is never text.
+pub fn is_binary_type(media: &str) -> bool {
+    INERT_KINDS.into_iter().any(|kind| media.starts_with(kind)) && !essence(media).ends_with("+xml")
+}
+
 /// Parses a `Content-Encoding` that browsers can decode (RFC 9110 §8.4.1, RFC 7932, RFC 8878). Lists are rejected.
 pub fn content_coding(text: &str) -> Option<HeaderValue> {
     let matches = |coding: &&str| coding.eq_ignore_ascii_case(text.trim());
@@ -218,7 +246,7 @@ fn is_token(text: &str) -> bool {
 }
 
 fn is_active(media: &str) -> bool {
-    let essence = media.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    let essence = essence(media).to_ascii_lowercase();
     let is_inert = INERT.contains(&essence.as_str())
         || INERT_KINDS.into_iter().any(|kind| essence.starts_with(kind));
     !is_inert || ACTIVE.contains(&essence.as_str()) || essence.ends_with("+xml")
@@ -234,7 +262,8 @@ pub fn sniff(beginning: &[u8], declared: Option<&str>) -> MediaType {
     }
     let beginning = &beginning[..beginning.len().min(MARKUP)];
     // Markup first: it is what must not be missed.
-    if let Some(name) = sniff_markup(beginning) {
+    let commented_page = || starts_with_comment(beginning).then_some("text/html");
+    if let Some(name) = sniff_markup(beginning).or_else(commented_page) {
         return MediaType::known(name)
             .with_charset_for(beginning, TextEncoding::detect_from_prefix(beginning));
     }
@@ -242,19 +271,6 @@ pub fn sniff(beginning: &[u8], declared: Option<&str>) -> MediaType {
     of_signature(beginning)
         .or_else(|| text(beginning))
         .map_or(MediaType::OCTET_STREAM, MediaType::known)
-}
-
-/// Returns the type that the magic number at the start of a file indicates.
-pub fn of_signature(beginning: &[u8]) -> Option<&'static str> {
-    let beginning = &beginning[..beginning.len().min(SNIFFED)];
-    match infer::get(beginning)?.mime_type() {
-        // Registered since (RFC 8081); the library has one name for both.
-        "application/font-woff" if beginning.starts_with(b"wOF2") => Some("font/woff2"),
-        "application/font-woff" => Some("font/woff"),
-        // The signature is just "BM", and a real header has zero bytes.
-        "image/bmp" if is_text(beginning) => None,
-        other => Some(other),
-    }
 }
 
 /// Whether the beginning of a file is text in any encoding: it has a byte order mark, or no binary control bytes.

@@ -103,6 +103,42 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
 }
 
 #[tokio::test]
+async fn a_document_from_an_upload_url_has_its_type_on_every_edge() {
+    const WORD: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.document";
+    const EXCEL: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+    let (fleet, uploader) = fleet(|_| {}).await;
+    uploader.has_vault(json!({"name": "photos"})).await;
+    // An archive whose first bytes name no application. Only its directory does.
+    let mut directory = Vec::new();
+    for name in ["[Content_Types].xml", "word/document.xml"] {
+        let length = u16::try_from(name.len()).unwrap().to_le_bytes();
+        directory.extend(
+            [b"PK\x01\x02".as_slice(), &[0; 24], &length, &[0; 16], name.as_bytes()].concat(),
+        );
+    }
+    let size = u32::try_from(directory.len()).unwrap().to_le_bytes();
+    let end = [b"PK\x05\x06".as_slice(), &[0; 8], &size, &[0; 6]].concat();
+    let document = [b"PK\x03\x04".to_vec(), vec![0; 300_000], directory, end].concat();
+
+    let types = ["image/*", EXCEL, WORD];
+    let settings = json!({"vault": "photos", "name": "3f2a", "maxBytes": 1 << 20, "types": types});
+    let url = uploader
+        .ask(Method::POST, "/upload-urls", "application/json", settings.to_string())
+        .await
+        .json();
+    let path = url["path"].as_str().unwrap().strip_prefix("/api/v1").unwrap();
+    let sent = uploader.ask(Method::PUT, path, EXCEL, document).await;
+    assert_eq!(sent.status, StatusCode::CREATED, "{sent:?}");
+    assert_eq!(sent.json()["file"]["contentType"], WORD);
+
+    uploader.sees("photos%2F3f2a", "certified", 3).await;
+    for edge in 0..3 {
+        let reply = fleet.client.get(&fleet.edge(edge, "/cdn/n/photos/3f2a")).await;
+        assert_eq!((reply.status, reply.header("content-type")), (StatusCode::OK, WORD));
+    }
+}
+
+#[tokio::test]
 async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once() {
     let (fleet, uploader) = fleet(|it| {
         it.regions = 1;

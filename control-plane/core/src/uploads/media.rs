@@ -1,8 +1,9 @@
 //! The media type of an upload, and whether `uploads.allow` and `uploads.deny` accept it.
 
-use wcdn_config::{MediaRange, Uploads};
+use wcdn_config::Uploads;
 use wcdn_site::media_type::{
-    MediaType, TextEncoding, is_misdeclared_text, is_text, of_extension, of_signature,
+    Format, MARKUP, MediaType, TextEncoding, is_in_range, is_misdeclared_text, is_text,
+    of_extension,
 };
 use wcdn_store::files::media_type;
 
@@ -11,12 +12,12 @@ use crate::refusal::Refusal;
 /// The configured allow and deny lists of media types.
 #[derive(Debug)]
 pub(super) struct MediaRules {
-    allow: Vec<MediaRange>,
-    deny: Vec<MediaRange>,
+    allow: Vec<String>,
+    deny: Vec<String>,
 }
 
 /// Number of leading bytes used to detect the type. Many SVG images have licences and comments before their first tag.
-pub(super) const SNIFF_LEN: usize = 4 << 10;
+pub(super) const SNIFF_LEN: usize = MARKUP;
 
 /// The type of an accepted upload, before its charset is checked against all of its bytes.
 #[derive(Debug)]
@@ -28,25 +29,21 @@ pub(super) struct DetectedType {
     is_encoded: bool,
 }
 
-const BINARY_MEDIA_TYPE: &str = "application/octet-stream";
 const TEXT_PLAIN: &str = "text/plain; charset=utf-8";
 const APPLICATION_JSON: &str = "application/json";
 
-/// First elements that make browsers treat text as HTML (WHATWG MIME Sniffing §7.1).
-const HTML_TAGS: [&str; 15] = [
-    "html", "head", "script", "iframe", "h1", "div", "font", "table", "a", "style", "title", "b",
-    "body", "br", "p",
-];
-
 impl MediaRules {
     pub(super) fn new(config: &Uploads) -> Self {
-        Self { allow: config.allow.clone(), deny: config.deny.clone() }
+        Self {
+            allow: config.allow.iter().map(ToString::to_string).collect(),
+            deny: config.deny.iter().map(ToString::to_string).collect(),
+        }
     }
 
     /// Chooses the type of a file: the declared one, else that of its extension, else that of its first bytes.
     ///
-    /// The rules always apply to the bytes. A declared type or an extension cannot make them pass, and is skipped if
-    /// the rules exclude it.
+    /// The rules always apply to the bytes. A declared type or an extension makes them pass only if their format can
+    /// hold that type, and is skipped if the rules exclude it.
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
@@ -57,20 +54,29 @@ impl MediaRules {
         name: &str,
     ) -> Result<DetectedType, Refusal> {
         let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
-        let (detected, is_text) = (sniff(prefix), is_text(prefix));
+        let format = Format::of(prefix);
+        let detected = format.detected();
+        let is_text = is_text(prefix);
         let declared = MediaType::declared(declared).filter(|media| {
             !(media.is_generic() || is_text && is_misdeclared_text(name, media.essence()))
         });
         let by_name = of_extension(name, is_text).and_then(MediaType::declared);
-        // The bytes of plain text do not show which kind of text it is.
-        let is_plain = prefix.is_empty() || [TEXT_PLAIN, APPLICATION_JSON].contains(&detected);
-        let kind = |media: &&MediaType| is_plain && is_kind_of_text(media.essence());
         let allowed_by_name = by_name.as_ref().filter(|it| self.permits(it.as_str()));
-        let checked = declared.as_ref().filter(kind).or(allowed_by_name.filter(kind));
-        let checked = checked.map_or(detected, MediaType::as_str);
-        if self.denies(detected) || !self.permits(checked) {
-            let media = if self.denies(detected) { detected } else { checked };
+        if let Some(media) = [detected, format.best()].into_iter().find(|it| self.denies(it)) {
             return Err(Refusal::MediaRefused { media: media.to_owned() });
+        }
+        // The bytes of plain text do not show which kind of text it is.
+        let is_plain = prefix.is_empty() || ["text/plain", APPLICATION_JSON].contains(&detected);
+        let kind = |media: &&MediaType| is_plain && is_kind_of_text(media.essence());
+        let kind_of_text = declared.as_ref().filter(kind).or(allowed_by_name.filter(kind));
+        let claimed = declared.iter().chain(&by_name).map(MediaType::as_str);
+        let checked = match kind_of_text {
+            Some(media) => media.as_str(),
+            None if self.permits(detected) => detected,
+            None => self.allowed_type_of(&format, claimed).unwrap_or(detected),
+        };
+        if !self.permits(checked) {
+            return Err(Refusal::MediaRefused { media: checked.to_owned() });
         }
         self.check_type_for_name(if declared.is_some() { checked } else { detected }, name)?;
         if let Some(media) = declared.clone().filter(|media| self.permits(media.as_str())) {
@@ -79,21 +85,35 @@ impl MediaRules {
         let parse = |text: &str| {
             MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
         };
-        let media = allowed_by_name.cloned();
-        let named = media_type::for_name(detected, name);
+        let named = media_type::for_name(format.best(), name);
+        let of_content =
+            [named.as_str(), format.best(), detected].into_iter().find(|it| self.permits(it));
         let media =
-            media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { detected }));
+            allowed_by_name.cloned().unwrap_or_else(|| parse(of_content.unwrap_or(checked)));
         // A rename must not turn a file into a kind of text that the rules exclude.
         let sniffed = (!is_text || self.permits(TEXT_PLAIN)).then(|| parse(detected));
         Ok(DetectedType { media, sniffed, is_encoded: false })
     }
 
+    /// Returns an allowed type that the content can have, preferring those in `claimed`.
+    fn allowed_type_of<'a>(
+        &self,
+        format: &Format,
+        claimed: impl Iterator<Item = &'a str>,
+    ) -> Option<&'a str> {
+        let mut claimed = claimed.filter(|media| format.can_be(media));
+        claimed
+            .find(|media| self.permits(media))
+            .or_else(|| format.types().find(|media| self.permits(media)))
+    }
+
     fn denies(&self, media: &str) -> bool {
-        matches_any_media_range(&self.deny, media)
+        self.deny.iter().any(|range| is_in_range(media, range))
     }
 
     fn permits(&self, media: &str) -> bool {
-        let is_allowed = self.allow.is_empty() || matches_any_media_range(&self.allow, media);
+        let is_allowed =
+            self.allow.is_empty() || self.allow.iter().any(|range| is_in_range(media, range));
         is_allowed && !self.denies(media)
     }
 
@@ -179,83 +199,10 @@ impl DetectedType {
     }
 }
 
-/// Whether one of the ranges matches a type. WOFF fonts also match by their name from before RFC 8081.
-fn matches_any_media_range(ranges: &[MediaRange], media: &str) -> bool {
-    let is_woff = matches!(media.split(';').next(), Some("font/woff" | "font/woff2"));
-    ranges
-        .iter()
-        .any(|range| range.matches(media) || is_woff && range.matches("application/font-woff"))
-}
-
 fn is_kind_of_text(essence: &str) -> bool {
     essence.starts_with("text/")
         || essence.ends_with("+json")
         || [APPLICATION_JSON, "application/javascript"].contains(&essence)
-}
-
-/// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
-pub(super) fn sniff(prefix: &[u8]) -> &'static str {
-    let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
-    if let Some(detected) = sniff_markup(prefix) {
-        return detected;
-    }
-    if let Some(detected) = of_signature(prefix) {
-        return detected;
-    }
-    let text = match std::str::from_utf8(prefix) {
-        Ok(text) => text,
-        // The last character may have been truncated.
-        Err(error) if error.error_len().is_none() => {
-            std::str::from_utf8(&prefix[..error.valid_up_to()]).unwrap_or_default()
-        }
-        Err(_) => return BINARY_MEDIA_TYPE,
-    };
-    let is_binary = |c: char| c.is_ascii_control() && !"\t\n\r\x0C\x1B".contains(c);
-    if text.is_empty() || text.contains(is_binary) {
-        return BINARY_MEDIA_TYPE;
-    }
-    if text.trim_start().starts_with(['{', '[']) { APPLICATION_JSON } else { TEXT_PLAIN }
-}
-
-/// Detects SVG, XML or HTML from the first element.
-fn sniff_markup(prefix: &[u8]) -> Option<&'static str> {
-    let text = prefix.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(prefix).trim_ascii_start();
-    let is_xml = text.get(..5).is_some_and(|start| start.eq_ignore_ascii_case(b"<?xml"));
-    let name = match first_element(text) {
-        Some(name) => String::from_utf8_lossy(name).to_ascii_lowercase(),
-        // The leading comment does not end within these bytes. Browsers treat that as HTML too.
-        None if text.starts_with(b"<!--") => "html".to_owned(),
-        None => String::new(),
-    };
-    let local = name.rsplit(':').next().unwrap_or_default();
-    match local {
-        "svg" => Some("image/svg+xml"),
-        _ if is_xml => Some("text/xml; charset=utf-8"),
-        _ if HTML_TAGS.contains(&name.as_str()) => Some("text/html; charset=utf-8"),
-        _ => None,
-    }
-}
-
-/// Returns the name of the first element, or the one that a `DOCTYPE` declares.
-fn first_element(mut text: &[u8]) -> Option<&[u8]> {
-    loop {
-        text = text.trim_ascii_start().strip_prefix(b"<")?;
-        if let Some(comment) = text.strip_prefix(b"!--") {
-            text = skip_past(comment, b"-->")?;
-        } else if text.starts_with(b"?") {
-            text = skip_past(text, b"?>")?;
-        } else {
-            let is_doctype = text.get(..8).is_some_and(|it| it.eq_ignore_ascii_case(b"!doctype"));
-            let name = if is_doctype { text[8..].trim_ascii_start() } else { text };
-            let is_end = |byte: &u8| byte.is_ascii_whitespace() || b"/>[<".contains(byte);
-            return Some(&name[..name.iter().position(is_end).unwrap_or(name.len())]);
-        }
-    }
-}
-
-fn skip_past<'a>(text: &'a [u8], end: &[u8]) -> Option<&'a [u8]> {
-    let at = text.windows(end.len()).position(|part| part == end)?;
-    Some(&text[at + end.len()..])
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The media type that a version is served with, from the stored type and the name of the file.
 
-use wcdn_site::media_type::of_extension;
+use wcdn_site::media_type::{is_binary_type, of_extension};
 
 /// Parameter of a stored type that the file's name must not override. Only [`to_exact_type`] writes it.
 const EXACT: &str = "; exact=1";
@@ -19,7 +19,7 @@ pub fn for_name(stored: &str, name: &str) -> String {
     let by_name = if is_text || is_unknown { of_extension(name, is_text) } else { None };
     let parameters = if parameters.contains("charset=") { parameters } else { "; charset=utf-8" };
     match by_name {
-        Some(named) if is_text && is_binary(named) => stored.to_owned(),
+        Some(named) if is_text && is_binary_type(named) => stored.to_owned(),
         Some(named) if is_text && named.starts_with("text/") => format!("{named}{parameters}"),
         Some(named) => named.to_owned(),
         None => stored.to_owned(),
@@ -39,12 +39,6 @@ pub fn to_exact_type(media: &str, name: &str) -> String {
 /// Returns the value to store so that a version is served as `media` under any name.
 pub fn to_final_type(media: &str) -> String {
     to_exact_type(media, "page.html")
-}
-
-/// Whether the media type is never text.
-fn is_binary(media: &str) -> bool {
-    let kinds = ["image/", "audio/", "video/", "font/"];
-    kinds.into_iter().any(|kind| media.starts_with(kind)) && !media.ends_with("+xml")
 }
 
 #[cfg(test)]

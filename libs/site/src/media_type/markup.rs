@@ -1,41 +1,73 @@
 //! Detects markup and its type from the first bytes, as browsers do, and from the root element.
 
-/// Returns the media type of markup: HTML by the patterns of WHATWG MIME Sniffing §7.1, or SVG or XML.
-pub(crate) fn sniff_markup(beginning: &[u8]) -> Option<&'static str> {
-    const PAGE: [&[u8]; 17] = [
-        b"<!doctype html",
-        b"<html",
-        b"<head",
-        b"<script",
-        b"<iframe",
-        b"<h1",
-        b"<div",
-        b"<font",
-        b"<table",
-        b"<a",
-        b"<style",
-        b"<title",
-        b"<b",
-        b"<body",
-        b"<br",
-        b"<p",
-        b"<!--",
-    ];
-    let trimmed = beginning.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(beginning).trim_ascii_start();
-    let begins =
-        |tag: &[u8]| trimmed.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag));
-    let is_tag_end = |tag: &[u8]| {
-        matches!(trimmed.get(tag.len()), None | Some(b' ' | b'>' | b'\t' | b'\n' | b'\r' | b'/'))
+use super::of_extension;
+
+/// First elements that make browsers treat text as HTML (WHATWG MIME Sniffing §7.1), and that Markdown can start with.
+const FRAGMENT_TAGS: [&str; 8] = ["h1", "div", "font", "table", "a", "b", "br", "p"];
+
+/// The other such elements, which belong to a whole page or run code.
+const PAGE_TAGS: [&str; 7] = ["html", "head", "script", "iframe", "style", "title", "body"];
+
+/// Returns the media type of HTML, SVG or XML.
+pub(super) fn sniff_markup(beginning: &[u8]) -> Option<&'static str> {
+    let markup = trim(beginning);
+    let doctype = doctype_name(markup);
+    let root = root_element_name(markup);
+    let is_html = |name: &[u8]| {
+        let mut tags = FRAGMENT_TAGS.iter().chain(&PAGE_TAGS);
+        tags.any(|tag| name.eq_ignore_ascii_case(tag.as_bytes()))
     };
-    if root_element_name(trimmed).is_some_and(is_svg) {
+    if doctype.is_some_and(is_svg) || root.is_some_and(is_svg) {
         Some("image/svg+xml")
-    } else if begins(b"<?xml") {
+    } else if markup.get(..5).is_some_and(|start| start.eq_ignore_ascii_case(b"<?xml")) {
         Some("text/xml")
-    } else if PAGE.into_iter().any(|tag| begins(tag) && (tag == b"<!--" || is_tag_end(tag))) {
+    } else if doctype.is_some_and(is_html)
+        || root.map_or_else(|| starts_with_comment(markup), is_html)
+    {
         Some("text/html")
     } else {
         None
     }
+}
+
+/// Returns whether a file starts with an HTML comment.
+pub(super) fn starts_with_comment(beginning: &[u8]) -> bool {
+    trim(beginning).starts_with(b"<!--")
+}
+
+/// Returns whether HTML has neither the elements of a whole page nor scripts, apart from examples between backticks.
+pub(super) fn is_passive_fragment(beginning: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(beginning).to_ascii_lowercase();
+    let is_active = |tag: &str| {
+        let tag = tag.split('>').next().unwrap_or_default();
+        let mut words = tag.split(|c: char| c.is_ascii_whitespace() || c == '/');
+        let name = words.next().unwrap_or_default();
+        PAGE_TAGS.contains(&name)
+            || ["!doctype", "object", "embed"].contains(&name)
+            || tag.contains("javascript:")
+            || words.any(|word| word.starts_with("on") && word.contains('='))
+    };
+    let mut prose = text.split('`').step_by(2);
+    !prose.any(|part| part.split('<').skip(1).any(is_active))
+}
+
+/// Returns whether text has a Markdown heading, code block or link.
+pub(super) fn has_markdown_syntax(beginning: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(beginning);
+    let starts_block =
+        |line: &str| ["# ", "## ", "### ", "```"].iter().any(|it| line.starts_with(it));
+    text.contains("](") || text.lines().any(starts_block)
+}
+
+/// Returns the type of XML whose root element is named after the format's extension, as in GPX, KML and RSS.
+pub(super) fn xml_vocabulary(beginning: &[u8]) -> Option<&'static str> {
+    let root = String::from_utf8_lossy(root_element_name(trim(beginning))?);
+    let extension = if root.eq_ignore_ascii_case("html") { "xhtml" } else { &root };
+    of_extension(&format!("root.{extension}"), true).filter(|media| media.ends_with("+xml"))
+}
+
+fn trim(beginning: &[u8]) -> &[u8] {
+    beginning.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(beginning).trim_ascii_start()
 }
 
 /// Returns whether an element name is `svg`, with any namespace prefix.
@@ -44,36 +76,36 @@ fn is_svg(name: &[u8]) -> bool {
     local.eq_ignore_ascii_case(b"svg")
 }
 
-/// Returns the name of the root element, skipping declarations, comments and entities. If the input ends within those,
-/// returns the name from the `DOCTYPE`.
+/// Returns the name that the `DOCTYPE` declares.
+fn doctype_name(markup: &[u8]) -> Option<&[u8]> {
+    strip_doctype(next_tag(markup)?).map(element_name)
+}
+
+/// Returns the name of the root element. An HTML `DOCTYPE` implies the element `html`.
 fn root_element_name(markup: &[u8]) -> Option<&[u8]> {
-    let (mut rest, mut doctype) = (markup, None);
+    let tag = next_tag(markup)?;
+    let Some(doctype) = strip_doctype(tag) else { return Some(element_name(tag)) };
+    if element_name(doctype).eq_ignore_ascii_case(b"html") {
+        return Some(element_name(doctype));
+    }
+    next_tag(skip_doctype(doctype)?).map(element_name)
+}
+
+/// Skips comments and declarations such as `<?xml`, and returns the text after the next `<`.
+fn next_tag(mut rest: &[u8]) -> Option<&[u8]> {
     loop {
         rest = rest.trim_ascii_start().strip_prefix(b"<")?;
-        rest = if let Some(comment) = rest.strip_prefix(b"!--") {
-            match skip_past(comment, b"-->") {
-                Some(rest) => rest,
-                None => return doctype,
-            }
-        } else if rest.starts_with(b"?") {
-            match skip_past(rest, b"?>") {
-                Some(rest) => rest,
-                None => return doctype,
-            }
-        } else if rest.get(..8).is_some_and(|word| word.eq_ignore_ascii_case(b"!doctype")) {
-            let name = rest[8..].trim_ascii_start();
-            doctype = Some(element_name(name));
-            if doctype.is_some_and(|doctype| doctype.eq_ignore_ascii_case(b"html")) {
-                return doctype;
-            }
-            match skip_doctype(name) {
-                Some(rest) => rest,
-                None => return doctype,
-            }
-        } else {
-            return Some(element_name(rest));
+        rest = match rest {
+            [b'!', b'-', b'-', comment @ ..] => skip_past(comment, b"-->")?,
+            [b'?', ..] => skip_past(rest, b"?>")?,
+            _ => return Some(rest),
         };
     }
+}
+
+fn strip_doctype(tag: &[u8]) -> Option<&[u8]> {
+    let (word, rest) = tag.split_at_checked(8)?;
+    word.eq_ignore_ascii_case(b"!doctype").then(|| rest.trim_ascii_start())
 }
 
 fn element_name(text: &[u8]) -> &[u8] {

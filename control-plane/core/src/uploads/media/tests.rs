@@ -1,30 +1,9 @@
-use proptest::prelude::*;
+use wcdn_site::media_type::UNKNOWN_TYPE as BINARY_MEDIA_TYPE;
 
 use super::*;
 
-#[test]
-fn media_type_is_sniffed_from_the_content() {
-    let samples: [(&[u8], &str); 12] = [
-        (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "image/png"),
-        (b"%PDF-1.7\n", "application/pdf"),
-        (b"<!DOCTYPE html><p>", "text/html; charset=utf-8"),
-        (b"\xEF\xBB\xBF <script>", "text/html; charset=utf-8"),
-        (b"<!-- a --><svg/>", "image/svg+xml"),
-        (b"<?xml version='1.0'?><!DOCTYPE svg PUBLIC \"a\"><svg/>", "image/svg+xml"),
-        (b"<svg:svg>", "image/svg+xml"),
-        (b"<?xml version='1.0'?><a/>", "text/xml; charset=utf-8"),
-        (b"{\"a\": 1}", APPLICATION_JSON),
-        (b"words, and half of one: \xc3", TEXT_PLAIN),
-        (b"\x00\x01\x02", BINARY_MEDIA_TYPE),
-        (b"", BINARY_MEDIA_TYPE),
-    ];
-    for (bytes, expected) in samples {
-        assert_eq!(sniff(bytes), expected, "{}", String::from_utf8_lossy(bytes));
-    }
-}
-
 fn rules(allow: &[&str], deny: &[&str]) -> MediaRules {
-    let ranges = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect();
+    let ranges = |texts: &[&str]| texts.iter().map(ToString::to_string).collect();
     MediaRules { allow: ranges(allow), deny: ranges(deny) }
 }
 
@@ -164,9 +143,49 @@ fn rules_match_woff_fonts_by_their_old_type_too() {
     }
 }
 
-proptest! {
-    #[test]
-    fn no_bytes_make_the_sniffer_panic(bytes: Vec<u8>, markup in "<[!a-z?-]{0,9}.{0,20}") {
-        prop_assert!(sniff(&bytes).contains('/') && sniff(markup.as_bytes()).contains('/'));
+#[test]
+fn the_allow_list_accepts_aliases_and_the_types_that_a_format_can_hold() {
+    const WORD: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.document";
+    const ZIP: &[u8] = b"PK\x03\x04\x14\0";
+    let cases: [(&str, &[u8], &str, Option<&str>); 14] = [
+        (WORD, ZIP, "a.docx", Some(WORD)),
+        (WORD, ZIP, "a.zip", None),
+        (WORD, b"<html>", "a.docx", None),
+        (WORD, b"MZ\x90\0", "a.docx", None),
+        ("application/zip", ZIP, "a.docx", Some("application/zip")),
+        ("image/jpg", b"\xFF\xD8\xFF\xE0\0", "a", Some("image/jpeg")),
+        ("application/xml", b"<?xml ?><a/>", "a", Some("text/xml; charset=utf-8")),
+        ("font/*", b"OTTO\0", "a.otf", Some("font/otf")),
+        ("application/font-sfnt", b"OTTO\0", "a.otf", Some("application/font-sfnt")),
+        ("text/csv", b"MZ,1", "a.csv", Some("text/csv; charset=utf-8")),
+        ("text/csv", b"caf\xE9,1", "a.csv", Some("text/csv")),
+        ("text/markdown", b"<p>", "a.md", Some("text/markdown; charset=utf-8")),
+        ("text/markdown", b"<script>", "a.md", None),
+        ("image/*", b"\x01\x02", "a.png", None),
+    ];
+    for (range, bytes, name, expected) in cases {
+        let stored = rules(&[range], &[]).stored(bytes, "", name).ok();
+        let served = stored.map(|stored| media_type::for_name(&stored, name));
+        assert_eq!(served.as_deref(), expected, "{range} {name}");
     }
+}
+
+#[test]
+fn the_deny_list_applies_to_the_container_and_to_its_content() {
+    let cases: [(&str, &[u8], &str); 7] = [
+        ("application/zip", b"PK\x03\x04\x14\0", "a.docx"),
+        ("application/vnd.microsoft.portable-executable", b"MZ,1", "a.csv"),
+        ("text/html", b"<p>", "a.md"),
+        ("application/font-sfnt", b"OTTO\0", "a.otf"),
+        ("font/*", b"OTTO\0", "a"),
+        ("application/xml", b"<?xml ?><gpx/>", "a.gpx"),
+        ("application/javascript", b"let a", "a.js"),
+    ];
+    for (range, bytes, name) in cases {
+        assert!(rules(&[], &[range]).choose_type(bytes, "", name).is_err(), "{range}");
+    }
+    // A type that the content merely could have is no reason to reject it.
+    let video = b"\0\0\0\x10ftypisom\0\0\0\0";
+    assert_eq!(rules(&[], &["audio/*"]).served(video, "", "a"), "video/mp4");
+    assert_eq!(rules(&[], &["image/apng"]).served(PNG, "", "a"), "image/png");
 }

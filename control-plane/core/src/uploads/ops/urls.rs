@@ -1,6 +1,5 @@
 //! Upload URLs, with which a client uploads one file without an API key.
 
-mod formats;
 mod holder;
 mod manage;
 mod types;

@@ -5,7 +5,6 @@
 
 use std::{net::IpAddr, sync::Arc};
 
-use futures_util::TryStreamExt as _;
 use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
 use wcdn_store::{
     base32,
@@ -15,7 +14,7 @@ use wcdn_store::{
     },
 };
 
-use super::types::served_type;
+use super::types::check_type;
 use crate::{
     auth::{AccessControl, Caller, upload_url::ACCESS_ENDED},
     files::ops::FileView,
@@ -245,13 +244,7 @@ impl UrlHolder {
             return Err(Refusal::UploadUrlUsed);
         }
         let spec = load_spec(&self.records, &self.intake, &url, &caller).await?;
-        let prefix_len = upload.received.min(SNIFF_LEN as u64);
-        let mut chunks = self.intake.read_entries(vec![(upload.spool.clone(), prefix_len)]);
-        let mut prefix = Vec::new();
-        while let Some(chunk) = chunks.try_next().await? {
-            prefix.extend_from_slice(&chunk);
-        }
-        let media_type = served_type(&url.types, &prefix, &url.name)?;
+        let media_type = check_type(&self.intake, &url, upload).await?;
         Ok(UploadSpec { media_type, is_type_final: true, ..spec })
     }
 }

@@ -1,14 +1,28 @@
 //! The media types that an upload URL accepts. The type that the holder declares is never used.
 
-use wcdn_config::MediaRange;
-use wcdn_site::media_type::canonical;
-use wcdn_store::files::media_type::for_name;
+use std::ops::Range;
 
-use super::formats::{UNKNOWN_TYPE, audio_alternative, detect, is_form};
-use crate::refusal::Refusal;
+use futures_util::TryStreamExt as _;
+use wcdn_config::MediaRange;
+use wcdn_site::media_type::{
+    Format, UNKNOWN_TYPE, can_run_scripts, canonical, directory_range, essence, is_in_range,
+    is_text, of_extension,
+};
+use wcdn_store::{
+    files::media_type::for_name,
+    uploads::{Upload, urls::UploadUrl},
+};
+
+use crate::{
+    refusal::Refusal,
+    uploads::{UploadPipeline, media::SNIFF_LEN},
+};
 
 const MAX_RANGES: usize = 20;
 const MAX_RANGE_LEN: usize = 100;
+
+/// Largest container whose directory is inspected. An encrypted spool entry can only be read from its start.
+const MAX_INSPECTED_BYTES: u64 = 256 << 20;
 
 /// Validates media ranges, and returns them in lowercase.
 pub(super) fn parse_ranges(ranges: &[String]) -> Result<Vec<String>, Refusal> {
@@ -23,44 +37,131 @@ pub(super) fn parse_ranges(ranges: &[String]) -> Result<Vec<String>, Refusal> {
     ranges.iter().map(parse).collect()
 }
 
-/// Returns the type with which to serve a file that starts with `prefix`.
+/// Returns the type with which to serve an upload. For an unfinished one, the result is provisional.
 ///
 /// # Errors
-/// [`Refusal::UploadUrlType`] if `ranges` do not allow it, and [`Refusal::UploadUrlForm`].
-pub(super) fn served_type(ranges: &[String], prefix: &[u8], name: &str) -> Result<String, Refusal> {
+/// [`Refusal::UploadUrlType`] if the URL does not allow it, and [`Refusal::UploadUrlForm`].
+pub(super) async fn check_type(
+    intake: &UploadPipeline,
+    url: &UploadUrl,
+    upload: &Upload,
+) -> Result<String, Refusal> {
+    let prefix = read(intake, upload, 0..upload.received.min(SNIFF_LEN as u64)).await?;
+    let can_inspect =
+        upload.length == Some(upload.received) && upload.received <= MAX_INSPECTED_BYTES;
+    let directory = match directory_range(&prefix, upload.received).filter(|_| can_inspect) {
+        Some(range) => Some(read(intake, upload, range).await?),
+        None => None,
+    };
+    served_type(&url.types, &prefix, directory.as_deref(), &url.name)
+}
+
+async fn read(
+    intake: &UploadPipeline,
+    upload: &Upload,
+    range: Range<u64>,
+) -> Result<Vec<u8>, Refusal> {
+    let mut chunks = intake.read_entries(vec![(upload.spool.clone(), range.end)]);
+    let mut to_skip = usize::try_from(range.start).unwrap_or(usize::MAX);
+    let mut bytes = Vec::new();
+    while let Some(chunk) = chunks.try_next().await? {
+        bytes.extend_from_slice(chunk.get(to_skip..).unwrap_or_default());
+        to_skip = to_skip.saturating_sub(chunk.len());
+    }
+    Ok(bytes)
+}
+
+fn served_type(
+    ranges: &[String],
+    prefix: &[u8],
+    directory: Option<&[u8]>,
+    name: &str,
+) -> Result<String, Refusal> {
     // A client can send a form under any `Content-Type`.
     if is_form(prefix) {
         return Err(Refusal::UploadUrlForm);
     }
-    let detected = detect(prefix);
-    let served = for_name(detected, name);
-    let served = served.split(';').next().unwrap_or_default();
-    // The name tells kinds of text apart, but must not make arbitrary bytes pass as an image.
-    let verified = if detected == UNKNOWN_TYPE { UNKNOWN_TYPE } else { served };
-    if !allows(ranges, verified) {
-        if let Some(audio) = audio_alternative(detected, prefix).filter(|it| allows(ranges, it)) {
-            return Ok(audio.to_owned());
-        }
-        let cause = match verified {
-            _ if prefix.is_empty() => "the file is empty".to_owned(),
-            UNKNOWN_TYPE => "the file's format is not recognized".to_owned(),
-            media => format!("the file's type is {media}"),
-        };
-        return Err(type_refusal(&cause, ranges));
+    let format = Format::with_directory(prefix, directory);
+    let by_name = of_extension(name, is_text(prefix)).map(str::to_ascii_lowercase);
+    let candidates = if format.is_plain_text() {
+        text_candidates(ranges, &format, name)
+    } else if format.best() == UNKNOWN_TYPE && allows(ranges, UNKNOWN_TYPE) {
+        // Any bytes are allowed, so the name decides. Otherwise it must not make them pass as an image.
+        let served = for_name(UNKNOWN_TYPE, name);
+        let is_safe = !can_run_scripts(&served) || exact_entry(ranges, &served).is_some();
+        return if is_safe { Ok(served) } else { Err(type_refusal(ranges, prefix, &served)) };
+    } else if format.detected() == "text/html"
+        && by_name.as_deref().is_some_and(|it| it != "text/markdown")
+    {
+        // HTML under a name such as `a.jpg` or `a.html` is not Markdown.
+        vec![format.detected().to_owned()]
+    } else {
+        content_candidates(ranges, &format, by_name)
+    };
+    let accepted = candidates.iter().find_map(|media| accepted_name(ranges, media));
+    accepted.ok_or_else(|| type_refusal(ranges, prefix, &candidates[0]))
+}
+
+/// Returns the types to try for plain text, best first. Only a name or the URL can tell which kind of text it is.
+fn text_candidates(ranges: &[String], format: &Format, name: &str) -> Vec<String> {
+    let detected = if format.detected() == UNKNOWN_TYPE { "text/plain" } else { format.detected() };
+    let named = essence(&for_name(detected, name)).to_ascii_lowercase();
+    // A script must not pass as another kind of text.
+    let is_named_as_text =
+        of_extension(name, true).is_some_and(|it| format.can_be(it) || can_run_scripts(it));
+    let mut candidates = vec![named];
+    if !is_named_as_text {
+        let others = content_candidates(ranges, format, None);
+        candidates.extend(others.into_iter().filter(|media| media != UNKNOWN_TYPE));
     }
-    if can_run_scripts(served) && !ranges.iter().any(|range| range == served) {
-        let cause = format!("the file's type, {served}, can run scripts and needs an exact entry");
-        return Err(type_refusal(&cause, ranges));
+    candidates
+}
+
+/// Returns the types that the content can have, best first: that of its name, its own, and then the URL's.
+fn content_candidates(ranges: &[String], format: &Format, by_name: Option<String>) -> Vec<String> {
+    let mut listed =
+        Vec::from_iter(ranges.iter().filter(|it| !it.ends_with('*') && format.can_be(it)).cloned());
+    listed.sort_by_key(|media| can_run_scripts(media));
+    let by_name = by_name.filter(|media| format.can_be(media));
+    by_name.into_iter().chain(format.types().map(str::to_owned)).chain(listed).collect()
+}
+
+/// Returns the name under which `ranges` allow a type.
+fn accepted_name(ranges: &[String], media: &str) -> Option<String> {
+    if let Some(entry) = exact_entry(ranges, media) {
+        return Some(entry.to_owned());
     }
-    Ok(served.to_owned())
+    let allowed = [canonical(media), media].into_iter().find(|it| allows(ranges, it));
+    allowed.filter(|it| !can_run_scripts(it)).map(str::to_owned)
+}
+
+/// Returns the usual name of the entry that lists the format of `media`.
+fn exact_entry<'a>(ranges: &'a [String], media: &str) -> Option<&'a str> {
+    let media = canonical(media);
+    let entries = ranges.iter().filter(|range| !range.ends_with('*')).map(|range| canonical(range));
+    entries.filter(|entry| is_in_range(media, entry)).min_by_key(|entry| *entry != media)
 }
 
 fn allows(ranges: &[String], media: &str) -> bool {
-    let mut parsed = ranges.iter().filter_map(|range| canonical(range).parse::<MediaRange>().ok());
-    ranges.is_empty() || parsed.any(|range| range.matches(media))
+    ranges.is_empty() || ranges.iter().any(|range| is_in_range(media, range))
 }
 
-fn type_refusal(cause: &str, ranges: &[String]) -> Refusal {
+/// Returns whether `prefix` is the start of a `multipart/form-data` body.
+fn is_form(prefix: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(prefix).to_ascii_lowercase();
+    let mut headers = text.lines().take_while(|line| !line.is_empty());
+    text.starts_with("--") && headers.any(|line| line.starts_with("content-disposition: form-data"))
+}
+
+fn type_refusal(ranges: &[String], prefix: &[u8], media: &str) -> Refusal {
+    let cause = match media {
+        _ if prefix.is_empty() => "the file is empty".to_owned(),
+        UNKNOWN_TYPE => "the file's format is not recognized".to_owned(),
+        _ if can_run_scripts(media) && allows(ranges, media) => {
+            format!("the file's type, {media}, can run scripts and needs an exact entry")
+        }
+        _ => format!("the file's type is {}", canonical(media)),
+    };
     let allowed = match ranges {
         [] => "any type except HTML, SVG, XML and JavaScript".to_owned(),
         _ => ranges.join(", "),
@@ -68,75 +169,5 @@ fn type_refusal(cause: &str, ranges: &[String]) -> Refusal {
     Refusal::UploadUrlType { problem: format!("{cause}; this upload URL allows {allowed}") }
 }
 
-fn can_run_scripts(essence: &str) -> bool {
-    ["/html", "/xml", "+xml", "/xsl", "/javascript"].iter().any(|end| essence.ends_with(end))
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn content_decides_the_type_and_scripts_need_an_exact_entry() {
-        const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR";
-        let cases: [(&str, &[u8], &str, Option<&str>); 11] = [
-            ("image/*", PNG, "a.html", Some("image/png")),
-            ("image/jpeg", PNG, "a.jpg", None),
-            ("image/*", b"\x01\x02\x03", "a.jpg", None),
-            ("image/*", b"hello", "a.jpg", None),
-            ("image/*", b"", "a.jpg", None),
-            ("image/*", b"<svg/>", "a.jpg", None),
-            ("image/svg+xml", b"<svg/>", "a", Some("image/svg+xml")),
-            ("", b"<html>", "a.txt", None),
-            ("", b"hello", "a.html", None),
-            ("", b"\x01\x02\x03", "a", Some(UNKNOWN_TYPE)),
-            ("text/csv", b"caf\xe9,1\n", "a.csv", Some("text/csv")),
-        ];
-        for (ranges, content, name, expected) in cases {
-            let ranges = Vec::from_iter(ranges.split_whitespace().map(str::to_owned));
-            let served = served_type(&ranges, content, name).ok();
-            assert_eq!(served.as_deref(), expected, "{ranges:?} {content:?} {name}");
-        }
-    }
-
-    #[test]
-    fn aliases_and_containers_match_their_standard_types() {
-        let ogg = |codec: &[u8]| [b"OggS".as_slice(), &[0; 24], codec].concat();
-        let webm = |codec: &[u8]| [b"\x1aE\xdf\xa3\x9fB\x82\x84webm".as_slice(), codec].concat();
-        let iso = |brands: &[u8]| [b"\0\0\0\x14ftyp".as_slice(), brands].concat();
-        let packets = |start: &[u8]| [start, &[0; 187]].concat().repeat(4);
-        for (range, mut content, expected) in [
-            ("image/jpg", b"\xff\xd8\xff\xe0".to_vec(), Some("image/jpeg")),
-            ("image/heic", iso(b"heix\0\0\0\0mif1"), Some("image/heif")),
-            ("audio/wav", b"RIFF\0\0\0\0WAVE".to_vec(), Some("audio/wav")),
-            ("audio/flac", b"fLaC".to_vec(), Some("audio/flac")),
-            ("audio/mp3", b"\xff\xe3".to_vec(), Some("audio/mpeg")),
-            ("audio/x-m4a", iso(b"M4A "), Some("audio/mp4")),
-            ("audio/ogg", ogg(b"OpusHead"), Some("audio/ogg")),
-            ("audio/*", webm(b"\x86\x86A_OPUS"), Some("audio/webm")),
-            ("audio/*", webm(b"\x86\x85V_VP9"), None),
-            ("audio/*", iso(b"isom"), Some("audio/mp4")),
-            ("audio/*", iso(b"isom\0\0\0\0iso2hdlr\0\0\0\0\0\0\0\0vide"), None),
-            ("video/*", ogg(b"\x80theora"), Some("video/ogg")),
-            ("video/*", iso(b"3gp4\0\0\0\0isom"), Some("video/3gpp")),
-            ("video/*", iso(b"XAVC"), Some("video/mp4")),
-            ("video/*", iso(b"abcd\0\0\0\0iso8"), Some("video/mp4")),
-            ("video/*", iso(b"crx \0\0\0\0isom"), None),
-            ("video/*", packets(b"G"), Some("video/mp2t")),
-            ("video/*", packets(b"\0\0\0\0G"), Some("video/mp2t")),
-            ("video/*", packets(b"<br>G"), None),
-            ("video/*", vec![b'G'; 600], None),
-        ] {
-            content.resize(600, 0);
-            let served = served_type(&[range.to_owned()], &content, "a.html").ok();
-            assert_eq!(served.as_deref(), expected, "{range} {:?}", &content[..40]);
-        }
-    }
-
-    #[test]
-    fn a_rejection_gives_the_cause_and_the_allowed_types() {
-        let ranges = ["image/*", "video/mp4"].map(str::to_owned);
-        let message = served_type(&ranges, b"", "a").unwrap_err().message();
-        assert_eq!(message, "the file is empty; this upload URL allows image/*, video/mp4");
-    }
-}
+mod tests;
