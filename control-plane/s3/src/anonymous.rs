@@ -27,7 +27,7 @@ use crate::{
 /// Maximum number of reads that wait for their lookup.
 const MAX_QUEUED: usize = 2048;
 
-/// Parameters that request something other than the current object. Unknown ones, such as `?v=2`, are ignored.
+/// Parameters that request something other than the current object. Others, such as `?width=64`, are for the edge.
 const SUBRESOURCES: [&str; 9] = [
     "acl",
     "attributes",
@@ -66,12 +66,17 @@ impl Redirector {
         &self,
         services: &Services,
         target: &Target,
+        query: Option<&str>,
         address: Option<IpAddr>,
         request_id: &str,
     ) -> S3Result<Option<Response>> {
         self.rate.check(address).await?;
         let lookup = edge_url(&services.s3, &services.file_view, &target.bucket, &target.key);
         let Some(url) = self.lookups.run(lookup).await? else { return Ok(None) };
+        let url = match query {
+            None | Some("") => url,
+            Some(query) => format!("{url}?{query}"),
+        };
         // SDKs that do not follow redirects show this message.
         let message = format!("edges serve public objects; sign the request, or use {url}");
         let mut response = response::error(&S3Code::TemporaryRedirect.error(message), request_id);

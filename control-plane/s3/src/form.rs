@@ -99,12 +99,19 @@ pub(crate) async fn post_object(
     let object =
         objects::put(&services.s3, &caller, &vault, key, attributes, conditions, payload).await?;
 
-    let endpoint = services.s3.config.public_url.as_ref().map(ToString::to_string);
-    let mut response =
-        success(&fields, &endpoint.unwrap_or_default(), &bucket, key, &object.details);
+    let public_url = services.s3.config.public_url.as_ref().map(ToString::to_string);
+    let bucket_url = bucket_url(&parts, public_url.as_deref(), &bucket);
+    let mut response = success(&fields, &bucket_url, &bucket, key, &object.details);
     response::set_storage(&mut response, &object);
     rules.set_header(&mut response, &object.key, object.modified_at_ms);
     Ok(response)
+}
+
+/// Returns the absolute URL of the bucket that a form was posted to.
+fn bucket_url(parts: &Parts, public_url: Option<&str>, bucket: &str) -> String {
+    // The request's own URL names the bucket, in its path or in its host.
+    let Some(endpoint) = public_url else { return response::request_url(parts, None) };
+    format!("{}/{}", endpoint.trim_end_matches('/'), utf8_percent_encode(bucket, PATH_ESCAPES))
 }
 
 /// Returns the form's signature, or `None` for an anonymous form.
@@ -145,14 +152,13 @@ fn as_headers(fields: &Fields) -> S3Result<HeaderMap> {
 /// Returns the response that `success_action_redirect` or `success_action_status` requests. Invalid values are ignored.
 fn success(
     fields: &Fields,
-    endpoint: &str,
+    bucket_url: &str,
     bucket: &str,
     key: &str,
     details: &ObjectDetails,
 ) -> Response {
-    let path = format!("{bucket}/{key}");
     let mut location =
-        format!("{}/{}", endpoint.trim_end_matches('/'), utf8_percent_encode(&path, PATH_ESCAPES));
+        format!("{}/{}", bucket_url.trim_end_matches('/'), utf8_percent_encode(key, PATH_ESCAPES));
     let status = fields.get("success_action_status").map(String::as_str);
     let mut response = match (redirect_url(fields, bucket, key, &details.etag), status) {
         (Some(url), _) => {

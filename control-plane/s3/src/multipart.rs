@@ -6,7 +6,7 @@ use std::{ops::Range, sync::Arc};
 
 use axum::response::Response;
 use data_encoding::HEXLOWER;
-use http::{HeaderMap, StatusCode, request::Parts};
+use http::{HeaderMap, StatusCode};
 use wcdn_core::{
     publishing::ops::unstorable_object_warning,
     s3::{
@@ -133,8 +133,8 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
         Err(error) => return Err(error),
     };
     let (rules, written_key) = (ActiveRules::load(&services.s3, &vault).await?, key.clone());
-    let location =
-        location(&parts, services.s3.config.public_url.as_ref().map(ToString::to_string));
+    let public_url = services.s3.config.public_url.as_ref().map(ToString::to_string);
+    let location = response::request_url(&parts, public_url.as_deref());
     let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
     let complete = async move {
         let id = upload_id(&query);
@@ -192,15 +192,6 @@ fn upload_id(query: &Query) -> &str {
 
 fn whole_seconds(unix_ms: u64) -> u64 {
     unix_ms - unix_ms % 1000
-}
-
-/// Returns the object's URL. The scheme is that of `s3.public_url`, because a proxy may have terminated TLS.
-fn location(parts: &Parts, public_url: Option<String>) -> String {
-    let is_https = public_url.is_some_and(|url| url.starts_with("https:"));
-    let scheme = if is_https { "https" } else { parts.uri.scheme_str().unwrap_or("http") };
-    let authority = parts.uri.authority().map(|authority| authority.as_str().into());
-    let host = authority.or_else(|| headers::text(&parts.headers, "host")).unwrap_or_default();
-    format!("{scheme}://{host}{}", parts.uri.path())
 }
 
 fn parse_part_number(query: &Query) -> S3Result<u32> {

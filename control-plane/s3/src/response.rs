@@ -8,6 +8,7 @@ use futures_util::{StreamExt as _, stream};
 use http::{
     HeaderValue, StatusCode,
     header::{CONTENT_TYPE, ETAG, IntoHeaderName},
+    request::Parts,
 };
 use tokio::time::timeout;
 use wcdn_core::{
@@ -17,7 +18,7 @@ use wcdn_core::{
 use wcdn_store::s3::model::{Object, ObjectChecksum};
 
 use crate::{
-    headers::{AES256, ENCRYPTION},
+    headers::{self, AES256, ENCRYPTION},
     xml::{DECLARATION, XmlWriter},
 };
 
@@ -84,6 +85,16 @@ pub(crate) fn set_header(response: &mut Response, name: impl IntoHeaderName, val
         HeaderValue::try_from(encoded).expect("Base64 is visible ASCII")
     });
     response.headers_mut().insert(name, value);
+}
+
+/// Returns the absolute URL of a request, without its query. The scheme is that of `s3.public_url`, because a proxy may
+/// have terminated TLS.
+pub(crate) fn request_url(parts: &Parts, public_url: Option<&str>) -> String {
+    let is_https = public_url.is_some_and(|url| url.starts_with("https:"));
+    let scheme = if is_https { "https" } else { parts.uri.scheme_str().unwrap_or("http") };
+    let authority = parts.uri.authority().map(|authority| authority.as_str().into());
+    let host = authority.or_else(|| headers::text(&parts.headers, "host")).unwrap_or_default();
+    format!("{scheme}://{host}{}", parts.uri.path())
 }
 
 /// Sets the header that explains why an accepted object cannot be stored on Walrus.

@@ -140,8 +140,13 @@ impl Server {
         if anonymous::is_read(&parts, &target, &query) {
             exchange.operation =
                 if parts.method == Method::GET { "GetObject" } else { "HeadObject" };
-            let redirect =
-                self.redirector.redirect(&services, &target, address, &exchange.request_id);
+            let redirect = self.redirector.redirect(
+                &services,
+                &target,
+                parts.uri.query(),
+                address,
+                &exchange.request_id,
+            );
             if let Some(response) = Box::pin(redirect).await? {
                 return Ok(response);
             }

@@ -165,8 +165,23 @@ fn the_form_selects_the_response() {
             "https://app.example/done?a=1&bucket=b&key=up%2Fa%20%26&etag=%22e%22#top",
         ),
     ] {
-        let response = success(&fields(&[field]), "https://s3.example/", "b", "up/a &", &details);
+        let response = success(&fields(&[field]), "https://s3.example/b/", "b", "up/a &", &details);
         assert_eq!(response.status(), status, "{field:?}");
         assert_eq!(response.headers()[LOCATION], location);
+    }
+}
+
+#[test]
+fn the_location_is_absolute_with_or_without_a_public_url() {
+    for (host, path, public_url, expected) in [
+        ("127.0.0.1:4550", "/b", None, "http://127.0.0.1:4550/b/k"),
+        ("127.0.0.1:4550", "/b/", None, "http://127.0.0.1:4550/b/k"),
+        ("b.localhost", "/", None, "http://b.localhost/k"),
+        ("internal", "/b", Some("https://s3.example/"), "https://s3.example/b/k"),
+    ] {
+        let request = http::Request::post(path).header("host", host).body(()).unwrap();
+        let url = bucket_url(&request.into_parts().0, public_url, "b");
+        let response = success(&fields(&[]), &url, "b", "k", &ObjectDetails::default());
+        assert_eq!(response.headers()[LOCATION], expected);
     }
 }

@@ -57,6 +57,9 @@ async fn files_signed_urls_and_s3_redirects_use_the_public_url() {
     let s3 = fleet.cluster.control_plane().unwrap().s3_addr().unwrap();
     let redirect = fleet.client.get(&format!("http://{s3}/docs/a.txt")).await;
     assert_eq!(redirect.header("location"), url);
+    let query = "?width=64&height=64&fit=cover&format=webp&download=a%20b";
+    let redirect = fleet.client.get(&format!("http://{s3}/docs/a.txt{query}")).await;
+    assert_eq!(redirect.header("location"), format!("{url}{query}"));
 
     user.succeed(&format!("purge {url} --wait")).await;
     let deleted = text_of(&user, "files delete docs/a.txt").await;
