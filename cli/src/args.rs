@@ -65,6 +65,7 @@ mod overview;
 mod pins;
 pub(crate) mod regions;
 pub(crate) mod sites;
+mod sizes;
 mod stats;
 pub(crate) mod team;
 pub(crate) mod tenants;
@@ -87,6 +88,9 @@ pub(crate) struct Args {
     pub(crate) output: OutputArgs,
     #[command(subcommand)]
     pub(crate) command: Command,
+    /// Notes for standard error about how values were read.
+    #[arg(skip)]
+    pub(crate) notes: Vec<String>,
 }
 
 impl Args {
@@ -94,7 +98,8 @@ impl Args {
     pub(crate) fn read(line: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let mut parser = Self::parser();
         let matches = parser.try_get_matches_from_mut(aliases::expand(escape_dash_ids(line)))?;
-        Self::from_arg_matches(&matches).map_err(|error| error.format(&mut parser))
+        let args = Self::from_arg_matches(&matches).map_err(|error| error.format(&mut parser))?;
+        Ok(Self { notes: sizes::notes(&parser, &matches), ..args })
     }
 
     fn parser() -> clap::Command {

@@ -40,6 +40,9 @@ fn main() -> ExitCode {
 /// Runs the command on this thread, and its connections on a worker thread. A command may therefore block on a scan, a
 /// prompt or a full pipe while the worker answers the control plane's keepalive pings.
 fn run(args: Args) -> Result<CommandOutcome, Failure> {
+    for note in &args.notes {
+        output::complain(note);
+    }
     let output = Output::new(args.output);
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;

@@ -36,7 +36,8 @@ Configuration:
     api_key_file = \"staging-key\"
 
 Values and output:
-  Write durations as 30s, 5m, 2h or 7d, and timestamps as 2026-12-31T14:00:00Z or 2026-12-31. In JSON output, IDs and event \
+  Write durations as 30s, 5m, 2h or 7d, and timestamps as 2026-12-31T14:00:00Z or 2026-12-31. Sizes are powers of 1,024, \
+  so 500GB means 500 GiB; the command prints that reading on standard error. In JSON output, IDs and event \
   log positions are strings, timestamps are RFC 3339 in UTC, and unknown values are null. Progress and errors go to standard \
   error. Set NO_COLOR to disable color.";
 

@@ -16,6 +16,14 @@ async fn control_plane() -> (ControlPlane, Shell) {
 }
 
 #[tokio::test]
+async fn the_reading_of_a_size_goes_to_standard_error() {
+    let control_plane = ControlPlane::start().await;
+    let ran = Shell::of(&control_plane).run("vaults create photos --max-bytes 500GB -q").await;
+    assert_eq!((ran.code, ran.stdout.as_str()), (Some(0), "vlt_1\n"));
+    assert_eq!(ran.stderr, "wcdn: read --max-bytes 500GB as 500 GiB (536870912000 bytes)\n");
+}
+
+#[tokio::test]
 async fn vault_is_created_with_the_given_settings() {
     let (control_plane, shell) = control_plane().await;
     assert_eq!(
