@@ -135,3 +135,20 @@ async fn a_password_file_beside_the_folder_must_move_into_it() {
     shell.file("dist/_headers", "/*\n  Basic-Auth: ann:sesame");
     assert!(shell.run("deploy dist --site a --rules _headers").await.stderr.contains("no API key"));
 }
+
+#[tokio::test]
+async fn a_list_that_is_written_as_one_exclusion_gets_a_warning() {
+    let shell = Shell::bare();
+    shell.file("wcdn.toml", "site = 'a'\ndir = 'dist'\nstrict = true\nexclude = ['*.map, drafts']");
+    shell.file("dist/.wcdnignore", "*.bak *.tmp\n");
+    for name in ["index.html", "a.js.map", "a.bak"] {
+        shell.file(&format!("dist/{name}"), "text");
+    }
+    let stderr = shell.run("deploy").await.stderr;
+    for expected in [
+        r#""*.map, drafts" is one pattern and matches nothing, so a.js.map is not excluded"#,
+        r#".wcdnignore line 1: "*.bak *.tmp" is one pattern"#,
+    ] {
+        assert!(stderr.contains(expected), "{stderr}");
+    }
+}

@@ -1,5 +1,7 @@
 //! The patterns of `--exclude` and `.wcdnignore`, in gitignore syntax.
 
+mod list;
+
 use std::{
     collections::HashMap,
     io,
@@ -13,6 +15,7 @@ use ignore::{
 use wcdn_proto::normalize_nfc;
 use wcdn_site::{is_blank, normalize_blanks};
 
+pub(super) use self::list::SuspectedList;
 use crate::{config::project, failure::UploadError, files};
 
 /// Name of the files that list patterns.
@@ -35,6 +38,8 @@ pub(super) struct ExclusionRules {
     outer: Vec<(Gitignore, PathBuf)>,
     /// For a deploy, the files that the site's previous host kept private. A deploy also skips hidden files by default.
     private: Option<Gitignore>,
+    /// The lines of ignore files that may have been meant as lists.
+    pub(super) suspected_lists: Vec<SuspectedList>,
 }
 
 impl ExclusionRules {
@@ -56,9 +61,11 @@ impl ExclusionRules {
             files: HashMap::new(),
             outer: Vec::new(),
             private: None,
+            suspected_lists: Vec::new(),
         };
         if relative_folder.is_none() {
-            rules.outer.extend(read_ignore_file(Path::new(""))?.map(|file| (file, PathBuf::new())));
+            let file = rules.read_ignore_file(Path::new(""))?;
+            rules.outer.extend(file.map(|file| (file, PathBuf::new())));
         }
         for parent in
             relative_folder.iter().flat_map(|relative_folder| relative_folder.ancestors().skip(1))
@@ -75,14 +82,14 @@ impl ExclusionRules {
         patterns: &[String],
         private: &[String],
     ) -> Result<Self, UploadError> {
-        let mut builder = read_patterns(&folder.join(".assetsignore"))?
+        let mut rules = Self::new(folder, patterns)?;
+        let mut builder = read_patterns(&folder.join(".assetsignore"), &mut rules.suspected_lists)?
             .unwrap_or_else(|| GitignoreBuilder::new("."));
         // Adapters list the rule files there, because they are not assets.
         let rule_files = wcdn_site::checks::RULE_FILES.map(|name| format!("!/{name}"));
         for pattern in private.iter().chain(&rule_files) {
             add_pattern(&mut builder, &normalize_nfc(pattern), "ws-resources.json")?;
         }
-        let mut rules = Self::new(folder, patterns)?;
         rules.private = Some(build_matcher(&builder, ".assetsignore")?);
         if let Some(root) = project::parent_root() {
             rules.load_project_files(&root, folder)?;
@@ -142,8 +149,17 @@ impl ExclusionRules {
         folders.any(|folder| self.excludes(folder, true)) || self.excludes(relative, false)
     }
 
+    /// Compiles the `.wcdnignore` of a folder, if it has one.
+    fn read_ignore_file(&mut self, folder: &Path) -> Result<Option<Gitignore>, UploadError> {
+        let path = folder.join(IGNORE_FILE);
+        let Some(builder) = read_patterns(&path, &mut self.suspected_lists)? else {
+            return Ok(None);
+        };
+        build_matcher(&builder, &path.display().to_string()).map(Some)
+    }
+
     fn load_ignore_file(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
-        if let Some(file) = read_ignore_file(folder)? {
+        if let Some(file) = self.read_ignore_file(folder)? {
             self.files.insert(key, file);
         }
         Ok(())
@@ -153,7 +169,7 @@ impl ExclusionRules {
     fn load_project_files(&mut self, root: &Path, folder: &Path) -> Result<(), UploadError> {
         let Some(relative) = relative_to(root, folder) else { return Ok(()) };
         for parent in relative.ancestors().skip(1) {
-            if let Some(file) = read_ignore_file(&root.join(parent))? {
+            if let Some(file) = self.read_ignore_file(&root.join(parent))? {
                 let rest = relative.strip_prefix(parent).expect("an ancestor is a prefix");
                 self.outer.push((file, normalize_path(rest)));
             }
@@ -175,15 +191,11 @@ fn has_hidden_name(path: &str) -> bool {
     path.trim_end_matches('/').rsplit('/').next().is_some_and(|name| name.starts_with('.'))
 }
 
-/// Compiles the `.wcdnignore` of a folder, if it has one.
-fn read_ignore_file(folder: &Path) -> Result<Option<Gitignore>, UploadError> {
-    let path = folder.join(IGNORE_FILE);
-    let Some(builder) = read_patterns(&path)? else { return Ok(None) };
-    build_matcher(&builder, &path.display().to_string()).map(Some)
-}
-
 /// Reads a file of patterns, if it exists.
-fn read_patterns(path: &Path) -> Result<Option<GitignoreBuilder>, UploadError> {
+fn read_patterns(
+    path: &Path,
+    suspected_lists: &mut Vec<SuspectedList>,
+) -> Result<Option<GitignoreBuilder>, UploadError> {
     if path.symlink_metadata().is_err() {
         return Ok(None);
     }
@@ -195,11 +207,10 @@ fn read_patterns(path: &Path) -> Result<Option<GitignoreBuilder>, UploadError> {
     let text = files::read_text(path, MAX_IGNORE_FILE_BYTES).map_err(unreadable)?;
     let mut builder = GitignoreBuilder::new(".");
     for (line, number) in text.lines().zip(1..) {
-        add_pattern(
-            &mut builder,
-            &normalize_nfc(line),
-            &format!("{} line {number}", path.display()),
-        )?;
+        let line = normalize_nfc(line);
+        let location = format!("{} line {number}", path.display());
+        add_pattern(&mut builder, &line, &location)?;
+        suspected_lists.extend(SuspectedList::parse(&line, &format!("{location}:")));
     }
     Ok(Some(builder))
 }

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::normalize_nfc;
 
 use super::{
-    exclude::{ExclusionRules, IGNORE_FILE, contains_working_directory},
+    exclude::{ExclusionRules, IGNORE_FILE, SuspectedList, contains_working_directory},
     stdin::ReplayableStdin,
 };
 use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
@@ -131,6 +131,9 @@ pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadEr
             first.display()
         ));
     }
+    for warning in selection.pattern_warnings(&args.exclude) {
+        complain(&format!("warning: {warning}"));
+    }
     selection.excluded.sort();
     match selection.files.is_empty() {
         true if selection.excluded.is_empty() => Err(UploadError::NoFiles),
@@ -171,6 +174,23 @@ fn refers_to_folder_contents(folder: &Path) -> bool {
 }
 
 impl FileSelection {
+    /// Returns a warning for each of `patterns`, and each line of an ignore file, that was meant as a list.
+    pub(super) fn pattern_warnings(&self, patterns: &[String]) -> BTreeSet<String> {
+        let parse =
+            |pattern: &String| SuspectedList::parse(&normalize_nfc(pattern), "the exclusion");
+        let given = Vec::from_iter(patterns.iter().filter_map(parse));
+        let in_files = self.folders.iter().flat_map(|folder| &folder.rules.suspected_lists);
+        let included = Vec::from_iter(self.files.keys().map(|name| self.path_in_source(name)));
+        let skipped = Vec::from_iter(self.skipped.iter().map(|name| self.path_in_source(name)));
+        given.iter().chain(in_files).filter_map(|list| list.warning(&included, &skipped)).collect()
+    }
+
+    /// Converts a name in the vault to the path that patterns match.
+    fn path_in_source<'a>(&self, name: &'a str) -> &'a str {
+        let relative = self.folders.iter().find_map(|folder| name.strip_prefix(&folder.prefix));
+        relative.unwrap_or(name).trim_start_matches('/')
+    }
+
     /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
     /// they could form a cycle.
     pub(super) fn walk_folder(

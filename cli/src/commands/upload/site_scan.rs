@@ -25,7 +25,7 @@ pub(crate) struct SiteScan {
     pub(crate) files: BTreeMap<String, LocalFile>,
     /// Hidden and excluded paths. Those of folders end with a slash.
     pub(crate) skipped: Vec<PathBuf>,
-    /// Descriptions of content that is skipped although no pattern excludes it.
+    /// Descriptions of content that is skipped although no pattern excludes it, or included by mistake.
     pub(crate) warnings: Vec<String>,
 }
 
@@ -37,12 +37,13 @@ pub(crate) fn scan(
 ) -> Result<SiteScan, UploadError> {
     let mut selection = FileSelection::default();
     selection.walk_folder(folder, "", ExclusionRules::for_deploy(folder, exclude, private)?)?;
+    let mut warnings = Vec::from_iter(selection.pattern_warnings(exclude));
     let FileSelection { files, excluded: mut skipped, unsupported, folders, .. } = selection;
     let rules = &folders[0].rules;
     let root = folder
         .canonicalize()
         .map_err(|cause| UploadError::Unreadable { path: folder.to_owned(), cause })?;
-    let (mut links, mut warnings) = (BTreeMap::new(), Vec::new());
+    let mut links = BTreeMap::new();
     for path in unsupported {
         let name = relative(folder, &path).unwrap_or_default();
         let target = path
