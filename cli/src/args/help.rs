@@ -87,7 +87,7 @@ JSON output:
 pub(super) const VAULTS: &str = "\
 JSON output:
   A vault: {id, name, owner, tags, epochs, renew, maxBytes, batch, backend, encrypted, access, maxAge, site, compress, repack, \
-  resizeImages, allowedReferrers, hideOldVersions, files, bytes, createdAt, createdBy}
+  resizeImages, strictImages, allowedReferrers, hideOldVersions, files, bytes, createdAt, createdBy}
   list: {vaults: [VAULT]}
   empty, delete: {files, changes: [{id, kind, …}]}
   rotate: {vault, recovery, sealedTo: [{key, recipient}]}

@@ -135,7 +135,7 @@ pub(crate) enum SitesCommand {
         #[command(flatten)]
         site: SiteName,
         /// Verified domain that the site's other host names redirect to, or `none`. Previews do not redirect
-        #[arg(long, value_name = "HOST", required_unless_present_any = ["force_https", "keep_warm", "resize_images", "allowed_referrers"])]
+        #[arg(long, value_name = "HOST", required_unless_present_any = ["force_https", "keep_warm", "resize_images", "strict_images", "allowed_referrers"])]
         primary_domain: Option<String>,
         /// Redirect HTTP requests to HTTPS [default for a new site: false]
         #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]

@@ -126,6 +126,7 @@ impl VaultSettingsArgs {
             compress: self.compress.unwrap_or(false),
             repack: self.repack,
             resize_images: self.delivery.resize_images.unwrap_or(false),
+            strict_images: self.delivery.strict_images.unwrap_or(false),
             allowed_referrers: self.delivery.referrers().unwrap_or_default(),
             hide_old_versions: self.hide_old_versions.unwrap_or(false),
         }
@@ -152,6 +153,7 @@ impl VaultSettingsArgs {
             compress: self.compress,
             repack: self.repack,
             resize_images: self.delivery.resize_images,
+            strict_images: self.delivery.strict_images,
             allowed_referrers: self.delivery.referrers().map(|hosts| Referrers { hosts }),
             hide_old_versions: self.hide_old_versions,
             server_side_encryption: self.server_side_encryption.then_some(true),
@@ -166,8 +168,8 @@ pub(crate) fn describe(vault: Vault, size: impl Fn(u64) -> String) -> Vec<(&'sta
     let Vault {
         id, name, owner, tags, epochs, renew, max_bytes, batch, batch_delay, backend, encrypted,
         server_side_encryption, plain_text_files, access, max_age, site, hosted_site, compress,
-        resize_images, allowed_referrers, hide_old_versions, repack, files, bytes, created_at,
-        created_by, revision: _,
+        resize_images, strict_images, allowed_referrers, hide_old_versions, repack, files, bytes,
+        created_at, created_by, revision: _,
     } = vault;
     let yes_no = |flag| if flag { "yes" } else { "no" }.to_owned();
     let quota = max_bytes.map_or_else(String::new, |quota| format!(" (quota: {})", size(quota)));
@@ -207,6 +209,7 @@ pub(crate) fn describe(vault: Vault, size: impl Fn(u64) -> String) -> Vec<(&'sta
         ("website", hosted_site.unwrap_or_else(|| yes_no(site))),
         ("compression", yes_no(compress)),
         ("image resizing", yes_no(resize_images)),
+        ("strict images", yes_no(strict_images)),
         ("referrers", referrers),
         ("old versions", if hide_old_versions { "hidden" } else { "served" }.to_owned()),
         ("created", created_at.unwrap_or_default()),

@@ -21,6 +21,7 @@ pub(super) async fn update_site(
     let request = UpdateVaultRequest {
         vault,
         resize_images: args.resize_images,
+        strict_images: args.strict_images,
         allowed_referrers: args.referrers().map(|hosts| Referrers { hosts }),
         ..UpdateVaultRequest::default()
     };
@@ -40,6 +41,7 @@ pub(super) fn confirm_applied(
     let lists_referrers = args.referrers().is_some_and(|hosts| !hosts.is_empty());
     let is_ignored = (lists_referrers && vault.allowed_referrers.is_empty())
         || (args.resize_images == Some(true) && !vault.resize_images)
+        || (args.strict_images == Some(true) && !vault.strict_images)
         || (hide_old_versions == Some(true) && !vault.hide_old_versions);
     let problem = "a vault without the requested setting, which needs a newer control plane";
     client.present(LABEL, (!is_ignored).then_some(()), problem)
@@ -57,8 +59,11 @@ pub(super) async fn print_for_site(
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
     let response = client.call(LABEL, GetVaultRequest { vault }, rpc).await;
     let vault = response.ok().and_then(|response| response.vault).unwrap_or_default();
-    if vault.resize_images {
-        output.line("resizing   yes")?;
+    match (vault.resize_images, vault.strict_images) {
+        (true, true) => output.line("resizing   yes (strict)")?,
+        (true, false) => output.line("resizing   yes")?,
+        (false, true) => output.line("resizing   no (strict)")?,
+        (false, false) => {}
     }
     if !vault.allowed_referrers.is_empty() {
         output.line(&text::plain(&format!("referrers  {}", vault.allowed_referrers.join(", "))))?;

@@ -116,7 +116,7 @@ async fn run_sites(
         }
         C::Update { primary_domain, force_https, delivery: flags, warm, wait, .. } => {
             // The site is updated last, so that its receipt also covers its vault's settings.
-            if flags.resize_images.is_some() || flags.referrers().is_some() {
+            if flags.has_changes() {
                 let vault = fetch_site(client, &name).await?.vault_id;
                 Box::pin(delivery::update_site(client, vault, &flags)).await?;
             }

@@ -32,13 +32,13 @@ async fn vault_is_created_with_the_given_settings() {
          max_bytes: 53687091200, batch: false, backend: \"\", \
          encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
          server_side_encryption: false, repack: None, no_renew: false, no_batch: false, \
-         resize_images: false, allowed_referrers: [], hide_old_versions: false }"
+         resize_images: false, allowed_referrers: [], hide_old_versions: false, strict_images: false }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
         "renew": false, "maxBytes": null, "batch": true, "backend": null, "encrypted": false,
         "serverSideEncryption": false, "repack": false,
-        "resizeImages": false, "allowedReferrers": [], "hideOldVersions": false,
+        "resizeImages": false, "strictImages": false, "allowedReferrers": [], "hideOldVersions": false,
         "access": "public", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
         "createdAt": "2026-11-25T12:00:00.250Z", "createdBy": "ci",
     });
@@ -52,9 +52,11 @@ async fn vault_is_created_with_the_given_settings() {
 #[tokio::test]
 async fn referrers_are_set_shown_and_cleared() {
     let (_control_plane, shell) = control_plane().await;
-    let line = "vaults create art --resize-images --allowed-referrers a.test,b.test";
+    let line =
+        "vaults create art --resize-images --strict-images --allowed-referrers a.test,b.test";
     let shown = shell.run(line).await.done();
-    assert!(shown.contains("\nimage resizing  yes\nreferrers       a.test, b.test\n"), "{shown}");
+    let lines = "\nimage resizing  yes\nstrict images   yes\nreferrers       a.test, b.test\n";
+    assert!(shown.contains(lines), "{shown}");
     let cleared = shell.run("vaults update art --allowed-referrers any --json").await.json();
     assert_eq!(cleared["allowedReferrers"], json!([]));
 }

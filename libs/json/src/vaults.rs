@@ -75,9 +75,12 @@ pub struct Vault {
     pub hosted_site: Option<String>,
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     pub compress: bool,
-    /// Whether edges resize images for the `width` and `format` query parameters.
+    /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[schema(required = false)]
     pub resize_images: bool,
+    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    #[schema(required = false)]
+    pub strict_images: bool,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
     #[schema(required = false)]
     pub allowed_referrers: Vec<String>,
@@ -165,9 +168,12 @@ pub struct NewVault {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: bool,
-    /// Whether edges resize images for the `width` and `format` query parameters.
+    /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[serde(default)]
     resize_images: bool,
+    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    #[serde(default)]
+    strict_images: bool,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
     #[serde(default)]
     #[schema(example = json!(["example.com"]))]
@@ -226,9 +232,12 @@ pub struct VaultPatch {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: Option<bool>,
-    /// Whether edges resize images for the `width` and `format` query parameters.
+    /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[serde(default)]
     resize_images: Option<bool>,
+    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    #[serde(default)]
+    strict_images: Option<bool>,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
     #[serde(default, with = "given")]
     #[schema(example = json!(["example.com"]))]
@@ -304,6 +313,7 @@ impl From<admin::Vault> for Vault {
             hosted_site: some(vault.hosted_site),
             compress: vault.compress,
             resize_images: vault.resize_images,
+            strict_images: vault.strict_images,
             allowed_referrers: vault.allowed_referrers,
             hide_old_versions: vault.hide_old_versions,
             repack: vault.repack,
@@ -364,6 +374,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
             site: vault.site,
             compress: vault.compress,
             resize_images: vault.resize_images,
+            strict_images: vault.strict_images,
             allowed_referrers: vault.allowed_referrers,
             hide_old_versions: vault.hide_old_versions,
             repack: vault.repack,
@@ -392,6 +403,7 @@ impl VaultPatch {
             site: self.site,
             compress: self.compress,
             resize_images: self.resize_images,
+            strict_images: self.strict_images,
             allowed_referrers: self
                 .allowed_referrers
                 .map(|hosts| admin::Referrers { hosts: hosts.unwrap_or_default() }),

@@ -85,6 +85,7 @@ impl VaultService for Service {
             compress: asked.compress,
             repack: asked.repack.unwrap_or(false),
             resize_images: asked.resize_images,
+            strict_images: asked.strict_images,
             allowed_referrers: asked.allowed_referrers,
             hide_old_versions: asked.hide_old_versions,
             hosted_site: String::new(),

@@ -65,6 +65,8 @@ pub(super) const RULES: &[Rule] = &[
         "NEW.allowed_referrers <> OLD.allowed_referrers \
          OR NEW.hide_old_versions <> OLD.hide_old_versions",
     ),
+    rule("UPDATE OF strict_images ON vaults", "snapshot", "''")
+        .when("NEW.strict_images <> OLD.strict_images"),
     rule("INSERT ON members", "vault", "NEW.vault"),
     rule("UPDATE ON members", "vault", "NEW.vault"),
     rule("DELETE ON members", "vault", "OLD.vault"),

@@ -80,6 +80,7 @@ table_rows! {
         resize_images: i64,
         allowed_referrers: String,
         hide_old_versions: i64,
+        strict_images: i64,
     }
 
     struct MemberRow in "members" {

@@ -195,17 +195,19 @@ async fn access_is_restricted_but_never_widened(on: Backend) {
     assert!(source.backup_state().await.unwrap().snapshot_requested_ms > 0);
 
     source.run("UPDATE vaults SET revision = 2, allowed_referrers = 'a.test'").await;
-    source.run("UPDATE vaults SET revision = 3, hide_old_versions = 1").await;
+    source.run("UPDATE vaults SET revision = 3, hide_old_versions = 1, strict_images = 1").await;
     assert!(apply(&copy, segment(&source, fence).await).await.restricted_vaults.is_empty());
+    source.run("UPDATE vaults SET strict_images = 0").await;
     source
         .run("UPDATE vaults SET revision = 4, allowed_referrers = '', hide_old_versions = 0")
         .await;
     assert_eq!(apply(&copy, segment(&source, fence).await).await.restricted_vaults, ["photos"]);
-    let kept = "SELECT allowed_referrers FROM vaults WHERE hide_old_versions = 1";
+    let kept =
+        "SELECT allowed_referrers FROM vaults WHERE hide_old_versions = 1 AND strict_images = 1";
     assert_eq!(texts(&copy, kept).await, ["a.test"]);
 
     copy.run("UPDATE vaults SET allowed_referrers = '*.a.test'").await;
-    source.run("UPDATE vaults SET hide_old_versions = 1").await;
+    source.run("UPDATE vaults SET hide_old_versions = 1, strict_images = 1").await;
     for (update, expected) in [
         ("UPDATE vaults SET revision = 5, allowed_referrers = '*.test'", "*.a.test"),
         ("UPDATE vaults SET revision = 6, allowed_referrers = 'x.a.test\nba.test'", "x.a.test"),

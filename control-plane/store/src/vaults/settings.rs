@@ -66,8 +66,10 @@ pub struct VaultSettings {
 /// Optional rules for serving a vault's files. All are off by default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeliverySettings {
-    /// Whether the `width` and `format` query parameters resize images.
+    /// Whether image options, such as the `width` query parameter, resize images.
     pub resizes_images: bool,
+    /// Whether a request with image options gets an error instead of the original.
+    pub strict_images: bool,
     /// The hosts whose pages may embed the files, in lowercase ASCII. Empty allows all.
     pub allowed_referrers: Vec<String>,
     /// Whether versions other than the current one require an API key.
@@ -92,6 +94,7 @@ pub struct VaultChange {
     pub compresses: Option<bool>,
     pub repacks: Option<bool>,
     pub resizes_images: Option<bool>,
+    pub strict_images: Option<bool>,
     pub allowed_referrers: Option<Vec<String>>,
     pub hides_old_versions: Option<bool>,
     /// Whether to enable server-side encryption. It cannot be disabled.
@@ -109,7 +112,7 @@ impl Settings for VaultSettings {
         let Self {
             owner, tags, epochs, renews, batches, batch_delay_s, max_bytes, backend, is_encrypted,
             server_side_encryption, access, max_age_s, is_site, compresses, repacks,
-            delivery: DeliverySettings { resizes_images, allowed_referrers, hides_old_versions },
+            delivery: DeliverySettings { resizes_images, strict_images, allowed_referrers, hides_old_versions },
         } = self;
         vec![
             setting("owner", "owner", DisplayName(owner), Operator, &[Catalog, Edges]),
@@ -131,6 +134,7 @@ impl Settings for VaultSettings {
             setting("site", "site", Flag(is_site), Writer, &[Catalog, Edges]),
             setting("compress", "compress", Flag(compresses), Writer, &[Catalog, Edges, Exports]),
             setting("resize_images", "resizeImages", Flag(resizes_images), Writer, &[Catalog, Edges, Exports]),
+            setting("strict_images", "strictImages", Flag(strict_images), Writer, &[Catalog, Edges, Exports]),
             setting("allowed_referrers", "allowedReferrers", Referrers(allowed_referrers), Writer, &[Catalog, Edges, Exports]),
             setting("hide_old_versions", "hideOldVersions", Flag(hides_old_versions), Writer, &[Catalog, Edges, Exports]),
         ]
@@ -149,7 +153,7 @@ impl VaultSettings {
         let admin::CreateVaultRequest {
             name: _, owner: _, no_renew: _, no_batch: _, tags, epochs, renew, batch, batch_delay_s,
             max_bytes, backend, encrypted, server_side_encryption, access, max_age_s, site, compress,
-            repack, resize_images, allowed_referrers, hide_old_versions,
+            repack, resize_images, strict_images, allowed_referrers, hide_old_versions,
         } = request;
         let access = match access {
             0 if server_side_encryption => VaultAccessPolicy::Private,
@@ -174,6 +178,7 @@ impl VaultSettings {
             repacks: false,
             delivery: DeliverySettings {
                 resizes_images: resize_images,
+                strict_images,
                 allowed_referrers,
                 hides_old_versions: hide_old_versions,
             },
@@ -206,7 +211,7 @@ impl VaultSettings {
         let Self {
             owner, tags, epochs, renews, batches, batch_delay_s, max_bytes, backend, is_encrypted,
             server_side_encryption, access, max_age_s, is_site, compresses, repacks,
-            delivery: DeliverySettings { resizes_images, allowed_referrers, hides_old_versions },
+            delivery: DeliverySettings { resizes_images, strict_images, allowed_referrers, hides_old_versions },
         } = self;
         admin::Vault {
             owner,
@@ -225,6 +230,7 @@ impl VaultSettings {
             compress: compresses,
             repack: repacks,
             resize_images: resizes_images,
+            strict_images,
             allowed_referrers,
             hide_old_versions: hides_old_versions,
             ..admin::Vault::default()
@@ -257,6 +263,7 @@ impl DeliverySettings {
     pub fn applied_to(&self, vault: NamedVault) -> NamedVault {
         NamedVault {
             resize_images: self.resizes_images,
+            strict_images: self.strict_images,
             allowed_referrers: self.allowed_referrers.clone(),
             hide_old_versions: self.hides_old_versions,
             ..vault
@@ -272,7 +279,7 @@ impl VaultChange {
         let admin::UpdateVaultRequest {
             vault: _, revision: _, name, owner, tags, epochs, renew, batch, batch_delay_s, max_bytes,
             backend, server_side_encryption, access, max_age_s, site, compress, repack, resize_images,
-            allowed_referrers, hide_old_versions,
+            strict_images, allowed_referrers, hide_old_versions,
         } = request;
         Ok(Self {
             name,
@@ -290,6 +297,7 @@ impl VaultChange {
             compresses: compress,
             repacks: repack,
             resizes_images: resize_images,
+            strict_images,
             allowed_referrers: allowed_referrers.map(|list| list.hosts),
             hides_old_versions: hide_old_versions,
             server_side_encryption: server_side_encryption == Some(true),
@@ -317,6 +325,7 @@ impl VaultChange {
             repacks: self.repacks.unwrap_or(old.repacks),
             delivery: DeliverySettings {
                 resizes_images: self.resizes_images.unwrap_or(old.delivery.resizes_images),
+                strict_images: self.strict_images.unwrap_or(old.delivery.strict_images),
                 allowed_referrers: self.allowed_referrers.unwrap_or(old.delivery.allowed_referrers),
                 hides_old_versions: self
                     .hides_old_versions

@@ -2017,7 +2017,7 @@ export type NewVault = {
    * a vault with server-side encryption.
    */
   repack?: boolean | null;
-  /** Whether edges resize images for the `width` and `format` query parameters. */
+  /** Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters. */
   resizeImages?: boolean;
   /**
    * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
@@ -2027,6 +2027,8 @@ export type NewVault = {
   serverSideEncryption?: boolean;
   /** Whether to serve the vault as a website. */
   site?: boolean;
+  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
+  strictImages?: boolean;
   tags?: string[];
 };
 
@@ -3286,7 +3288,7 @@ export type Vault = {
    * keep serving the old IDs, but other Walrus aggregators do not.
    */
   repack?: boolean;
-  /** Whether edges resize images for the `width` and `format` query parameters. */
+  /** Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters. */
   resizeImages?: boolean;
   /**
    * Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
@@ -3298,6 +3300,8 @@ export type Vault = {
    * apply the rules in the `_redirects` and `_headers` files.
    */
   site: boolean;
+  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
+  strictImages?: boolean;
   tags: string[];
 };
 
@@ -3339,7 +3343,7 @@ export type VaultPatch = {
   renew?: boolean | null;
   /** Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. */
   repack?: boolean | null;
-  /** Whether edges resize images for the `width` and `format` query parameters. */
+  /** Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters. */
   resizeImages?: boolean | null;
   /**
    * Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
@@ -3347,6 +3351,8 @@ export type VaultPatch = {
    */
   serverSideEncryption?: boolean | null;
   site?: boolean | null;
+  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
+  strictImages?: boolean | null;
   tags?: string[] | null;
 };
 

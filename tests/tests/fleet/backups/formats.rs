@@ -38,6 +38,7 @@ async fn the_format_of_ad9f32b5_is_recovered() {
     let vault = store.vault("media").await.unwrap().unwrap();
     let delivery = DeliverySettings {
         resizes_images: true,
+        strict_images: false,
         allowed_referrers: vec!["*.example.com".to_owned()],
         hides_old_versions: true,
     };

@@ -90,10 +90,14 @@ fn keep_delivery_rules(recorded: &mut VaultRow, existing: &VaultRow) -> bool {
     if shows_versions {
         recorded.hide_old_versions = existing.hide_old_versions;
     }
+    let shows_originals = recorded.strict_images < existing.strict_images;
+    if shows_originals {
+        recorded.strict_images = existing.strict_images;
+    }
     let referrers = restrict_referrers(&recorded.allowed_referrers, &existing.allowed_referrers);
     let adds_referrers = referrers != recorded.allowed_referrers;
     recorded.allowed_referrers = referrers;
-    shows_versions || adds_referrers
+    shows_versions || shows_originals || adds_referrers
 }
 
 /// Returns the referrers that both lists allow. Each list has one host per line.

@@ -46,7 +46,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("vaults", CatalogWith("UPDATE OF revision ON vaults"),
         "id name folded owner tags epochs renews batches created_at_ms created_by backend \
          encrypted max_age_s site compress batch_delay_s server_side_encryption repacks \
-         keep_warm resize_images allowed_referrers hide_old_versions"),
+         keep_warm resize_images allowed_referrers hide_old_versions strict_images"),
     ("members", Catalog, "vault member role until_ms recipient created_at_ms created_by consent"),
     ("invitations", Catalog,
         "id hash vault role until_ms expires_at_ms uses accepted_by recipient created_at_ms \

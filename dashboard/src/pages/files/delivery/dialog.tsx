@@ -13,6 +13,7 @@ export function DeliveryDialog({ vault, close }: { vault: Vault; close: () => vo
   const [initial] = useState(vault);
   const initialInput = initial.allowedReferrers?.join(", ") ?? "";
   const [resizeImages, setResizeImages] = useState(Boolean(initial.resizeImages));
+  const [strictImages, setStrictImages] = useState(Boolean(initial.strictImages));
   const [hideOldVersions, setHideOldVersions] = useState(Boolean(initial.hideOldVersions));
   const [input, setInput] = useState(initialInput);
   const allowedReferrers = input.split(/[\s,]+/).filter(Boolean);
@@ -23,12 +24,14 @@ export function DeliveryDialog({ vault, close }: { vault: Vault; close: () => vo
   // Send only the changed fields, so that concurrent changes to other fields are kept.
   const body = {
     ...(resizeImages !== Boolean(initial.resizeImages) && { resizeImages }),
+    ...(strictImages !== Boolean(initial.strictImages) && { strictImages }),
     ...(hideOldVersions !== Boolean(initial.hideOldVersions) && { hideOldVersions }),
     ...(input !== initialInput && { allowedReferrers }),
   };
   const noun = vault.hostedSite ? "sites" : "vaults";
   const command = wcdnCommand(`${noun} update`, [vault.hostedSite ?? vault.name], {
     [`resize-images=${resizeImages}`]: true,
+    [`strict-images=${strictImages}`]: true,
     [`hide-old-versions=${hideOldVersions}`]: !vault.hostedSite,
     "allowed-referrers": allowedReferrers.join(",") || "any",
   });
@@ -44,6 +47,9 @@ export function DeliveryDialog({ vault, close }: { vault: Vault; close: () => vo
     >
       <LabeledCheckbox checked={resizeImages} onCheckedChange={setResizeImages}>
         {words.resizing.enable}
+      </LabeledCheckbox>
+      <LabeledCheckbox checked={strictImages} onCheckedChange={setStrictImages}>
+        {words.strict.enable}
       </LabeledCheckbox>
       {!vault.hostedSite && (
         <LabeledCheckbox checked={hideOldVersions} onCheckedChange={setHideOldVersions}>

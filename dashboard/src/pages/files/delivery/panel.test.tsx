@@ -10,8 +10,9 @@ it("sends only the changed delivery settings to a site's vault", async () => {
   await visitPage("/sites?site=blog&tab=settings", { updateVault });
   await press("Configure delivery");
   await userEvent.type(await screen.findByLabelText("Allowed referrers"), "a.test, *.b.test");
+  await userEvent.click(screen.getByRole("checkbox", { name: /Return an error instead/ }));
   await press("Save delivery settings");
   await waitFor(() => expect(updateVault).toHaveBeenCalledOnce());
-  const body = { allowedReferrers: ["a.test", "*.b.test"] };
+  const body = { strictImages: true, allowedReferrers: ["a.test", "*.b.test"] };
   expect(updateVault).toHaveBeenCalledWith(expect.objectContaining({ id: "vlt_blog", body }));
 });

@@ -11,7 +11,7 @@ import { Panel, PanelBody } from "@/ui/panel";
 import { DeliveryDialog } from "./dialog";
 import { words } from "./words";
 
-const { resizing, referrers, versions } = words;
+const { resizing, strict, referrers, versions } = words;
 
 export function SiteDeliveryPanel({ vaultId }: { vaultId: string }) {
   const enabled = useCanCall("getVault");
@@ -30,6 +30,7 @@ export function DeliveryPanel({ vault }: { vault: Vault }) {
         <DescriptionList
           items={[
             [resizing.label, vault.resizeImages ? resizing.on : resizing.off],
+            [strict.label, vault.strictImages ? strict.on : strict.off],
             [referrers.label, vault.allowedReferrers?.join(", ") || referrers.any],
             [versions.label, vault.hostedSite ? undefined : oldVersions],
           ]}

@@ -9,7 +9,13 @@ export const words = {
     label: "Images",
     on: "Resized on request",
     off: "Originals only",
-    enable: "Resize images for ?width= and ?format=",
+    enable: "Resize images for ?width=, ?height= and ?format=",
+  },
+  strict: {
+    label: "If not resizable",
+    on: "Return an error",
+    off: "Send the original",
+    enable: "Return an error instead of the original if a file cannot be resized",
   },
   referrers: {
     label: "Embedding",

@@ -695,7 +695,7 @@ class Vault(TypedDict):
     keep serving the old IDs, but other Walrus aggregators do not.
     """
     resizeImages: NotRequired[bool]
-    """Whether edges resize images for the `width` and `format` query parameters."""
+    """Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool]
     """Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
     it for named and signed URLs.
@@ -704,6 +704,8 @@ class Vault(TypedDict):
     """Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     apply the rules in the `_redirects` and `_headers` files.
     """
+    strictImages: NotRequired[bool]
+    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
     tags: list[str]
 
 
@@ -2296,7 +2298,7 @@ class NewVault(TypedDict):
     a vault with server-side encryption.
     """
     resizeImages: NotRequired[bool]
-    """Whether edges resize images for the `width` and `format` query parameters."""
+    """Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool]
     """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
     combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -2304,6 +2306,8 @@ class NewVault(TypedDict):
     """
     site: NotRequired[bool]
     """Whether to serve the vault as a website."""
+    strictImages: NotRequired[bool]
+    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
     tags: NotRequired[list[str]]
 
 
@@ -3538,12 +3542,14 @@ class VaultPatch(TypedDict):
     repack: NotRequired[bool | None]
     """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs."""
     resizeImages: NotRequired[bool | None]
-    """Whether edges resize images for the `width` and `format` query parameters."""
+    """Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool | None]
     """Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
     encryption cannot be turned off again.
     """
     site: NotRequired[bool | None]
+    strictImages: NotRequired[bool | None]
+    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
     tags: NotRequired[list[str] | None]
 
 
