@@ -10,7 +10,7 @@ use wcdn_proto::{
     BlobId, ByteSize, ContentId, Events, KeyId, NodeId, ObjectId, OriginName, QuiltPatchId, Region,
     Scopes, Span,
     audit::{AuditChain, AuditEntry, AuditHash, AuditLine},
-    link::Link,
+    link::{Link, LinkToken},
 };
 
 /// A text is an id, a name, a size, a span or scopes, and printed reads as the same, or it is none.
@@ -32,6 +32,7 @@ pub fn ids(data: &[u8]) {
     only_form::<OriginName>(text);
     only_form::<AuditHash>(text);
     only_form::<Link>(text);
+    only_form::<LinkToken>(text);
     some_form::<ObjectId>(text);
     some_form::<IssuerKey>(text);
     some_form::<ByteSize>(text);

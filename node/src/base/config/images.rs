@@ -38,7 +38,7 @@ pub struct Images {
 }
 
 /// Cache keys hold the index of a width in four bits.
-const MAX_WIDTHS: usize = 16;
+pub(crate) const MAX_WIDTHS: usize = 16;
 
 impl Default for Images {
     fn default() -> Self {

@@ -8,7 +8,7 @@ mod control;
 mod cors;
 mod dns;
 mod fetch;
-mod images;
+pub(crate) mod images;
 mod ipfs;
 mod limits;
 mod names;

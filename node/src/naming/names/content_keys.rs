@@ -23,7 +23,7 @@ pub(crate) enum DecryptedData {
     /// A file's plain text.
     Body(ContentId),
     /// A resized image, by its source and its variant number.
-    Resized(ContentId, u8),
+    Resized(ContentId, u16),
     /// A website's parsed rules, by their cache key.
     Rules([Option<(ContentId, bool)>; 2]),
 }

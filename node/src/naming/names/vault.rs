@@ -70,9 +70,14 @@ impl VaultSettings {
         self.settings.compress
     }
 
-    /// Returns whether the `width` and `format` query parameters resize images.
+    /// Returns whether image options, such as the `width` query parameter, resize images.
     pub(crate) fn resizes_images(&self) -> bool {
         self.settings.resize_images
+    }
+
+    /// Returns whether a request with image options gets an error instead of the original.
+    pub(crate) fn has_strict_images(&self) -> bool {
+        self.settings.strict_images
     }
 
     /// Returns the hosts whose pages may embed the files. An empty list allows all.

@@ -30,8 +30,8 @@ pub(crate) enum Cors {
 /// Headers that scripts may read, beyond the few that they always may.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "accept-ranges, age, cache-status, content-disposition, content-length, content-range, etag, \
-     retry-after, server-timing, x-cache, x-ipfs-path, x-ipfs-roots, x-quilt-patch-identifier, \
-     x-request-id, x-source",
+     retry-after, server-timing, x-cache, x-image-warning, x-ipfs-path, x-ipfs-roots, \
+     x-quilt-patch-identifier, x-request-id, x-source",
 );
 
 /// Headers that requests of pages may have, beyond the few that they always may.

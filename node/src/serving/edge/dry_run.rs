@@ -18,6 +18,7 @@ use super::{
     context::Edge,
     error::{Code, ServeError},
     health,
+    images::warning::ImageWarning,
     path::Target,
     read::{self, source::ReadRequest},
     reply::Reply,
@@ -34,6 +35,9 @@ use crate::cache::Lookup;
 
 /// Maximum attempts to resolve a URL.
 const MAX_STEPS: usize = 8;
+
+const NOT_RESIZED_YET: &str = "This edge does not have the variant in memory, so the status assumes \
+    that the image can be resized. To be sure, request the URL from this edge and explain it again.";
 
 /// Returns the outcome of a GET request without credentials. The URL's host only selects a site, and is never contacted.
 pub(crate) async fn dry_run(edge: &Edge, request: DryRunRequest) -> DryRunResult {
@@ -104,13 +108,18 @@ fn inspect(
     let mut result = with_status(resource.status());
     result.contents.push(content.to_vec().into());
     match &resource.kind {
-        ResourceKind::Vault(VaultFile { file, .. }) => {
+        ResourceKind::Vault(VaultFile { file, image, image_warning, .. }) => {
             result.file = file.id.to_string();
             result.version = file.version;
-            // A cached variant needs no source, and a remembered failure is the viewer's result.
-            let reading = ReadRequest::new(edge, request, ByteSelection::All);
-            if resource.image().is_some() && read::from_memory(&reading, &resource)?.is_some() {
-                return Ok(Some(result));
+            result.image_notes.extend(image_warning.map(ImageWarning::describe));
+            if let Some(image) = image {
+                result.image_notes.push(image.variant.describe());
+                // A cached variant needs no source, and a remembered failure is the viewer's result.
+                let reading = ReadRequest::new(edge, request, ByteSelection::All);
+                if read::from_memory(&reading, &resource)?.is_some() {
+                    return Ok(Some(result));
+                }
+                result.image_notes.push(NOT_RESIZED_YET.to_owned());
             }
             let is_one_blob = file.pending.is_none() && file.split().is_none();
             result.needs_fetch = is_one_blob && needs_fetch(edge, content)?;

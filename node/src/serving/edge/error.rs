@@ -136,7 +136,7 @@ codes! {
     MasterKeyUnavailable = SERVICE_UNAVAILABLE, "MASTER_KEY_UNAVAILABLE", "UNAVAILABLE";
     /// The page is protected, and the password is missing or incorrect.
     PasswordRequired = UNAUTHORIZED, "PASSWORD_REQUIRED", "UNAUTHENTICATED";
-    /// The query's `width` or `format` is invalid.
+    /// An image option in the query is invalid.
     InvalidImageOptions = BAD_REQUEST, "INVALID_IMAGE_OPTIONS", "INVALID_ARGUMENT";
     /// The image cannot be decoded.
     ImageDamaged = UNPROCESSABLE_ENTITY, "IMAGE_DAMAGED", "FAILED_PRECONDITION";
@@ -146,6 +146,8 @@ codes! {
     ImageUnverified = UNPROCESSABLE_ENTITY, "IMAGE_UNVERIFIED", "FAILED_PRECONDITION";
     /// The image worker cannot run, or the image is not verified.
     ResizeUnavailable = SERVICE_UNAVAILABLE, "RESIZE_UNAVAILABLE", "UNAVAILABLE";
+    /// The file has no variants, and the vault or the signed URL forbids sending the original.
+    ImageNotResizable = UNPROCESSABLE_ENTITY, "IMAGE_NOT_RESIZABLE", "FAILED_PRECONDITION";
 }
 
 /// After how many seconds an overloaded edge asks to be tried again.

@@ -3,9 +3,11 @@
 #[cfg(test)]
 mod formats;
 pub(super) mod jobs;
+mod shape;
 pub(super) mod source_memory;
 pub(super) mod store;
 pub(super) mod variant;
+pub(super) mod warning;
 
 use std::{sync::Arc, time::Duration};
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 use wcdn_types::{
-    link::{Link, SignedUrlScope},
+    link::{LinkToken, SignedUrlScope},
     normalize_nfc,
     site::SIGNED_PATH_PREFIX,
 };
@@ -87,8 +87,7 @@ impl<'a> NamedUrlPath<'a> {
     /// A folder's URL covers the files below the folder. A file's URL covers what the path itself means, such as
     /// `about.html` for `about`, and no fallback page.
     pub(super) fn signature_covers(&self, name: &str, is_fallback: bool) -> bool {
-        let fields = self.link.as_deref().and_then(|link| link.rsplit_once('~'));
-        match fields.and_then(|(fields, _)| fields.parse::<Link>().ok()).map(|link| link.covers) {
+        match self.link.as_deref().and_then(LinkToken::unverified).map(|token| token.link.covers) {
             None => true,
             Some(SignedUrlScope::File) => !is_fallback || name == self.name(),
             Some(SignedUrlScope::Folder(depth)) => {
@@ -289,6 +288,7 @@ mod tests {
             ("d2", "a/b/c/d", "a/404.html", true, false),
             ("d0", "a/b", "index.html", true, true),
             ("f", "about", "about.html", false, true),
+            ("d1~i_w64", "guest/x", "logo.jpg", true, false),
             ("f", "deleted.pdf", "index.html", true, false),
         ] {
             let path = format!("/cdn/l/1~1~{scope}~x/v/{asked}");

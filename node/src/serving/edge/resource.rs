@@ -17,7 +17,7 @@ use super::{
     authorize::{Addressing, Identity, vault::ResponseAudience},
     context::Edge,
     error::ServeError,
-    images::variant::ImageOptions,
+    images::{variant::SelectedVariant, warning::X_IMAGE_WARNING},
     response::{About, CacheResult, Facts},
 };
 use crate::{
@@ -70,8 +70,8 @@ impl Resource {
         }
     }
 
-    /// Returns the options of a resized image.
-    pub(super) fn image(&self) -> Option<ImageOptions> {
+    /// Returns the variant, if the response is a resized image.
+    pub(super) fn image(&self) -> Option<SelectedVariant> {
         match &self.kind {
             ResourceKind::Vault(file) => file.image,
             _ => None,
@@ -114,6 +114,9 @@ impl Resource {
     /// Adds the headers that depend on the URL rather than on the content.
     pub(super) fn add_url_headers(&self, headers: &mut HeaderMap) {
         match &self.kind {
+            ResourceKind::Vault(VaultFile { image_warning: Some(warning), .. }) => {
+                headers.insert(X_IMAGE_WARNING, warning.header_value());
+            }
             ResourceKind::WalrusSite(file) => file.add_hsts(headers),
             ResourceKind::Ipfs(file) => file.path_headers.add_to(headers),
             _ => {}

@@ -33,7 +33,46 @@ pub(crate) enum Item {
     /// The plain text of an encrypted file in a quilt, by its columns.
     DecryptedPatch { start: u16, end: u16 },
     /// A resized image. Both columns are 0 unless its source is a file in a quilt.
-    Resized { start: u16, end: u16, variant: u8, source: ImageSource },
+    /// `variant` has the [`VariantNumber`], and the [`ImageSource`] in its top two bits, so that keys do not grow.
+    Resized { start: u16, end: u16, variant: u16 },
+}
+
+/// Identifies a resized image among those of one source. Variants with only a width come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct VariantNumber(u16);
+
+impl VariantNumber {
+    /// The number of variants with a height that the disk cache can name.
+    pub(crate) const FRAMED_COUNT: usize = 1 << 12;
+
+    const FIRST_FRAMED: u16 = 1 << u8::BITS;
+
+    /// Returns the number of a variant without a height.
+    pub(crate) const fn unframed(index: u8) -> Self {
+        Self(index as u16)
+    }
+
+    /// Returns the number of a variant with a height, unless `index` is too large.
+    pub(crate) fn framed(index: usize) -> Option<Self> {
+        let index = u16::try_from(index).ok().filter(|_| index < Self::FRAMED_COUNT)?;
+        Some(Self(Self::FIRST_FRAMED + index))
+    }
+
+    /// Returns whether the variant has a height.
+    pub(crate) fn is_framed(self) -> bool {
+        self.0 >= Self::FIRST_FRAMED
+    }
+
+    /// Returns the index that the number was created from.
+    pub(crate) fn index(self) -> u16 {
+        self.0.checked_sub(Self::FIRST_FRAMED).unwrap_or(self.0)
+    }
+}
+
+impl From<VariantNumber> for u16 {
+    fn from(number: VariantNumber) -> Self {
+        number.0
+    }
 }
 
 /// The bytes that a resized image was computed from. A name that only links to the same ID gets no private variant.
@@ -62,12 +101,11 @@ impl ItemKey {
     }
 
     /// Returns the key of a resized image of `content`.
-    pub(crate) fn resized(content: &ContentId, variant: u8, source: ImageSource) -> Self {
+    pub(crate) fn resized(content: &ContentId, number: VariantNumber, source: ImageSource) -> Self {
+        let variant = number.0 | ((source as u16) << 14);
         let item = match content {
-            ContentId::Blob(_) => Item::Resized { start: 0, end: 0, variant, source },
-            ContentId::Patch(id) => {
-                Item::Resized { start: id.start(), end: id.end(), variant, source }
-            }
+            ContentId::Blob(_) => Item::Resized { start: 0, end: 0, variant },
+            ContentId::Patch(id) => Item::Resized { start: id.start(), end: id.end(), variant },
         };
         Self { id: content.blob(), item }
     }

@@ -33,12 +33,26 @@ pub(crate) struct ImageRequest {
     /// The key of the tenant's fair share.
     #[prost(uint64, tag = "3")]
     pub(crate) owner: u64,
+    /// 0 if `frame` is present. An older peer then declines, instead of ignoring the frame.
     #[prost(uint32, tag = "4")]
     pub(crate) width: u32,
     #[prost(uint32, tag = "5")]
     pub(crate) format: u32,
     #[prost(uint32, tag = "6")]
     pub(crate) pipeline_version: u32,
+    #[prost(message, optional, tag = "7")]
+    pub(crate) frame: Option<ImageFrame>,
+}
+
+/// The box of a variant that has a height.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct ImageFrame {
+    #[prost(uint32, tag = "1")]
+    pub(crate) width: u32,
+    #[prost(uint32, tag = "2")]
+    pub(crate) height: u32,
+    #[prost(bool, tag = "3")]
+    pub(crate) is_cover: bool,
 }
 
 /// A variant, or the reason that there is none.

@@ -42,6 +42,18 @@ impl ImageQuery {
         parsed
     }
 
+    /// Adds the image options in `query` to `location`, the target of a redirect, unless that has its own.
+    pub fn carry_over(query: &str, location: &mut String) {
+        let end = location.find('#').unwrap_or(location.len());
+        let own_query = location.split_at(end).0.split_once('?').map(|(_, query)| query);
+        let pairs: Vec<_> = query.split('&').filter(|pair| Self::parse(pair).is_some()).collect();
+        if pairs.is_empty() || own_query.and_then(Self::parse).is_some() {
+            return;
+        }
+        let separator = if own_query.is_some() { '&' } else { '?' };
+        location.insert_str(end, &format!("{separator}{}", pairs.join("&")));
+    }
+
     /// Returns the first option whose value is invalid.
     pub fn invalid(&self) -> Option<&InvalidImageOption> {
         self.invalid.iter().flatten().map(|invalid| &invalid.error).next()
@@ -164,6 +176,20 @@ mod tests {
         let parsed = ImageQuery::parse("fit=%1B[2J").unwrap();
         let message = parsed.invalid().unwrap().to_string();
         assert_eq!(message, r#"invalid fit "\u{1b}[2J"; use cover or contain"#);
+    }
+
+    #[test]
+    fn a_redirect_keeps_image_options() {
+        for (query, location, expected) in [
+            ("v=2&width=64&fit=cover", "/a.jpg", "/a.jpg?width=64&fit=cover"),
+            ("width=64", "/a.jpg?v=3#top", "/a.jpg?v=3&width=64#top"),
+            ("width=64", "/a.jpg?height=9", "/a.jpg?height=9"),
+            ("v=2", "/a.jpg", "/a.jpg"),
+        ] {
+            let mut location = location.to_owned();
+            ImageQuery::carry_over(query, &mut location);
+            assert_eq!(location, expected);
+        }
     }
 
     proptest! {

@@ -2,7 +2,7 @@
 
 use wcdn_types::{BlobId, ContentId};
 
-use crate::content::coding::Coding;
+use crate::{content::coding::Coding, entry::item::VariantNumber};
 
 /// A byte sequence on disk: a blob or IPFS body, a file of a quilt, or a compressed or resized variant of either.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -23,6 +23,13 @@ const PROVISIONAL: u32 = 1 << 22;
 /// Set for a resized image. This is the highest bit that the store accepts. The lowest byte is then the variant number,
 /// and the bits between identify the source: 0 for the blob, or the first column of a quilt file plus one.
 const RESIZED: u32 = 1 << 23;
+
+/// Set for a resized image with a height; the other variant numbers are below it. The source then has only
+/// [`FRAMED_SOURCE_BITS`], and the variant's index is split between the bits below this one and those above the source.
+const FRAMED: u32 = 1 << 7;
+
+/// Enough for the 667 columns of a quilt on 1,000 shards.
+const FRAMED_SOURCE_BITS: u32 = 10;
 
 impl Object {
     /// Returns the object of a blob or an IPFS body. Its slices are ranges of this object.
@@ -53,12 +60,20 @@ impl Object {
     }
 
     /// Returns the object of a resized image, unless its column is too large to encode.
-    pub(crate) fn resized(source: &ContentId, variant: u8) -> Option<Self> {
+    pub(crate) fn resized(source: &ContentId, variant: VariantNumber) -> Option<Self> {
         let file = match source {
             ContentId::Blob(_) => 0,
             ContentId::Patch(id) => u32::from(id.start()) + 1,
         };
-        let number = (file << u8::BITS) | u32::from(variant);
+        let index = u32::from(variant.index());
+        let number = match variant.is_framed() {
+            false => (file << u8::BITS) | index,
+            true if file >= 1 << FRAMED_SOURCE_BITS => return None,
+            true => {
+                let upper = ((index / FRAMED) << FRAMED_SOURCE_BITS) | file;
+                (upper << u8::BITS) | FRAMED | (index % FRAMED)
+            }
+        };
         let key = wcdn_disk::Key { id: source.blob(), object: RESIZED | number };
         (number < RESIZED).then_some(Self(key))
     }

@@ -8,7 +8,7 @@ use http::HeaderValue;
 use jiff::Timestamp;
 use wcdn_types::{
     KeyId,
-    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest},
+    link::{Link, LinkRefused, LinkSecret, LinkToken, SignedLink, SignedUrlRequest},
     pb::edge::v1::Access,
 };
 
@@ -86,8 +86,7 @@ impl AccessDenied {
     /// Adds the expiry time if the request was rejected because its signed URL, `link`, has expired.
     fn with_expiry(self, link: Option<&str>) -> Self {
         let expiry = || {
-            let (fields, _signature) = link?.rsplit_once('~')?;
-            let until_s = fields.parse::<Link>().ok()?.until_s;
+            let until_s = LinkToken::unverified(link?)?.link.until_s;
             Timestamp::from_second(until_s.try_into().ok()?).ok()
         };
         match self {
@@ -299,7 +298,10 @@ pub(in crate::edge) fn redirect_base<'a>(
     to: &str,
 ) -> Cow<'a, str> {
     let base = url.path.base;
-    if url.path.link.is_none() || vault.access_mode() != Access::Public {
+    let Some(token) = url.path.link.as_deref() else { return base.into() };
+    // A named URL would serve the original.
+    let fixes_variant = || LinkToken::unverified(token).is_some_and(|token| token.image.is_some());
+    if vault.access_mode() != Access::Public || fixes_variant() {
         return base.into();
     }
     let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
@@ -324,7 +326,7 @@ fn check_signed_for_vault(
     let pepper = url.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let usage = SignedUrlRequest { now_s: 0, client: url.request.client, is_head: true };
     let secret = |number| Some(LinkSecret::new(&pepper, vault.id(), number));
-    Ok(match SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)) {
+    Ok(match SignedLink::new(link).and_then(|link| link.verify(path.name(), usage, secret)) {
         Err(denial @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(denial),
         // Other conditions are checked after the signature.
         _ => Ok(()),
@@ -346,7 +348,9 @@ fn verify_signed_url(
         is_head: request.is_head,
     };
     let secret = |number| vault.signing_secret(number, &pepper, now_ms);
-    Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
+    let token = SignedLink::new(link).and_then(|link| link.verify(path.name(), usage, secret));
+    // `VaultFile::select_image` enforces the token's image options.
+    Ok(token.map(|token| token.link))
 }
 
 /// Decides access from the presented credentials. Calls `key` only if it affects the result.

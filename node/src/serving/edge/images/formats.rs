@@ -1,9 +1,11 @@
 //! Variants in released formats load from the disk cache. Never regenerate the bytes; add others when the format changes.
 
-use std::{fs::File, os::unix::fs::FileExt as _, path::Path, sync::Arc};
+use std::{fs::File, num::NonZeroU32, os::unix::fs::FileExt as _, path::Path, sync::Arc};
 
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_types::{BlobId, ByteSize, ContentId, NamedFile, Position, QuiltPatchId, Span};
+use wcdn_types::{
+    BlobId, ByteSize, ContentId, NamedFile, Position, QuiltPatchId, Span, image::ImageOptions,
+};
 
 use super::{
     store::{FileVariant, VariantStore},
@@ -85,11 +87,12 @@ async fn the_format_of_ad9f32b5_opens() {
     ] {
         let file =
             NamedFile { content, file: "fil_1".into(), version: 1, media_type: "image/png".into() };
+        let options = ImageOptions { width: NonZeroU32::new(width), ..ImageOptions::default() };
         let image = FileVariant {
             file: Arc::new(FileVersion::from(&file)),
             key: None,
             owner: OwnerKey::NONE,
-            variant: Variant::new(&[64, 256], width, format).unwrap(),
+            variant: Variant::new(&[64, 256], &options, format).unwrap(),
         };
         let entry = store.load(&image).await.expect(media_type);
         assert_eq!(entry.slices().concat(), body);

@@ -19,7 +19,7 @@ use crate::{
     entry::{
         Entry, Level, Record, SLICE,
         budget::Reservation,
-        item::{ImageSource, ItemKey},
+        item::{ImageSource, ItemKey, VariantNumber},
     },
     names::{DecryptedData, DecryptionKey, FileVersion},
     peer::images::Rejection,
@@ -32,7 +32,7 @@ const MAX_REJECTIONS: u64 = 16_384;
 const REJECTION_TTL: Duration = Duration::from_secs(3_600);
 
 /// The variant number of a rejection that applies to all variants of a file.
-const ALL_VARIANTS: u8 = u8::MAX;
+const ALL_VARIANTS: VariantNumber = VariantNumber::unframed(u8::MAX);
 
 /// A variant, and everything that is needed to read its source.
 #[derive(Debug, Clone)]
@@ -145,7 +145,7 @@ impl VariantStore {
         self.cache.admit_item(item, Arc::clone(entry));
         if let Some(key) = &image.key {
             let cache = Arc::clone(&self.cache);
-            let data = DecryptedData::Resized(image.file.content, image.variant.number());
+            let data = DecryptedData::Resized(image.file.content, image.variant.number().into());
             key.on_discard(data, move || cache.remove_item(&item));
         }
     }
@@ -196,14 +196,14 @@ impl VariantStore {
         file.is_purged_since(self.cache.log(), token)
     }
 
-    fn find_rejection(&self, file: &FileVersion, number: u8) -> Option<Rejection> {
+    fn find_rejection(&self, file: &FileVersion, number: VariantNumber) -> Option<Rejection> {
         let cached = self.rejections.get(&cache_key(file, number))?;
         let is_valid = Instant::now() < cached.expires && !self.is_purged(file, cached.token);
         is_valid.then(|| cached.rejection.clone())
     }
 }
 
-fn cache_key(file: &FileVersion, number: u8) -> ItemKey {
+fn cache_key(file: &FileVersion, number: VariantNumber) -> ItemKey {
     ItemKey::resized(&file.content, number, source_kind(file))
 }
 

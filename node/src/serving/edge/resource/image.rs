@@ -1,52 +1,158 @@
-//! Decides whether a request for a vault file selects a resized image.
+//! Decides whether a request for a vault file gets a resized image, the original, or an error.
 
 use std::sync::Arc;
 
-use http::{HeaderValue, StatusCode};
+use http::{HeaderValue, StatusCode, header::CONTENT_ENCODING};
+use wcdn_types::{
+    image::{ImageOptions, ImageQuery},
+    link::LinkToken,
+};
 
 use super::vault_file::VaultFile;
 use crate::{
     content::media_type::{MediaType, canonical},
     edge::{
-        context::Edge, error::ServeError, images::variant::ImageOptions,
-        named_headers::HeaderOverrides, request::Request,
+        context::Edge,
+        error::{Code, ServeError},
+        images::{
+            variant::SelectedVariant,
+            warning::{ImageWarning, Obstacle},
+        },
+        request::Request,
     },
 };
 
 const RESIZABLE_TYPES: [&str; 4] = ["image/jpeg", "image/png", "image/webp", "image/gif"];
 
+/// What a file's stored type says about resizing it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum StoredType {
+    /// One of [`RESIZABLE_TYPES`], or a type that says nothing about the content.
+    Resizable,
+    /// Another raster image. Its bytes decide, because a JPEG can be stored as `image/heic`.
+    OtherImage,
+    Html,
+    Other,
+}
+
+/// The rule that forbids sending the original.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum VariantOnly {
+    SignedUrl,
+    StrictVault,
+}
+
 impl VaultFile {
-    /// Applies the query's `width` and `format`, unless the file is served unchanged.
+    /// Applies the image options of a signed URL's `token`, or else those of the query.
     ///
     /// # Errors
-    /// If the file may be an image, and a parameter is invalid.
+    /// If an option is invalid, or if the file has no variants and its original must not be sent.
     pub(in crate::edge) fn select_image(
         &mut self,
         edge: &Edge,
         request: &Request,
+        token: Option<&str>,
     ) -> Result<(), ServeError> {
-        let Some(query) = request.path_and_query().query() else { return Ok(()) };
-        // `no-transform` and a stored `Content-Encoding` rule out resizing, as they do compression.
-        let may_resize = self.status == StatusCode::OK
-            && self.file.media.as_ref().is_none_or(may_be_image)
-            && self.overrides.as_deref().is_none_or(HeaderOverrides::allow_compression);
-        if !may_resize {
-            return Ok(());
+        if let Some(options) = token.and_then(fixed_variant) {
+            // A website's error page is an original too.
+            if self.status != StatusCode::OK {
+                return Err(ServeError::nameless());
+            }
+            return self.apply(edge, request, &options, Some(VariantOnly::SignedUrl));
         }
-        let options = ImageOptions::parse(query, &request.headers, &edge.images.config.widths)?;
-        self.image = options.filter(|_| !edge.images.store.passes_through(&self.file));
-        if self.image.is_some()
-            && let Some(overrides) = &mut self.overrides
+        let query = request.path_and_query().query().and_then(ImageQuery::parse);
+        let Some(query) = query.filter(|_| !self.is_page()) else { return Ok(()) };
+        let rule = self.vault.has_strict_images().then_some(VariantOnly::StrictVault);
+        let invalid = match rule {
+            _ if self.obstacle(edge, rule).is_some() => None,
+            Some(_) => query.invalid(),
+            None => query.fatal().filter(|_| self.stored_type() == StoredType::Resizable),
+        };
+        if let Some(error) = invalid {
+            return Err(ServeError::new(Code::InvalidImageOptions, error.to_string()));
+        }
+        self.image_warning = query.invalid().map(|error| ImageWarning::Ignored(error.parameter));
+        self.apply(edge, request, &query.options, rule)
+    }
+
+    fn apply(
+        &mut self,
+        edge: &Edge,
+        request: &Request,
+        options: &ImageOptions,
+        rule: Option<VariantOnly>,
+    ) -> Result<(), ServeError> {
+        let examined = || edge.images.store.passes_through(&self.file);
+        let obstacle =
+            self.obstacle(edge, rule).or_else(|| examined().then_some(Obstacle::Unsupported));
+        if let Some(obstacle) = obstacle {
+            self.image_warning = Some(ImageWarning::Original(obstacle));
+            return rule.map_or(Ok(()), |rule| Err(not_resizable(rule, obstacle)));
+        }
+        let widths = &edge.images.config.widths;
+        self.image = Some(SelectedVariant::new(options, &request.headers, widths));
+        if let Some(overrides) = &mut self.overrides
             && let Some(value) = overrides.cache_control.as_ref().and_then(without_immutable)
         {
             Arc::make_mut(overrides).cache_control = Some(value).filter(|value| !value.is_empty());
         }
         Ok(())
     }
+
+    /// Returns a reason against resizing that is known without the file's bytes.
+    fn obstacle(&self, edge: &Edge, rule: Option<VariantOnly>) -> Option<Obstacle> {
+        if !self.vault.resizes_images() {
+            return Some(Obstacle::ResizingOff);
+        }
+        match self.stored_type() {
+            StoredType::Html | StoredType::Other => return Some(Obstacle::MediaType),
+            // Without verification, examining the bytes would fail a request that the original can answer.
+            StoredType::OtherImage if rule.is_none() && !edge.fills.checks() => {
+                return Some(Obstacle::Unsupported);
+            }
+            StoredType::OtherImage | StoredType::Resizable => {}
+        }
+        let overrides = self.overrides.as_deref().filter(|it| !it.allow_compression())?;
+        match overrides.headers.contains_key(CONTENT_ENCODING) {
+            true => Some(Obstacle::ContentEncoding),
+            false => Some(Obstacle::NoTransform),
+        }
+    }
+
+    /// Returns whether the response is a website's page or error page, whose query is meant for its scripts.
+    fn is_page(&self) -> bool {
+        let is_website = self.vault.is_site() || self.vault.route().is_some();
+        self.status != StatusCode::OK || (is_website && self.stored_type() == StoredType::Html)
+    }
+
+    fn stored_type(&self) -> StoredType {
+        self.file.media.as_ref().map_or(StoredType::Resizable, classify)
+    }
 }
 
-fn may_be_image(media: &MediaType) -> bool {
-    RESIZABLE_TYPES.contains(&canonical(media.essence())) || media.is_generic()
+/// Returns the variant that a signed URL's token fixes. It only narrows access, so the signature need not be valid.
+fn fixed_variant(token: &str) -> Option<ImageOptions> {
+    // Parsing allocates, and most tokens have no such field.
+    token.contains("~i").then(|| LinkToken::unverified(token)?.image).flatten()
+}
+
+fn classify(media: &MediaType) -> StoredType {
+    match canonical(media.essence()) {
+        "text/html" => StoredType::Html,
+        "image/svg+xml" => StoredType::Other,
+        name if RESIZABLE_TYPES.contains(&name) || media.is_generic() => StoredType::Resizable,
+        name if name.starts_with("image/") => StoredType::OtherImage,
+        _ => StoredType::Other,
+    }
+}
+
+fn not_resizable(rule: VariantOnly, obstacle: Obstacle) -> ServeError {
+    let rule = match rule {
+        VariantOnly::SignedUrl => "this signed URL serves only a resized image",
+        VariantOnly::StrictVault => "a URL with image options serves only a resized image here",
+    };
+    let message = format!("{rule}, but {}", obstacle.cause_and_remedy());
+    ServeError::new(Code::ImageNotResizable, message)
 }
 
 /// Removes the `immutable` directive, because an upgrade can change a variant's bytes. Returns `None` if there is none.
@@ -67,15 +173,16 @@ mod tests {
     #[test]
     fn parameters_and_aliases_do_not_turn_resizing_off() {
         for (stored, expected) in [
-            ("image/jpeg; charset=binary", true),
-            ("IMAGE/JPG;charset=UTF-8", true),
-            ("image/pjpeg", true),
-            ("image/x-png", true),
-            ("application/octet-stream", true),
-            ("image/svg+xml; charset=utf-8", false),
-            ("text/html", false),
+            ("image/jpeg; charset=binary", StoredType::Resizable),
+            ("IMAGE/JPG;charset=UTF-8", StoredType::Resizable),
+            ("image/pjpeg", StoredType::Resizable),
+            ("image/x-png", StoredType::Resizable),
+            ("application/octet-stream", StoredType::Resizable),
+            ("image/heic", StoredType::OtherImage),
+            ("image/svg+xml; charset=utf-8", StoredType::Other),
+            ("text/html", StoredType::Html),
         ] {
-            assert_eq!(may_be_image(&MediaType::declared(stored).unwrap()), expected, "{stored}");
+            assert_eq!(classify(&MediaType::declared(stored).unwrap()), expected, "{stored}");
         }
     }
 }

@@ -12,7 +12,11 @@ use crate::{
         media_type::{self, MPEG_TS, MediaType},
         owner_headers::OwnerHeaders,
     },
-    edge::{download::DownloadOptions, named_headers::HeaderOverrides, response::About},
+    edge::{
+        download::{self, DownloadOptions},
+        named_headers::HeaderOverrides,
+        response::About,
+    },
     entry::Entry,
     names::{FileVersion, VaultSettings},
     site::{RequestUrl, Rules},
@@ -87,6 +91,20 @@ pub(in crate::edge) fn with_content_disposition(
         overrides.headers.insert(CONTENT_DISPOSITION, value);
     }
     Some(overrides)
+}
+
+/// Gives the name in `Content-Disposition` the extension of a resized image, whose type is `media`.
+pub(super) fn correct_download_name(
+    overrides: &mut Option<Arc<HeaderOverrides>>,
+    media: Option<&MediaType>,
+) {
+    if let Some(custom) = overrides
+        && let Some(media) = media
+        && let Some(disposition) = custom.headers.get(CONTENT_DISPOSITION)
+        && let Some(corrected) = download::with_image_extension(disposition, media.essence())
+    {
+        Arc::make_mut(custom).headers.insert(CONTENT_DISPOSITION, corrected);
+    }
 }
 
 /// Corrects headers that contradict the body. The control plane never sees the bytes of linked content, and `_headers` applies to

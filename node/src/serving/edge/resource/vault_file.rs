@@ -12,7 +12,7 @@ use crate::{
     content::{etag, media_type::MediaType},
     edge::{
         authorize::vault::{FileAccess, ResponseAudience},
-        images::variant::ImageOptions,
+        images::{variant::SelectedVariant, warning::ImageWarning},
         named_headers::{DateSource, HeaderOverrides, NamedHeaders, ServedFile},
         response::Facts,
         response_headers::SANDBOX,
@@ -35,7 +35,9 @@ pub(in crate::edge) struct VaultFile {
     /// False if the path can later select an older file, whose date would then validate this one.
     pub(in crate::edge) has_date: bool,
     /// Present if the response is a resized image.
-    pub(in crate::edge) image: Option<ImageOptions>,
+    pub(in crate::edge) image: Option<SelectedVariant>,
+    /// Present if the response is not what the URL's image options request.
+    pub(in crate::edge) image_warning: Option<ImageWarning>,
 }
 
 /// Key derivation context for `ETag` values that do not reveal the content ID.
@@ -144,6 +146,7 @@ impl VaultFile {
         };
         if let Some(image) = self.image {
             headers.set_resized(image.variant, content_etag);
+            overrides::correct_download_name(&mut headers.overrides, facts.about.media());
         }
         headers
     }

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use url::{Position, Url};
 use wcdn_proto::{
     RemovalTarget, Scope, VaultUrl,
-    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
+    link::{LinkRefused, LinkSecret, LinkToken, SignedLink, SignedUrlRequest, SignedUrlScope},
     pb::admin::v1::VersionState,
     site::SIGNED_PATH_PREFIX,
 };
@@ -152,8 +152,8 @@ impl UrlResolver<'_> {
         let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
         let any_use =
             SignedUrlRequest { now_s: 0, client: Ipv4Addr::UNSPECIFIED.into(), is_head: true };
-        let fields = link.rsplit_once('~').and_then(|(fields, _)| fields.parse::<Link>().ok());
-        match (SignedLink::new(link).and_then(|link| link.check(name, any_use, secret)), fields) {
+        let fields = LinkToken::unverified(link).map(|token| token.link);
+        match (SignedLink::new(link).and_then(|link| link.verify(name, any_use, secret)), fields) {
             (Ok(_) | Err(LinkRefused::Ended | LinkRefused::Network), Some(link)) => Ok(link.covers),
             _ => Err("was not signed for this vault and path; \
                       copy the whole URL, or use /cdn/n/VAULT/NAME"

@@ -56,7 +56,10 @@ pub(super) fn rejected<T>(rejection: Rejection) -> Result<Option<T>, ServeError>
         Rejection::Damaged(cause) => (Code::ImageDamaged, cause),
         Rejection::TooLarge(cause) => (Code::ImageTooLarge, cause),
     };
-    Err(ServeError::new(code, format!("{cause}; omit width and format to get the original")))
+    Err(ServeError::new(
+        code,
+        format!("{cause}; only a URL without image options serves this file"),
+    ))
 }
 
 /// Hashes a variant on a blocking thread, and caches it in memory.
@@ -102,6 +105,9 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
             Original::Gone => return Ok(None),
         }
     };
+    if !original.is_supported() {
+        return reject(images, &image, Rejection::PassThrough(()), token);
+    }
     let worker = images.wait_for(images.worker_slots.acquire(image.owner), &mut queue_time).await?;
     let started = Instant::now();
     let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;

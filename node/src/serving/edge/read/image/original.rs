@@ -46,6 +46,14 @@ pub(super) struct LoadedImage {
     _permit: SourcePermit,
 }
 
+impl LoadedImage {
+    /// Returns whether the bytes start like a format that the worker decodes.
+    pub(super) fn is_supported(&self) -> bool {
+        let start: Vec<u8> = self.chunks.iter().flatten().take(SNIFFED).copied().collect();
+        wcdn_resize::is_supported(&start)
+    }
+}
+
 /// Returns the timeout of [`load`]. A source's own timeout expires first, and gives a more precise error.
 pub(super) fn load_timeout(edge: &Edge) -> Duration {
     edge.patience.saturating_mul(2)
@@ -70,7 +78,7 @@ async fn load_verified(
     // Pending and encrypted files have their own integrity checks. For others, neither a download nor a retry would help.
     if !edge.fills.checks() && image.key.is_none() && image.file.pending.is_none() {
         let message = "the edge resizes only verified images, and its verify.mode is off; ask the \
-            operator to enable verification, or omit width and format to get the original";
+            operator to enable verification, or use a URL without image options";
         return Err(ServeError::new(Code::ImageUnverified, message));
     }
     // The first viewer paid for the job. Its limits must not fail the viewers that joined.
@@ -100,7 +108,7 @@ async fn load_verified(
 
 fn unverified() -> ServeError {
     let message = "the edge resizes only verified images, and could not verify this one; try again \
-        later, or omit width and format to get the original";
+        later, or use a URL without image options";
     ServeError::new(Code::ResizeUnavailable, message)
 }
 

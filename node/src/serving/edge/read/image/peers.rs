@@ -1,14 +1,18 @@
 //! Both sides of a request to an image's owner. Peers use TLS, and content keys never pass between them.
 
-use std::sync::Arc;
+use std::{num::NonZeroU32, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use prost::Message as _;
 use tokio::time::timeout;
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_resize::PIPELINE_VERSION;
-use wcdn_types::{ContentId, Name, NameKey, Position, pb::edge::v1::FindNamesRequest};
+use wcdn_resize::{Fit, PIPELINE_VERSION};
+use wcdn_types::{
+    ContentId, Name, NameKey, Position,
+    image::{ImageFit, ImageOptions},
+    pb::edge::v1::FindNamesRequest,
+};
 
 use super::{compute, original::load_timeout};
 use crate::{
@@ -20,7 +24,7 @@ use crate::{
     },
     entry::{Entry, budget::Reservation, cost},
     names::{DecryptionKey, FileVersion, NameCacheView},
-    peer::images::{ImageProvider, ImageRequest, ImageResponse},
+    peer::images::{ImageFrame, ImageProvider, ImageRequest, ImageResponse},
 };
 
 /// An encoded response, which counts against the cache's memory until it is sent.
@@ -56,9 +60,7 @@ pub(super) async fn request(edge: &Edge, image: &FileVariant, vault: String) -> 
         file: Some(Box::new(file.to_wire(NameKey::of_version(&file.id, file.version)))),
         vault,
         owner: image.owner.0,
-        width: image.variant.width.into(),
-        format: image.variant.format.into(),
-        pipeline_version: PIPELINE_VERSION.into(),
+        ..request_for(image.variant)
     };
     let queue_timeout = images.config.queue_timeout.duration();
     let _slot = timeout(queue_timeout, images.peer_slots.acquire(image.owner)).await.ok()?;
@@ -110,11 +112,7 @@ async fn respond(edge: Arc<Edge>, request: ImageRequest) -> Option<Bytes> {
 
 /// Returns the requested variant, if this edge may serve it and would compute the same image as the peer.
 async fn accept(edge: &Edge, request: ImageRequest) -> Option<FileVariant> {
-    if request.pipeline_version != u32::from(PIPELINE_VERSION) {
-        return None;
-    }
-    let format = usize::try_from(request.format).ok()?;
-    let variant = Variant::new(&edge.images.config.widths, request.width, format)?;
+    let variant = requested_variant(&edge.images.config.widths, &request)?;
     let target = Name::from_wire(request.file.as_deref()?).ok()?.leads_to?;
     let file = Arc::new(FileVersion::from_target(&target)?);
     authorize::check_log_freshness(&edge.log).ok()?;
@@ -126,6 +124,41 @@ async fn accept(edge: &Edge, request: ImageRequest) -> Option<FileVariant> {
         None => None,
     };
     Some(FileVariant { file, key, owner: OwnerKey(request.owner), variant })
+}
+
+/// Returns a request with the fields that describe a variant.
+fn request_for(variant: Variant) -> ImageRequest {
+    let width = u32::from(variant.width);
+    let frame = variant.frame().map(|frame| ImageFrame {
+        width,
+        height: frame.height,
+        is_cover: frame.fit == Fit::Cover,
+    });
+    ImageRequest {
+        width: if frame.is_some() { 0 } else { width },
+        format: variant.format.into(),
+        pipeline_version: PIPELINE_VERSION.into(),
+        frame,
+        ..ImageRequest::default()
+    }
+}
+
+/// Returns the variant that a request describes, unless this edge would round it to another one.
+fn requested_variant(widths: &[u32], request: &ImageRequest) -> Option<Variant> {
+    let unframed = ImageFrame { width: request.width, height: 0, is_cover: false };
+    let frame = request.frame.unwrap_or(unframed);
+    let options = ImageOptions {
+        width: NonZeroU32::new(frame.width),
+        height: NonZeroU32::new(frame.height),
+        fit: if frame.is_cover { ImageFit::Cover } else { ImageFit::Contain },
+        format: None,
+    };
+    let variant = Variant::new(widths, &options, usize::try_from(request.format).ok()?)?;
+    let own = request_for(variant);
+    let is_same = own.width == request.width
+        && own.frame == request.frame
+        && own.pipeline_version == request.pipeline_version;
+    is_same.then_some(variant)
 }
 
 /// Returns the key of an encrypted file from this edge's cache, or from a control plane.
@@ -142,4 +175,31 @@ async fn content_key(edge: &Edge, file: &FileVersion, vault: String) -> Option<A
     let response = Box::pin(edge.names.lookup(query, charge)).await.ok()?;
     view.add_response(response);
     view.find_content_key(encryption).ok()?
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_types::image::ImageQuery;
+
+    use super::*;
+
+    const WIDTHS: [u32; 2] = [64, 256];
+
+    #[test]
+    fn a_peer_computes_exactly_the_requested_variant_or_declines() {
+        for query in [
+            "width=64",
+            "height=64",
+            "width=60&height=60&fit=cover",
+            "width=33&height=64&fit=cover",
+        ] {
+            let options = ImageQuery::parse(query).unwrap().options;
+            let variant = Variant::new(&WIDTHS, &options, 3).unwrap();
+            let request = request_for(variant);
+            assert_eq!(requested_variant(&WIDTHS, &request), Some(variant), "{query}");
+            assert_eq!(requested_variant(&[80, 256], &request), None, "{query}");
+            // The previous version does not decode the frame, and accepts any configured width.
+            assert_eq!(WIDTHS.contains(&request.width), variant.frame().is_none(), "{query}");
+        }
+    }
 }

@@ -4,7 +4,7 @@ use std::{ops::ControlFlow, sync::Arc};
 
 use http::{HeaderValue, StatusCode};
 use wcdn_site::file_name_of_key;
-use wcdn_types::pb::edge::v1::FindNamesRequest;
+use wcdn_types::{image::ImageQuery, pb::edge::v1::FindNamesRequest};
 
 use super::state::{NamedUrlRequest, ResolutionStep};
 use crate::{
@@ -130,10 +130,10 @@ impl AuthorizedRequest<'_> {
             overrides: overrides.map(Arc::from),
             has_date: has_date && status == StatusCode::OK,
             image: None,
+            image_warning: None,
         };
-        if resolved.vault.resizes_images() {
-            resolved.select_image(named_request.edge, named_request.request)?;
-        }
+        let token = named_request.path.link.as_deref();
+        resolved.select_image(named_request.edge, named_request.request, token)?;
         let resource = Resource { identity, kind: ResourceKind::Vault(resolved) };
         Ok(ResolutionStep::Done(Resolution::Resource(resource)))
     }
@@ -151,8 +151,14 @@ impl AuthorizedRequest<'_> {
             true => redirect_base(self.named_request, &self.vault, to),
             false => "".into(),
         };
-        let to = HeaderValue::try_from(format!("{base}{to}").into_bytes())
-            .map_err(|_| ServeError::nameless())?;
+        let mut location = format!("{base}{to}");
+        // A rule whose target has its own query drops the viewer's, and the target would be the original.
+        let reads_options = self.vault.resizes_images() || self.vault.has_strict_images();
+        if reads_options && let Some(query) = self.named_request.query_string() {
+            ImageQuery::carry_over(query, &mut location);
+        }
+        let to =
+            HeaderValue::try_from(location.into_bytes()).map_err(|_| ServeError::nameless())?;
         let cache_control = audience.cache_control(&self.vault, &edge.names, true);
         let result = Ok(redirect_response(to, status, cache_control).into());
         let generated = Generated { result, vault: Some(Arc::clone(&self.vault)) };

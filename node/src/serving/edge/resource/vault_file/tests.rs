@@ -53,6 +53,7 @@ fn lead(admitted: ResponseAudience, site: bool, said: Option<Box<HeaderOverrides
         overrides: said.map(Arc::from),
         has_date: true,
         image: None,
+        image_warning: None,
         key: None,
     }
 }
