@@ -1,5 +1,7 @@
 //! Image resizing on edges.
 
+#[path = "images/originals.rs"]
+mod originals;
 #[path = "images/overload.rs"]
 mod overload;
 #[path = "images/region.rs"]

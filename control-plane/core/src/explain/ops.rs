@@ -8,6 +8,7 @@ mod edge;
 mod fetches;
 mod file;
 mod host;
+mod image;
 mod input;
 mod near_miss;
 mod origins;

@@ -14,8 +14,13 @@ async fn a_resized_image_survives_a_restart_unless_it_is_encrypted_or_the_widths
         store(&fleet, vault, "a.jpg", PHOTO).await;
         assert_eq!(png_size(&fleet.get(&path(vault)).await), [64, 48]);
     }
+    let square = format!("{}&height=64&fit=cover", path("plain"));
+    assert_eq!(png_size(&fleet.get(&square).await), [64, 64]);
 
     fleet.restart(0, |_| {}).await;
+    let cropped = fleet.get(&square).await;
+    assert_eq!(png_size(&cropped), [64, 64]);
+    assert_eq!(cropped.header("x-source"), "disk");
     assert_eq!(fleet.get(&path("plain")).await.header("x-source"), "disk");
     assert_eq!(png_size(&fleet.get(&path("encrypted")).await), [64, 48]);
     assert_eq!(fleet.metric(JOBS, "resized").await, 1.0);

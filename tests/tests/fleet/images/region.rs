@@ -12,14 +12,14 @@ use super::{JOBS, PHOTO, create_vaults, png_size};
 const VAULTS: [&str; 2] = ["plain", "encrypted"];
 
 /// Requests a variant of each vault's photo twice from every edge, and returns the region's number of resizes.
-async fn request_everywhere(fleet: &Fleet, width: u32) -> f64 {
+async fn request_everywhere(fleet: &Fleet, query: &str, size: [u32; 2]) -> f64 {
     fleet.operator().barrier().await;
     for vault in VAULTS {
-        let path = format!("/cdn/n/{vault}/a.jpg?width={width}&format=png");
+        let path = format!("/cdn/n/{vault}/a.jpg?{query}&format=png");
         let urls = [0, 1, 2, 0, 1, 2].map(|edge| fleet.edge(edge, &path));
         let replies = join_all(urls.iter().map(|url| fleet.client.get(url))).await;
         for reply in &replies {
-            assert_eq!(png_size(reply), [width, width / 4 * 3]);
+            assert_eq!(png_size(reply), size);
             assert_eq!(reply.header("etag"), replies[0].header("etag"));
         }
     }
@@ -40,13 +40,14 @@ async fn a_region_computes_each_variant_once_before_and_after_certification() {
     for vault in VAULTS {
         ids.push(rest.upload_to(vault, "a.jpg", &PHOTO.into()).await);
     }
-    assert_eq!(request_everywhere(&fleet, 64).await, 2.0);
+    assert_eq!(request_everywhere(&fleet, "width=64", [64, 48]).await, 2.0);
 
     fault(&fleet.publisher(), json!({})).await;
     for id in &ids {
         rest.sees(id, "certified", 0).await;
     }
-    assert_eq!(request_everywhere(&fleet, 64).await, 2.0);
-    assert_eq!(request_everywhere(&fleet, 128).await, 4.0);
+    assert_eq!(request_everywhere(&fleet, "width=64", [64, 48]).await, 2.0);
+    assert_eq!(request_everywhere(&fleet, "width=128", [128, 96]).await, 4.0);
+    assert_eq!(request_everywhere(&fleet, "width=64&height=64&fit=cover", [64, 64]).await, 6.0);
     fleet.stop().await;
 }

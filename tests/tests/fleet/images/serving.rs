@@ -63,6 +63,34 @@ async fn a_variant_has_its_own_headers_and_follows_purge_block_and_deletion() {
 }
 
 #[tokio::test]
+async fn a_box_crops_or_bounds_the_image_and_a_download_has_the_variants_extension() {
+    let fleet = Fleet::single(sites::configure).await;
+    create_vaults(&fleet).await;
+    store(&fleet, "plain", "a.jpg", PHOTO).await;
+    let get = async |query: &str| fleet.get(&format!("/cdn/n/plain/a.jpg?{query}")).await;
+    for (query, size) in [
+        ("width=128&height=128&fit=cover", [128, 128]),
+        ("width=100px&amp;height=100px&amp;fit=Cover", [128, 128]),
+        ("width=300&height=200&fit=cover", [512, 341]),
+        ("width=1000&height=1000&fit=cover", [480, 480]),
+        ("width=128&height=128", [128, 96]),
+        ("height=60", [85, 64]),
+        ("width=128", [128, 96]),
+    ] {
+        assert_eq!(png_size(&get(&format!("{query}&format=png")).await), size, "{query}");
+    }
+    assert_eq!(fleet.metric(JOBS, "resized").await, 6.0);
+    for (query, disposition) in [
+        ("format=webp&download=true", r#"attachment; filename="a.webp""#),
+        ("format=auto&download=true", r#"attachment; filename="a.jpg""#),
+        ("format=auto&filename=me.png", r#"inline; filename="me.jpg""#),
+    ] {
+        assert_eq!(get(query).await.header("content-disposition"), disposition);
+    }
+    fleet.stop().await;
+}
+
+#[tokio::test]
 async fn signed_and_site_urls_resize_only_with_access_and_the_setting() {
     let fleet = Fleet::single(sites::configure).await;
     let rest = create_vaults(&fleet).await;

@@ -105,10 +105,14 @@ pub(super) fn explain_state(report: &mut Report, file: &File, version: &Version)
             suggest_upload(report, file.vault.as_str(), file.name.as_str());
         }
         _ => {
-            report.cause("UPLOAD_PENDING", format!("Version {number} is not on Walrus yet."));
-            if !report.is_served() {
+            let text = format!("Version {number} is not on Walrus yet.");
+            // Edges serve pending files, so certification cures no other error.
+            if report.routed.status == 404 {
+                report.cause("UPLOAD_PENDING", text);
                 let command = format!("wcdn files show {}", file.id);
                 report.suggest_command("Wait until its status is \"certified\"", command);
+            } else {
+                report.note(text);
             }
         }
     }

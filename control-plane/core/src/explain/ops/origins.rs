@@ -45,6 +45,9 @@ impl Explainer<'_> {
                     "This edge has not cached the content, and did not test whether an origin \
                      returns it. If viewers get 404, 502, 503 or 504, run `wcdn origins probe`.",
                 );
+            } else if !report.response.vault.is_empty() || !report.response.site.is_empty() {
+                report
+                    .note("This edge has not cached the content, so its next response is slower.");
             }
             return Ok(());
         }

@@ -3,7 +3,7 @@
 use url::Url;
 use wcdn_store::sites::model::{Deploy, Site};
 
-use super::{Explainer, near_miss, page::suggest_switch, report::Report};
+use super::{Explainer, image, near_miss, page::suggest_switch, report::Report};
 use crate::{purge::ops::urls::hosts::HostKind, refusal::Refusal};
 
 /// Number of a site's newest deploys that are searched for a replacement.
@@ -35,6 +35,7 @@ impl Explainer<'_> {
     ) -> Result<(), Refusal> {
         report.response.site.clone_from(&site.name);
         self.route_by_host(report).await;
+        image::explain(report, &site.vault);
         self.explain_limits(report, &site.vault).await?;
         self.explain_content_policy(report).await;
         report.note_referrers(&site.vault.settings.delivery.allowed_referrers);

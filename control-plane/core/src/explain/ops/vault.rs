@@ -1,7 +1,7 @@
 //! Named, signed and S3 URLs.
 
 use url::Url;
-use wcdn_proto::link::Link;
+use wcdn_proto::link::LinkToken;
 use wcdn_site::{PathResolution, RequestUrl, candidate_names, file_name_of_key};
 use wcdn_store::{
     files::model::{File, FileName},
@@ -12,7 +12,7 @@ use wcdn_store::{
 };
 
 use super::{
-    Explainer, MAX_CANDIDATES, file, near_miss, page,
+    Explainer, MAX_CANDIDATES, file, image, near_miss, page,
     report::Report,
     shell::{last_argument, quote},
 };
@@ -79,8 +79,12 @@ impl Explainer<'_> {
             return Box::pin(self.explain_unknown_vault(report, parts)).await;
         };
         report.response.vault.clone_from(&vault.name);
-        let fields = parts.link.as_deref().and_then(|link| link.rsplit_once('~'));
-        let network = fields.and_then(|(fields, _)| fields.parse::<Link>().ok()?.network);
+        let token = parts.link.as_deref().and_then(LinkToken::unverified);
+        if token.as_ref().is_some_and(|token| token.image.is_some()) {
+            report
+                .note("The signed URL fixes its image options, so those in the query are ignored.");
+        }
+        let network = token.and_then(|token| token.link.network);
         if let Some(network) = network {
             report.note(format!("The signed URL is valid only for viewers in {network}."));
         }
@@ -89,6 +93,7 @@ impl Explainer<'_> {
         if report.routed.code == "INVALID_IDENTIFIER" {
             report.cause_from_edge("INVALID_PATH");
         }
+        image::explain(report, &vault);
         self.explain_limits(report, &vault).await?;
         self.explain_content_policy(report).await;
         report.note_referrers(&vault.settings.delivery.allowed_referrers);
