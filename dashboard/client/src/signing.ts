@@ -12,7 +12,7 @@ import {
 
 /** Options of `signFileOffline` and `signFolderOffline`. */
 export interface SignOptions {
-  /** Base URL of the CDN, such as the secret's `publicUrl`. If omitted, the result is a path that works on any edge. */
+  /** Base URL of the CDN, such as the secret's `domainUrl` or `publicUrl`. If omitted, the result is a path for any edge. */
   edge?: string | undefined;
   /** Expiry, in seconds from now or as a date. The default is one hour. */
   expires?: number | Date | undefined;

@@ -30,8 +30,8 @@ pub struct File {
     pub current: Version,
     /// Number of versions that the file has had, including deleted ones.
     pub versions: u32,
-    /// Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
-    /// file is in the trash, if `needsPin` is true, or if no host is known.
+    /// Named URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+    /// first region. Omitted if the file is in the trash, if `needsPin` is true, or if no host is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub url: Option<String>,

@@ -88,8 +88,8 @@ pub struct Link {
     /// Path of the signed URL, valid on any edge.
     #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
     pub path: String,
-    /// Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
-    /// host is known.
+    /// Signed URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+    /// first region. Omitted if no host is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub url: Option<String>,
@@ -124,6 +124,10 @@ pub struct LinkSecret {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub public_url: Option<String>,
+    /// Base URL of the custom domain that the vault's URLs use. Omitted if there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub domain_url: Option<String>,
     /// Whether the vault resizes images, without which a URL that fixes a variant serves nothing. Older servers omit this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -229,6 +233,7 @@ impl From<admin::GetLinkSecretResponse> for LinkSecret {
             secret: hex(&key.secret),
             number: key.number,
             public_url: some(key.public_url),
+            domain_url: some(key.domain_url),
             resize_images: key.resize_images,
         }
     }

@@ -53,6 +53,11 @@ pub async fn edge_url(
     if objects::find_for_read(s3, &vault, key).await?.content.is_none() {
         return Err(S3Code::NoSuchKey.error("only signed requests can read a folder marker"));
     }
+    let store = &s3.records.store;
+    let host = store.in_time(store.url_host(&vault.id)).await?;
+    if let Some(url) = view.file_url_on_domain(&host, key) {
+        return Ok(Some(url));
+    }
     let no_edge = || S3Code::ServiceUnavailable.error("no edge is available; retry later");
     let name = if vault.name == bucket { bucket } else { vault.id.as_str() };
     let slash = if key.ends_with('/') { "/" } else { "" };

@@ -146,7 +146,7 @@ handlers! {
 
     // LinkService
     CreateLink              => signed_urls::ops::create(records, access, file_view).await;
-    GetLinkSecret           => signed_urls::ops::get_signing_secret(records, access, nodes).await;
+    GetLinkSecret           => signed_urls::ops::get_signing_secret(records, access, nodes, file_view).await;
     RotateLinkKey           => signed_urls::ops::rotate_signing_key(records).await;
 
     // RegionService

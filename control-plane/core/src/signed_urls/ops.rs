@@ -82,7 +82,9 @@ pub async fn create(
     let detail = json!({AUDIT_EXPIRY: until_ms, AUDIT_SIGNING_KEY: key});
     record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault, detail);
     let bases = view.base_urls();
-    let url = bases.preferred(&path).unwrap_or_default();
+    let host = records.store.in_time(records.store.url_host(&vault.id)).await?;
+    let url =
+        view.url_on_domain(&host, &path).or_else(|| bases.preferred(&path)).unwrap_or_default();
     let urls = bases.by_region(&path);
     let covers = coverage(covers).into();
     let image = image.map(image::to_wire);
@@ -93,6 +95,7 @@ pub async fn get_signing_secret(
     records: &Records,
     access: &AccessControl,
     nodes: &Nodes,
+    view: &FileView,
     caller: &Caller,
     request: admin::GetLinkSecretRequest,
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
@@ -101,10 +104,12 @@ pub async fn get_signing_secret(
     let action = const { Operation::GetLinkSecret.audit_action() };
     record_audit(records, caller, action, &vault, json!({AUDIT_SIGNING_KEY: number}));
     let secret = Bytes::copy_from_slice(secret.as_bytes());
+    let host = records.store.in_time(records.store.url_host(&vault.id)).await?;
     Ok(admin::GetLinkSecretResponse {
         secret,
         number,
         public_url: nodes.public_url_text(),
+        domain_url: view.url_on_domain(&host, "").unwrap_or_default(),
         resize_images: Some(vault.settings.delivery.resizes_images),
     })
 }

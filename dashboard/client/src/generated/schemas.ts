@@ -831,8 +831,8 @@ export type File = Version & {
   /** Time when the file was moved to the trash. */
   trashedAt?: string | null;
   /**
-   * Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
-   * file is in the trash, if `needsPin` is true, or if no host is known.
+   * Named URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+   * first region. Omitted if the file is in the trash, if `needsPin` is true, or if no host is known.
    */
   url?: string;
   /**
@@ -1375,8 +1375,8 @@ export type Link = {
   /** Time when the URL expires. */
   until?: string | null;
   /**
-   * Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
-   * host is known.
+   * Signed URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+   * first region. Omitted if no host is known.
    */
   url?: string;
   /** Full signed URL for an edge in each available region. */
@@ -1419,6 +1419,8 @@ export type LinkRotation = {
 
 /** The secret for creating signed URLs in your own code. */
 export type LinkSecret = {
+  /** Base URL of the custom domain that the vault's URLs use. Omitted if there is none. */
+  domainUrl?: string;
   /** Version number of the signing secret. Every signed URL includes the version number of the secret that signed it. */
   number: number;
   /** The deployment's public URL (`cdn.public_url`). Omitted if it is not set. */

@@ -503,8 +503,8 @@ class File(Version):
     trashedAt: NotRequired[str | None]
     """Time when the file was moved to the trash."""
     url: NotRequired[str]
-    """Named URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if the
-    file is in the trash, if `needsPin` is true, or if no host is known.
+    """Named URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+    first region. Omitted if the file is in the trash, if `needsPin` is true, or if no host is known.
     """
     urlsByName: dict[str, str]
     """URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
@@ -1646,8 +1646,8 @@ class Link(TypedDict):
     until: NotRequired[str | None]
     """Time when the URL expires."""
     url: NotRequired[str]
-    """Signed URL to share. It uses the deployment's public URL (`cdn.public_url`), or else the first region. Omitted if no
-    host is known.
+    """Signed URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
+    first region. Omitted if no host is known.
     """
     urls: dict[str, str]
     """Full signed URL for an edge in each available region."""
@@ -1693,6 +1693,8 @@ class LinkRotation(TypedDict):
 class LinkSecret(TypedDict):
     """The secret for creating signed URLs in your own code."""
 
+    domainUrl: NotRequired[str]
+    """Base URL of the custom domain that the vault's URLs use. Omitted if there is none."""
     number: int
     """Version number of the signing secret. Every signed URL includes the version number of the secret that signed it."""
     publicUrl: NotRequired[str]
