@@ -12,7 +12,7 @@ mod job;
 pub mod ops;
 mod schedule;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use tokio_rustls::rustls::RootCertStore;
 use wcdn_config::{Config, Sites, is_host_name};
@@ -133,11 +133,17 @@ impl DomainManager {
     /// place, and signed URLs could leak once the records point elsewhere.
     fn is_reachable(&self, claim: &Domain) -> bool {
         let needs_certificate = self.config.url_scheme.as_str() == "https";
+        // The result stands until the next check, so the certificate must outlast it.
+        let valid_until_ms = claim.certificate.as_ref().map_or(0, |it| it.expires_at_ms);
+        let remaining = Duration::from_millis(valid_until_ms.saturating_sub(now_ms()));
+        let has_certificate = remaining > self.config.check_interval.duration();
+        // Without a CNAME target, no record is checked.
+        let is_routed = claim.status.was_routed && !claim.status.routing.found.is_empty();
         claim.serves_vault()
             && claim.is_verified
-            && claim.status.was_routed
-            && claim.failure().is_none()
-            && (claim.certificate.is_some() || !needs_certificate)
+            && is_routed
+            && claim.dns_failure().is_none()
+            && (has_certificate || !needs_certificate)
     }
 
     /// Changes the stored state of a claim, and schedules its next check. Returns `None` if it was removed.
@@ -173,7 +179,10 @@ impl DomainManager {
             let (status, now) = (&mut current.status, now_ms());
             let is_first = status.checked_at_ms == 0;
             status.ownership.update(ownership, is_first, now);
-            status.routing.update(routing, is_first, now);
+            // A vault's target can be unknown while no edge is connected, which says nothing about its records.
+            if target.is_some() || !domain.serves_vault() {
+                status.routing.update(routing, is_first, now);
+            }
             if status.ownership.is_confirmed() && !current.is_verified {
                 (current.is_verified, status.verified_at_ms) = (true, now);
                 status.dns_problem_since_ms = 0;

@@ -164,7 +164,7 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
     let Domain { host, site, vault, records, reachable, .. } = domain;
     if records.iter().all(|record| record.ok || !record.lookup_error.is_empty()) {
         if !vault.is_empty() && !reachable {
-            output.remark("the vault's URLs will use this domain once it is active")?;
+            output.remark("the vault's URLs will use this domain once it points to the edges and has a certificate")?;
         }
         return Ok(());
     }

@@ -12,9 +12,11 @@ import { words } from "./words";
 
 /** Derives a vault's root URL from the named URL of one of its files. */
 export function siteUrl(files: readonly File[], region?: string): string | undefined {
-  return files
-    .map((file) => namedUrl(file, region)?.match(/^.*?\/cdn\/n\/[^/]+\//)?.[0])
-    .find(Boolean);
+  // On a vault's own domain, the URL has no prefix to match.
+  const root = (file: File) =>
+    namedUrl(file, region)?.split("/").slice(0, -file.name.split("/").length).join("/");
+  const url = files.map(root).find(Boolean);
+  return url && `${url}/`;
 }
 
 export function VisitSiteLink({ url }: { url: string }) {

@@ -116,10 +116,22 @@ async fn returned_urls_use_a_domain_only_while_it_works() {
     wait_for_body(&network, "/a%20b/%C3%BC.txt", "content").await;
     assert!(file_url(&ann, &ambiguous).await.ends_with("/cdn/n/ann/cdn/l/a.txt"));
 
+    let signed = ann.post("/links", json!({"vault": "ann", "path": "a b/ü.txt"})).await;
+    assert!(text(&signed["url"]).starts_with(&format!("http://{HOST}:")), "{signed}");
+    let secret = ann.get("/vaults/ann/link-secret").await;
+    assert_eq!(signed["url"], text(&secret["domainUrl"]) + &text(&signed["path"]));
+    let s3 = network.fleet.cluster.control_plane().unwrap().s3_addr().unwrap();
+    let redirect = network.visit(&format!("http://{s3}/ann/a%20b/%C3%BC.txt")).await;
+    assert_eq!(redirect.header("location"), url, "{redirect:?}");
+
     let impact = network.operator.run("keys delete ann --dry-run").await;
     assert!(impact.contains(&format!("domains delete {HOST} --vault vlt_")), "{impact}");
 
-    // Whoever has the domain now must not receive new signed URLs.
+    let transfer =
+        network.operator.send(Method::PATCH, "/vaults/ann", json!({"owner": "bob"})).await;
+    assert!(transfer.status == 400 && transfer.json().to_string().contains(HOST), "{transfer:?}");
+
+    // The domain's next owner must not receive new signed URLs.
     network.dns.txt(&format!("_wcdn.{HOST}"), &["another value"]);
     assert_eq!(check().await["state"], "failing");
     assert!(!is_on_domain().await);
