@@ -15,7 +15,7 @@ fn python() -> Command {
 }
 
 /// Python with the client, which it reads from a package in this folder.
-async fn with_client(home: &Path) -> Command {
+pub(crate) async fn with_client(home: &Path) -> Command {
     let mut packing = python();
     packing.args(["-m", "hatchling", "build", "--target", "wheel", "--directory"]).arg(home);
     printed(packing.current_dir(PACKAGE)).await;

@@ -1,8 +1,11 @@
 //! The application of the guide to user uploads, in Chromium.
 
+#[path = "user_uploads/own_domain.rs"]
+mod own_domain;
+
 use std::{
     fs::{self, File},
-    os::unix::fs::FileExt as _,
+    os::unix::fs::{FileExt as _, symlink},
     path::Path,
     time::Duration,
 };
@@ -14,10 +17,11 @@ use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{
     Fleet,
     browser::Browser,
+    tools::tool,
     uploader::{self, Uploader},
 };
 
-use crate::{sites::run, typescript::install_client};
+use crate::{desk::printed, python, sites::run, typescript::install_client};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
@@ -67,7 +71,17 @@ async fn a_page_without_a_key_uploads_and_shows_a_photo_and_a_split_video() {
         topology.control.uploads.public_url = Some("http://api.localhost".parse().unwrap());
     })
     .await;
-    let key = create_vaults_and_key(&rest).await;
+    for name in VAULTS {
+        let vault = json!({
+            "name": name,
+            "access": "public",
+            "resizeImages": true,
+            "strictImages": true,
+            "serverSideEncryption": name == "encrypted",
+        });
+        rest.has_vault(vault).await;
+    }
+    let key = create_key(&rest, &VAULTS).await;
     fleet.operator().barrier().await;
 
     let mut args = vec![project.to_str().unwrap(), env!("CARGO_TARGET_TMPDIR")];
@@ -88,14 +102,42 @@ async fn a_page_without_a_key_uploads_and_shows_a_photo_and_a_split_video() {
     browser.ends().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_python_functions_upload_and_sign_a_private_document() {
+    const USAGE: &str = r#"
+import json
+from urllib.request import Request, urlopen
+
+put = Request(create_upload_url("ann", "a.pdf"), b"%PDF-1.7 text", method="PUT")
+name = json.load(urlopen(put))["file"]["name"]
+response = urlopen(download_url("ann", name))
+print(response.headers["content-type"], response.read().decode())
+"#;
+    let (fleet, rest) = uploader::fleet(|topology| topology.regions = 1).await;
+    rest.has_vault(json!({"name": "documents", "serverSideEncryption": true})).await;
+    let key = create_key(&rest, &["documents"]).await;
+    let home = tempfile::tempdir().unwrap();
+    let mut python = python::with_client(home.path()).await;
+    let api = format!("http://{}", fleet.cluster.control_plane().unwrap().http);
+    python.envs([("API_URL", api), ("WCDN_APP_KEY", key)]);
+    let output = printed(python.arg("-c").arg(code_block("python") + USAGE)).await;
+    assert_eq!(output.trim(), "application/pdf %PDF-1.7 text");
+}
+
+/// Returns the guide's first code block in a language.
+fn code_block(language: &str) -> String {
+    let guide = fs::read_to_string(format!("{ROOT}/docs/guides/user-uploads.md")).unwrap();
+    let (_, rest) = guide.split_once(&format!("```{language}\n")).unwrap();
+    rest.split_once("```").unwrap().0.to_owned()
+}
+
 /// Saves the guide's code blocks as the files that it names.
 async fn install_app(project: &Path) {
     install_client(project).await;
-    let guide = fs::read_to_string(format!("{ROOT}/docs/guides/user-uploads.md")).unwrap();
-    for (fence, name) in [("```js\n", "server.mjs"), ("```html\n", "index.html")] {
-        let (_, rest) = guide.split_once(fence).unwrap();
-        let (code, _) = rest.split_once("```").unwrap();
-        fs::write(project.join(name), code).unwrap();
+    let package = tool("js/node_modules/standardwebhooks");
+    symlink(package, project.join("node_modules/standardwebhooks")).unwrap();
+    for (language, name) in [("js", "server.mjs"), ("html", "index.html")] {
+        fs::write(project.join(name), code_block(language)).unwrap();
     }
 }
 
@@ -120,21 +162,18 @@ async fn create_video(path: &Path, min_size: ByteSize) {
     assert!(fs::metadata(path).unwrap().len() >= min_size.bytes());
 }
 
-/// Creates the vaults, and returns an API key that can only upload to them.
-async fn create_vaults_and_key(rest: &Uploader) -> String {
-    for name in VAULTS {
-        let vault = json!({
-            "name": name,
-            "access": "public",
-            "resizeImages": true,
-            "serverSideEncryption": name == "encrypted",
-        });
-        rest.has_vault(vault).await;
-    }
-    let settings = json!({"name": "app", "scopes": ["files:upload"], "vaults": VAULTS});
-    let reply = rest.ask(Method::POST, "/keys", "application/json", settings.to_string()).await;
-    assert!(reply.status.is_success(), "{reply:?}");
-    reply.json()["key"].as_str().unwrap().to_owned()
+/// Returns an API key with the guide's scopes.
+async fn create_key(rest: &Uploader, vaults: &[&str]) -> String {
+    let settings =
+        json!({"name": "app", "scopes": ["files:upload", "files:read"], "vaults": vaults});
+    post(rest, "/keys", settings).await["key"].as_str().unwrap().to_owned()
+}
+
+async fn post(rest: &Uploader, path: &str, body: Value) -> Value {
+    let body = if body.is_null() { String::new() } else { body.to_string() };
+    let reply = rest.ask(Method::POST, path, "application/json", body).await;
+    assert!(reply.status.is_success(), "{path}: {reply:?}");
+    reply.json()
 }
 
 /// Follows a vault's video through its upload, certification, a purge and playback.

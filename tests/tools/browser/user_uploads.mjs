@@ -6,13 +6,12 @@ import { once } from "node:events";
 import { readFileSync, statSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { withBrowser } from "./tab.mjs";
 import { ask } from "./test.mjs";
+import { assertUprightAvatar, openApp, upload } from "./user_uploads_app.mjs";
 
 const [modules, apiUrl, key, project, screenshots, ...vaults] = process.argv.slice(2);
 
-const UPLOAD_TIMEOUT_MS = 540_000;
 const PLAY_TIMEOUT_MS = 180_000;
 
 /** The default of `uploadToUrl`. */
@@ -42,54 +41,6 @@ async function startRelay() {
   await once(listener.listen(0, "127.0.0.1").unref(), "listening");
   relay.port = listener.address().port;
   return relay;
-}
-
-/** Starts the guide's server for a vault, and opens its page. */
-async function openApp(browser, vault) {
-  Object.assign(process.env, { WCDN_API_KEY: key, API_URL: apiUrl, VAULT: vault, PORT: "0" });
-  // The query makes Node evaluate the module again.
-  const { server } = await import(`${pathToFileURL("server.mjs")}?${vault}`);
-  if (!server.listening) await once(server, "listening");
-  server.unref();
-  const page = await browser.newPage({ viewport: { width: 960, height: 500 } });
-  page.setDefaultTimeout(120_000);
-  page.on("pageerror", (error) => console.error(error));
-  const requests = [];
-  page.on("request", (request) => requests.push(request));
-  await page.goto(`http://127.0.0.1:${server.address().port}/`);
-  return { vault, page, requests };
-}
-
-async function upload(page, name) {
-  await page.locator("input").setInputFiles(join(project, name));
-  const status = page.locator("output", { hasText: name });
-  assert.equal(await status.textContent({ timeout: UPLOAD_TIMEOUT_MS }), `Uploaded ${name}`);
-}
-
-/** Runs in the page. Returns the color of each quadrant of a PNG, in reading order. */
-async function quadrantColors(base64) {
-  const image = new Image();
-  image.src = `data:image/png;base64,${base64}`;
-  await image.decode();
-  const canvas = new OffscreenCanvas(image.width, image.height).getContext("2d");
-  canvas.drawImage(image, 0, 0);
-  const colorAt = (x, y) => {
-    const { data } = canvas.getImageData(x * image.width, y * image.height, 1, 1);
-    return `#${Array.from(data.slice(0, 3), (value) => (value > 127 ? "f" : "0")).join("")}`;
-  };
-  return [0.25, 0.75].flatMap((y) => [0.25, 0.75].map((x) => colorAt(x, y)));
-}
-
-async function assertUprightThumbnail(page) {
-  const thumbnail = page.locator("img");
-  const size = await thumbnail.evaluate(async (image) => {
-    await image.decode();
-    return `${image.naturalWidth}x${image.naturalHeight}`;
-  });
-  assert.match(size, /^256x34[12]$/);
-  const shown = (await thumbnail.screenshot()).toString("base64");
-  // The stored pixels are red and green, above blue and white.
-  assert.deepEqual(await page.evaluate(quadrantColors, shown), ["#00f", "#f00", "#fff", "#0f0"]);
 }
 
 /** Uploads the video with a connection drop in mid-request, and returns the upload URL. */
@@ -160,11 +111,11 @@ async function playAcrossBoundaries(page) {
 
 async function run(browser, relay) {
   const apps = [];
-  for (const vault of vaults) apps.push(await openApp(browser, vault));
+  for (const vault of vaults) apps.push(await openApp(browser, { apiUrl, key, vault }));
   await ask({ opened: true });
   for (const { page } of apps) {
     await upload(page, "photo.jpg");
-    await assertUprightThumbnail(page);
+    await assertUprightAvatar(page);
   }
   await ask({ thumbnails: true });
 
