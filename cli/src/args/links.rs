@@ -21,6 +21,9 @@ pub(crate) struct LinkArgs {
     /// File to share (VAULT/NAME), or a folder (VAULT/FOLDER/), or a whole vault (VAULT/)
     #[arg(value_name = "VAULT/NAME", value_parser = parse_link_target)]
     pub(crate) to: LinkTarget,
+    /// Confirm that the target is a folder or a whole vault. A control plane with api.require_explicit_targets needs this
+    #[arg(long)]
+    pub(crate) folder: bool,
     /// How long the URL stays valid, such as 30m or 7d [default: 1h]
     ///
     /// A signed URL can be valid for up to ten years. To create a URL that lasts longer than one day, your API key must
@@ -87,12 +90,12 @@ impl LinkTarget {
         self.path.is_empty() || self.path.ends_with('/')
     }
 
-    /// Returns what a signed URL for the target covers.
-    pub(crate) fn coverage(&self) -> LinkCoverage {
+    /// Returns the coverage that `--folder` confirms. The path alone confirms nothing: "$vault/$name" with an empty name is a folder.
+    pub(crate) fn confirmed_coverage(&self, has_folder_flag: bool) -> LinkCoverage {
         match self.path.as_str() {
+            _ if !has_folder_flag => LinkCoverage::Unspecified,
             "" | "/" => LinkCoverage::Vault,
-            _ if self.is_folder() => LinkCoverage::Folder,
-            _ => LinkCoverage::File,
+            _ => LinkCoverage::Folder,
         }
     }
 }
@@ -129,7 +132,7 @@ pub(crate) enum LinksCommand {
     /// all signed URLs of a vault.
     #[command(after_long_help = examples(&[
         "wcdn links create photos/cat.jpg --expires 7d",
-        "wcdn links create films/2026/ --region eu-west",
+        "wcdn links create films/2026/ --folder --region eu-west",
         "wcdn links create photos/ann.jpg --width 128 --height 128 --fit cover",
     ]) + help::LINK)]
     Create(LinkArgs),

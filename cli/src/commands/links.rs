@@ -49,7 +49,11 @@ async fn create(
     output: &Output,
     args: LinkArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let LinkArgs { to: target, span, until, region, network, head_only, image } = args;
+    let LinkArgs { to: target, folder, span, until, region, network, head_only, image } = args;
+    if folder && !target.is_folder() {
+        let told = format!("--folder needs a target that ends with \"/\", not {:?}", target.path);
+        return Err(Failure::Declined { told });
+    }
     let image = image.to_wire();
     let fixes_variant = image.is_some();
     let expiry_after =
@@ -60,19 +64,18 @@ async fn create(
         until_ms: until.map(Moment::unix_ms).or(span.map(expiry_after)).unwrap_or(0),
         network: network.unwrap_or_default(),
         head_only,
-        covers: target.coverage().into(),
+        covers: target.confirmed_coverage(folder).into(),
         image,
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
     let link = client.call(SIGNED_URL_LABEL, request, rpc).await;
-    let link = link.map_err(|failure| failure.reword_violations(name_image_flags))?;
+    let link = link.map_err(|failure| failure.reword_violations(name_flags))?;
     // An older version ignores the variant, and signs the original.
     if fixes_variant && link.image.is_none() {
         let told = "the control plane cannot fix an image variant; upgrade it".to_owned();
         return Err(Failure::Declined { told });
     }
-    // In a script, "$vault/$name" with an empty name is also a folder.
-    if target.is_folder() && !output.is_json() && !output.is_quiet() {
+    if target.is_folder() && !folder {
         let LinkTarget { vault, path } = &target;
         complain(&format!("the signed URL covers every file in {vault}/{path}"));
     }
@@ -96,8 +99,11 @@ async fn create(
     print_signed_urls(output, link, region.as_ref())
 }
 
-/// Replaces the request field `image` with the flags that set it.
-fn name_image_flags(violation: &FieldViolation) -> Option<FieldViolation> {
+/// Replaces the request fields `image` and `covers` with the flags that set them.
+fn name_flags(violation: &FieldViolation) -> Option<FieldViolation> {
+    if let Some((problem, _)) = violation.description.split_once("set covers to") {
+        return Some(FieldViolation::new("the target", format!("{problem}add --folder")));
+    }
     let flags = "--width, --height or --format";
     (violation.field == "image").then(|| FieldViolation::new(flags, violation.description.as_str()))
 }

@@ -132,6 +132,7 @@ export function SignedUrlDialog({
           {single && (
             <CopyableCommand>
               {wcdnCommand("links create", [single], {
+                folder: single.endsWith("/") || undefined,
                 expires: expiresIn,
                 network: network.trim() || undefined,
               })}

@@ -23,7 +23,8 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
         "upload d --vault v --prefix / --delete",
         "vaults export v --to copy",
         "links create v/d/a.txt",
-        "links create v/d/",
+        "links create v/d/ --folder",
+        "links create v/ --folder",
         "purge --vault v",
         "purge --prefix d/ --dry-run",
         "keys create all --scope files:read",
@@ -36,8 +37,10 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
     ] {
         user.succeed(line).await;
     }
-    let (_, notice) = user.succeed("links create v/").await;
-    assert!(notice.contains("covers every file in v/"), "{notice}");
+    // This is what a script sends for "v/$name" with an empty name.
+    let unconfirmed = user.run("links create v/ -q").await;
+    let message = String::from_utf8_lossy(&unconfirmed.stderr);
+    assert!(unconfirmed.stdout.is_empty() && message.contains("add --folder"), "{unconfirmed:?}");
 
     for line in [
         "purge --vault v --prefix=",
