@@ -2,8 +2,8 @@
 
 use wcdn_config::Uploads;
 use wcdn_site::media_type::{
-    Format, MARKUP, MediaType, TextEncoding, is_in_range, is_misdeclared_text, is_text,
-    of_extension,
+    Format, MARKUP, MediaType, TextEncoding, can_run_scripts, is_in_range, is_misdeclared_text,
+    is_text, of_extension,
 };
 use wcdn_store::files::media_type;
 
@@ -102,9 +102,36 @@ impl MediaRules {
         claimed: impl Iterator<Item = &'a str>,
     ) -> Option<&'a str> {
         let mut claimed = claimed.filter(|media| format.can_be(media));
-        claimed
-            .find(|media| self.permits(media))
-            .or_else(|| format.types().find(|media| self.permits(media)))
+        // A range such as `application/*` is not meant to admit XHTML.
+        let is_allowed =
+            |media: &&str| self.permits(media) && (!can_run_scripts(media) || self.lists(media));
+        claimed.find(is_allowed).or_else(|| format.types().find(is_allowed))
+    }
+
+    /// Checks the type that an upload URL has selected. If the rules exclude it, [`Self::choose_type`] stores another one, which
+    /// the URL has not checked.
+    ///
+    /// # Errors
+    /// [`Refusal::MediaRefused`] if the type is denied, or its replacement could run scripts.
+    pub(super) fn check_selected_type(
+        &self,
+        prefix: &[u8],
+        selected: &str,
+        name: &str,
+    ) -> Result<(), Refusal> {
+        if self.permits(selected) {
+            return Ok(());
+        }
+        let replacement = self.choose_type(prefix, selected, name)?.media;
+        if self.denies(selected) || can_run_scripts(replacement.as_str()) {
+            return Err(Refusal::MediaRefused { media: selected.to_owned() });
+        }
+        Ok(())
+    }
+
+    /// Returns whether `uploads.allow` has an entry for exactly this type.
+    fn lists(&self, media: &str) -> bool {
+        self.allow.iter().any(|range| !range.ends_with('*') && is_in_range(media, range))
     }
 
     fn denies(&self, media: &str) -> bool {

@@ -33,6 +33,8 @@ pub(super) enum Container {
     Android,
     /// A compound file whose content is unknown.
     Ole,
+    /// A compound file of an application other than Office, such as an installer.
+    OtherOle,
     LegacyOffice(Office),
 }
 
@@ -58,22 +60,21 @@ impl Container {
             return None;
         }
         let in_prefix = || prefix.get(usize::try_from(ole_directory_offset(prefix)?).ok()?..);
-        let office = directory.or_else(in_prefix).and_then(ole_application);
-        Some(office.map_or(Self::Ole, Self::LegacyOffice))
+        Some(directory.or_else(in_prefix).map_or(Self::Ole, Self::of_ole))
     }
 
     /// Returns the type of the container itself.
     pub(super) fn outer_type(self) -> &'static str {
         match self {
             Self::Zip | Self::OtherZip | Self::OpenXml(_) | Self::Android => ZIP,
-            Self::Ole | Self::LegacyOffice(_) => OLE,
+            Self::Ole | Self::OtherOle | Self::LegacyOffice(_) => OLE,
         }
     }
 
     /// Returns the type of the content, if it is known.
     pub(super) fn inner_type(self) -> Option<&'static str> {
         Some(match self {
-            Self::Zip | Self::OtherZip | Self::Ole => return None,
+            Self::Zip | Self::OtherZip | Self::Ole | Self::OtherOle => return None,
             Self::Android => "application/vnd.android.package-archive",
             Self::OpenXml(Office::Word) => {
                 "application/vnd.openxmlformats-officedocument.wordprocessingml.document"
@@ -98,7 +99,24 @@ impl Container {
             Self::OpenXml(office) => open_xml_application(media) == Some(office),
             // Office wraps a document that has a password in a compound file.
             Self::Ole => is_ole_type(media) || open_xml_application(media).is_some(),
+            Self::OtherOle => {
+                let documents = [Office::Word, Office::Excel, Office::PowerPoint];
+                is_ole_type(media)
+                    && !documents.iter().any(|it| Self::LegacyOffice(*it).holds(media))
+            }
             Self::Android | Self::LegacyOffice(_) => self.inner_type() == Some(media),
+        }
+    }
+
+    /// Classifies a compound file by its root's class ID. Many libraries write none, and the streams then decide.
+    fn of_ole(directory: &[u8]) -> Self {
+        match (u32_at(directory, 80), office_of_streams(directory)) {
+            (Some(0x0002_0900 | 0x0002_0906), _) => Self::LegacyOffice(Office::Word),
+            (Some(0x0002_0810 | 0x0002_0820), _) => Self::LegacyOffice(Office::Excel),
+            (Some(0x6481_8D10), _) => Self::LegacyOffice(Office::PowerPoint),
+            (Some(0), Some(office)) => Self::LegacyOffice(office),
+            (Some(1..), None) => Self::OtherOle,
+            _ => Self::Ole,
         }
     }
 
@@ -204,8 +222,8 @@ fn ole_directory_offset(prefix: &[u8]) -> Option<u64> {
     prefix.starts_with(OLE_HEADER).then_some((sector + 1) * sector_bytes)
 }
 
-/// Returns the application that the root's class ID names. Many libraries write none, and the streams then decide.
-fn ole_application(directory: &[u8]) -> Option<Office> {
+/// Returns the application whose main stream is in a compound file's directory.
+fn office_of_streams(directory: &[u8]) -> Option<Office> {
     let of_stream = |entry: &[u8; 128]| {
         let name = entry.iter().step_by(2).take(32).take_while(|byte| **byte != 0);
         match Vec::from_iter(name.copied()).as_slice() {
@@ -215,13 +233,7 @@ fn ole_application(directory: &[u8]) -> Option<Office> {
             _ => None,
         }
     };
-    match u32_at(directory, 80)? {
-        0x0002_0900 | 0x0002_0906 => Some(Office::Word),
-        0x0002_0810 | 0x0002_0820 => Some(Office::Excel),
-        0x6481_8D10 => Some(Office::PowerPoint),
-        0 => directory.as_chunks::<128>().0.iter().find_map(of_stream),
-        _ => None,
-    }
+    directory.as_chunks::<128>().0.iter().find_map(of_stream)
 }
 
 fn u16_at(bytes: &[u8], offset: usize) -> Option<u16> {

@@ -24,6 +24,30 @@ impl MediaRules {
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR";
 
 #[test]
+fn the_rules_never_replace_the_type_of_an_upload_url_with_one_that_runs_scripts() {
+    let apk = "application/vnd.android.package-archive";
+    let (fragment, zip): (&[u8], &[u8]) = (b"<p>text</p>\n# Title", b"PK\x03\x04\x14\0");
+    for (rules, bytes, selected, name, is_accepted) in [
+        (rules(&[], &[]), fragment, "text/markdown", "a", true),
+        (rules(&["text/html"], &[]), fragment, "text/markdown", "a", false),
+        (rules(&["text/html"], &[]), fragment, "text/markdown", "a.md", false),
+        (rules(&["application/zip"], &[]), zip, apk, "a", true),
+        (rules(&["application/zip", "text/html"], &[]), zip, apk, "a.html", false),
+        (rules(&[], &[apk]), zip, apk, "a", false),
+    ] {
+        let checked = rules.check_selected_type(bytes, selected, name);
+        assert_eq!(checked.is_ok(), is_accepted, "{rules:?} {selected} {name}");
+    }
+}
+
+#[test]
+fn a_wildcard_does_not_admit_xhtml() {
+    let page = b"<?xml version='1.0'?><html xmlns='http://www.w3.org/1999/xhtml'><script/>";
+    assert!(rules(&["application/*"], &[]).stored(page, "", "a").is_err());
+    assert!(rules(&["application/xhtml+xml"], &[]).stored(page, "", "a").is_ok());
+}
+
+#[test]
 fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_bytes() {
     let (script, html) = ("text/javascript; charset=utf-8", "text/html; charset=utf-8");
     let cases: [(&[u8], &str, &str, &str); 26] = [

@@ -53,7 +53,12 @@ pub(super) async fn check_type(
         Some(range) => Some(read(intake, upload, range).await?),
         None => None,
     };
-    served_type(&url.types, &prefix, directory.as_deref(), &url.name)
+    let media = served_type(&url.types, &prefix, directory.as_deref(), &url.name)?;
+    // The directory of an unfinished archive can still change its type.
+    if upload.length == Some(upload.received) {
+        intake.0.media.check_selected_type(&prefix, &media, &url.name)?;
+    }
+    Ok(media)
 }
 
 async fn read(

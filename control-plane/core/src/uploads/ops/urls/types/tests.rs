@@ -124,6 +124,18 @@ fn ole(class: u32, stream: &str) -> Vec<u8> {
 }
 
 #[test]
+fn an_installer_does_not_pass_as_an_office_document() {
+    let file = ole(0x000C_1084, "Tables");
+    let prefix = &file[..SNIFF_LEN];
+    let range = directory_range(prefix, file.len() as u64).unwrap();
+    let directory = Some(&file[usize::try_from(range.start).unwrap()..]);
+    for (allowed, is_accepted) in [(DOC, false), (DOCX, false), ("application/x-msi", true)] {
+        let served = served_type(&[allowed.to_owned()], prefix, directory, "a");
+        assert_eq!(served.is_ok(), is_accepted, "{allowed}");
+    }
+}
+
+#[test]
 fn a_document_gets_its_own_type_under_any_name() {
     let documents = [
         (open_xml("word/document.xml", 100), DOCX),
