@@ -1,6 +1,6 @@
 //! The result of resolving a URL: which content it names, where that is stored, how it is described and who is billed.
 
-mod image;
+pub(super) mod image;
 pub(super) mod ipfs_file;
 pub(super) mod overrides;
 pub(super) mod stored_headers;

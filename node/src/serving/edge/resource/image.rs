@@ -22,7 +22,8 @@ use crate::{
     },
 };
 
-const RESIZABLE_TYPES: [&str; 4] = ["image/jpeg", "image/png", "image/webp", "image/gif"];
+const RESIZABLE_TYPES: [&str; 6] =
+    ["image/jpeg", "image/png", "image/webp", "image/gif", "image/bmp", "image/vnd.microsoft.icon"];
 
 /// What a file's stored type says about resizing it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -136,6 +137,11 @@ fn fixed_variant(token: &str) -> Option<ImageOptions> {
     token.contains("~i").then(|| LinkToken::unverified(token)?.image).flatten()
 }
 
+/// Returns whether a stored type names an image format that the worker does not decode.
+pub(in crate::edge) fn is_unsupported_type(media: &MediaType) -> bool {
+    classify(media) == StoredType::OtherImage
+}
+
 fn classify(media: &MediaType) -> StoredType {
     match canonical(media.essence()) {
         "text/html" => StoredType::Html,
@@ -178,6 +184,7 @@ mod tests {
             ("image/pjpeg", StoredType::Resizable),
             ("image/x-png", StoredType::Resizable),
             ("application/octet-stream", StoredType::Resizable),
+            ("image/x-icon", StoredType::Resizable),
             ("image/heic", StoredType::OtherImage),
             ("image/svg+xml; charset=utf-8", StoredType::Other),
             ("text/html", StoredType::Html),

@@ -1,6 +1,6 @@
 //! Loads all bytes of an image for a worker. Only verified bytes reach a decoder.
 
-use std::{any::Any, future::poll_fn, time::Duration};
+use std::{any::Any, future::poll_fn, mem, time::Duration};
 
 use bytes::{Buf as _, Bytes};
 use tokio::time::{sleep, timeout};
@@ -16,6 +16,7 @@ use crate::{
             open_vault_file,
             source::{ByteSource, Content, ReadRequest},
         },
+        resource::image::is_unsupported_type,
         selection::ByteSelection,
     },
     peer::images::Rejection,
@@ -85,10 +86,18 @@ async fn load_verified(
     let account = edge.viewers.clients.own_account();
     let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
     let mut delays = RETRY_DELAYS.into_iter();
+    // Such a file is almost never resized, so it must not wait for memory or for its verification.
+    let mut needs_format_check = image.file.media.as_ref().is_some_and(is_unsupported_type);
     loop {
         let opening =
             Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
         let Some(content) = opening.await? else { return Ok(Original::Gone) };
+        if mem::take(&mut needs_format_check) {
+            if !starts_like_supported_format(content).await? {
+                return Ok(Original::Rejected(Rejection::PassThrough(())));
+            }
+            continue;
+        }
         if content.length > edge.images.config.max_source.bytes() {
             return reject_oversized(edge, content).await.map(Original::Rejected);
         }
@@ -114,12 +123,16 @@ fn unverified() -> ServeError {
 
 async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, ServeError> {
     let length = content.length;
-    let start = content.source.into_payload(0..length.min(SNIFFED as u64));
-    if !wcdn_resize::is_supported(&copy(start).await?.concat()) {
+    if !starts_like_supported_format(content).await? {
         return Ok(Rejection::PassThrough(()));
     }
     let limit = edge.images.config.max_source;
     Ok(Rejection::TooLarge(format!("the image has {length} bytes, and the limit is {limit}")))
+}
+
+async fn starts_like_supported_format(content: Content) -> Result<bool, ServeError> {
+    let start = content.source.into_payload(0..content.length.min(SNIFFED as u64));
+    Ok(wcdn_resize::is_supported(&copy(start).await?.concat()))
 }
 
 async fn collect(
