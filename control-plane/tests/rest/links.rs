@@ -124,6 +124,7 @@ async fn a_variant_is_signed_only_with_valid_options_in_a_vault_that_resizes() {
         ("photos", image, "image"),
         ("avatars", json!({"width": 0}), "image.width"),
         ("avatars", json!({"fit": ""}), "image.fit"),
+        ("avatars", json!({"width": 64, "fit": "cover"}), "image.fit"),
         ("avatars", json!({"format": "gif"}), "image.format"),
     ] {
         assert_eq!(sign(vault, &image).await["error"]["fields"][0]["field"], field, "{image}");

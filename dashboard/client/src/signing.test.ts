@@ -63,10 +63,14 @@ it("keeps the deprecated signUrl", async () => {
   expect(await signUrl(secret, "v", "", { expires })).toBe(whole);
 });
 
-it.each([{ width: 0 }, { height: 1.5 }, { fit: "fill" }, { format: "" }, { widht: 64 }])(
-  "rejects the image options %j",
-  async (image) => {
-    const target = { vault: "v", path: "a", image: image as LinkImage };
-    await expect(signFileOffline(secret, target)).rejects.toThrow(/^image\./);
-  },
-);
+it.each([
+  { width: 0 },
+  { height: 1.5 },
+  { fit: "fill" },
+  { fit: "cover" },
+  { format: "" },
+  { widht: 64 },
+])("rejects the image options %j", async (image) => {
+  const target = { vault: "v", path: "a", image: image as LinkImage };
+  await expect(signFileOffline(secret, target)).rejects.toThrow(/^image\./);
+});

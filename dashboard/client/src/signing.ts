@@ -122,7 +122,10 @@ function imageField({ width, height, fit, format, ...unknown }: LinkImage): stri
     }
     parts.push(`${name[0]}${pixels}`);
   }
-  if (oneOf("fit", fit ?? "contain", ["contain", "cover"]) === "cover") parts.push("cover");
+  if (oneOf("fit", fit ?? "contain", ["contain", "cover"]) === "cover") {
+    if (!width || !height) throw new RangeError('image.fit "cover" needs a width and a height');
+    parts.push("cover");
+  }
   if (format !== undefined && format !== null) {
     parts.push(oneOf("format", format.replace(/^jpg$/i, "jpeg"), ["auto", "webp", "jpeg", "png"]));
   }

@@ -51,6 +51,7 @@ class Signing(TestCase):
             {"width": 0},
             {"height": 1.5},
             {"fit": ""},
+            {"width": 64, "fit": "cover"},
             {"format": "gif"},
             {"w": 1},
         ]

@@ -68,6 +68,17 @@ pub struct InvalidImageOption {
 }
 
 impl ImageOptions {
+    /// Checks that a crop has both of its sides.
+    ///
+    /// # Errors
+    /// If `fit` is `cover`, and the width or the height is missing.
+    pub fn check_fit(&self) -> Result<(), InvalidImageOption> {
+        match self.fit == ImageFit::Cover && (self.width.is_none() || self.height.is_none()) {
+            true => Err(ImageParameter::Fit.invalid(self.fit.as_str())),
+            false => Ok(()),
+        }
+    }
+
     /// Parses the field of a signed URL's token. The caller checks that the text is canonical.
     pub(crate) fn from_token_field(field: &str) -> Option<Self> {
         let mut parts = field.split('_');
@@ -168,7 +179,7 @@ impl ImageParameter {
     pub const fn expected(self) -> &'static str {
         match self {
             Self::Width | Self::Height => "a positive number of pixels",
-            Self::Fit => "cover or contain",
+            Self::Fit => "contain, or cover with a width and a height",
             Self::Format => "auto, webp, jpeg or png",
         }
     }

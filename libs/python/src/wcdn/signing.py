@@ -139,6 +139,8 @@ def _image_field(image: LinkImage) -> str:
         parts.append(f"{name[0]}{pixels}")
     fit = image.get("fit")
     if fit is not None and _one_of("fit", fit, ("contain", "cover")) == "cover":
+        if not (image.get("width") and image.get("height")):
+            raise ValueError('image.fit "cover" needs a width and a height')
         parts.append("cover")
     if (output := image.get("format")) is not None:
         output = "jpeg" if output.lower() == "jpg" else output

@@ -39,7 +39,12 @@ impl ImageQuery {
                     error.map(|error| InvalidValue { error, is_fatal });
             }
         }
-        parsed
+        let mut parsed = parsed?;
+        if let Err(error) = parsed.options.check_fit() {
+            let invalid = &mut parsed.invalid[ImageParameter::Fit as usize];
+            invalid.get_or_insert(InvalidValue { error, is_fatal: false });
+        }
+        Some(parsed)
     }
 
     /// Adds the image options in `query` to `location`, the target of a redirect, unless that has its own.
@@ -133,7 +138,7 @@ mod tests {
             ("width=%20256+&format=%77ebp", "i_w256_webp"),
             ("v=2&amp;width=64&amp;amp;height=32&amp%3Bfit=cover", "i_w64_h32_cover"),
             ("v=2?width=64", "i_w64"),
-            ("Width=64&FIT=Cover&format=JPG", "i_w64_cover_jpeg"),
+            ("Width=64&HEIGHT=32&FIT=Cover&format=JPG", "i_w64_h32_cover_jpeg"),
             ("width=64&width=128", "i_w128"),
             ("width=wide&width=128", "i_w128"),
             ("width=64&width=", "i"),
@@ -175,7 +180,20 @@ mod tests {
     fn an_error_quotes_the_value_without_control_characters() {
         let parsed = ImageQuery::parse("fit=%1B[2J").unwrap();
         let message = parsed.invalid().unwrap().to_string();
-        assert_eq!(message, r#"invalid fit "\u{1b}[2J"; use cover or contain"#);
+        assert_eq!(
+            message,
+            r#"invalid fit "\u{1b}[2J"; use contain, or cover with a width and a height"#
+        );
+    }
+
+    #[test]
+    fn a_crop_without_both_sides_is_reported_but_not_fatal() {
+        for (query, is_invalid) in
+            [("width=64&fit=cover", true), ("fit=cover&width=64&height=64", false)]
+        {
+            let parsed = ImageQuery::parse(query).unwrap();
+            assert_eq!((parsed.invalid().is_some(), parsed.fatal()), (is_invalid, None), "{query}");
+        }
     }
 
     #[test]

@@ -24,12 +24,16 @@ pub(super) fn parse(vault: &Vault, image: admin::LinkImage) -> Result<ImageOptio
         );
         return Err(Refusal::invalid("image", problem));
     }
-    Ok(ImageOptions {
+    let options = ImageOptions {
         width: parse_pixels("image.width", image.width)?,
         height: parse_pixels("image.height", image.height)?,
         fit: parse_word("image.fit", image.fit)?.unwrap_or_default(),
         format: parse_word("image.format", image.format)?,
-    })
+    };
+    let no_side =
+        |_| Refusal::invalid("image.fit", "is \"cover\", which needs a width and a height");
+    options.check_fit().map_err(no_side)?;
+    Ok(options)
 }
 
 pub(super) fn to_wire(image: ImageOptions) -> admin::LinkImage {
