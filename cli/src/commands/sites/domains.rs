@@ -162,10 +162,13 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
     }
     print_tables(output, std::slice::from_ref(&domain))?;
     let Domain { host, site, vault, records, reachable, .. } = domain;
+    if !vault.is_empty() {
+        output.remark(match reachable {
+            true => "reachable: the vault's URLs can use this domain",
+            false => "not reachable: the vault's URLs need its DNS records and a certificate",
+        })?;
+    }
     if records.iter().all(|record| record.ok || !record.lookup_error.is_empty()) {
-        if !vault.is_empty() && !reachable {
-            output.remark("the vault's URLs will use this domain once it points to the edges and has a certificate")?;
-        }
         return Ok(());
     }
     let option = target_option(&site, &vault);

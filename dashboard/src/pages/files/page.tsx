@@ -6,6 +6,7 @@ import { useMemo, useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { findVault } from "@/api/vault";
+import { DomainsPanel } from "@/pages/sites/domains";
 import { words as shellWords } from "@/shell/words";
 import { Button, buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
@@ -38,6 +39,7 @@ export function FilesPage(params: FilesSearchParams) {
     [days],
   );
   const { vault: vaultParam, prefix, q, tag, trashed, id } = view;
+  const canListDomains = useCanCall("listDomains");
   const isListing = Boolean(vaultParam || prefix || q || tag || days || trashed || id);
   const vaults = useApiList("listVaults", WITHOUT_SITE_VAULTS, { pollSeconds: 60 });
   const files = useApiList(
@@ -107,6 +109,11 @@ export function FilesPage(params: FilesSearchParams) {
           {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
             <FileBrowser view={view} vaults={shownVaults} files={files} />
+            {canListDomains && vault && !vault.hostedSite && !prefix && !id && (
+              <div className="mt-4">
+                <DomainsPanel vault={vault.name} />
+              </div>
+            )}
           </div>
           {(id || vault) && (
             <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4">

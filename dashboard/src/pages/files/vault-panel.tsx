@@ -6,7 +6,6 @@ import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { escapeInvisible } from "@/format/escape";
-import { DomainsPanel } from "@/pages/sites/domains";
 import { Button } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
@@ -77,7 +76,6 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
         </PanelBody>
       </Panel>
       <DeliveryPanel vault={vault} />
-      {useCanCall("listDomains") && !vault.hostedSite && <DomainsPanel vault={vault.name} />}
       <KeepWarmPanel vaultId={vault.id} noun="vaults" name={vault.name} />
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
       {dialog === "link" && (

@@ -55,6 +55,7 @@ export function DomainItem({ domain }: { domain: Domain }) {
         <DescriptionList
           items={[
             [text.certificate, describeCertificate(domain)],
+            [text.returnedUrls, describeReachability(domain)],
             [text.lastCheck, <FormattedTimestamp key="last" at={checkedAt} relative />],
             [
               text.result,
@@ -68,6 +69,11 @@ export function DomainItem({ domain }: { domain: Domain }) {
       </PanelBody>
     </li>
   );
+}
+
+function describeReachability({ vault, reachable }: Domain): string | undefined {
+  if (!vault) return undefined;
+  return reachable ? text.reachable : text.notReachable;
 }
 
 function describeCertificate({ certificate }: Domain): string | undefined {

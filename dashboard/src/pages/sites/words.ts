@@ -173,6 +173,9 @@ export const words = selectTranslation({
       certificate: "Certificate",
       certificateDetail: (issuer: string, date: string, relative: string, isUploaded: boolean) =>
         `Issued by ${issuer}, expires ${date} (${relative}). ${isUploaded ? "Uploaded, so it is not renewed automatically." : "Renewed automatically."}`,
+      returnedUrls: "File URLs",
+      reachable: "Can use this domain",
+      notReachable: "Can use this domain once it has its DNS records and a certificate",
       lastCheck: "Last check",
       result: "Result",
       nextCheck: "Next check",
