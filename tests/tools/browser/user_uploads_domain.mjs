@@ -56,12 +56,9 @@ async function run(browser) {
   assert.ok(readFileSync(await download.path()).equals(readFileSync(DOCUMENT)));
   await page.screenshot({ path: join(screenshots, "user-uploads-domain.png") });
 
-  for (const [name, status] of [
-    ["uploads/bob/a", 403],
-    ["uploads/ann/", 500],
-  ]) {
+  for (const name of ["uploads/bob/a", "uploads/ann/"]) {
     const response = await fetch(new URL(`/download?name=${name}`, page.url()), { redirect: "manual" });
-    assert.equal(response.status, status, name);
+    assert.equal(response.status, 403, name);
   }
   const events = (await logged).map(([, , type, metadata]) => ({ type, ...JSON.parse(metadata) }));
   await ask({ downloaded: { url: download.url(), events: events.toSorted((a, b) => a.type.localeCompare(b.type)) } });
