@@ -158,6 +158,8 @@ impl<'a> Customer<'a> {
                 }
                 // It names one thing only.
                 Type::String if kind == "TrafficFilter" && part.name() != "vault" => Vec::new(),
+                // The REST test covers the domains of vaults.
+                Type::String if kind.contains("Domain") && part.name() == "vault" => Vec::new(),
                 Type::String => self.named(part.name()).unwrap_or_default().into(),
                 _ => Vec::new(),
             };

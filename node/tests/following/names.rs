@@ -195,7 +195,7 @@ async fn a_website_has_pages_and_rules_that_change_with_their_files() {
         assert!(reply.header("content-security-policy").starts_with("sandbox allow-scripts"));
     }
     let other = scene.store("/old https://example.com/ 301");
-    scene.tell(&node, 11, name("_redirects", file(other, 2, ""))).await;
+    scene.tell(&node, 11, name("_redirects", file(other, 2, "text/plain"))).await;
     let reply = get("/old").await;
     assert_eq!((reply.status, reply.header("location")), (301, "https://example.com/"));
     assert_eq!(get("/gone").await.status, 404);

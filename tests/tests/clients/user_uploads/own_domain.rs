@@ -4,6 +4,7 @@ use std::{fs, path::Path};
 
 use serde_json::{Value, json};
 use tokio::process::Command;
+use wcdn_proto::ByteSize;
 use wcdn_tests::{
     Fleet,
     acme::Pebble,
@@ -55,6 +56,8 @@ async fn the_app_shows_an_avatar_and_downloads_a_word_file_from_its_own_domains(
     let certificate = Deployed::new(&Issued::new());
     let (fleet, rest) = uploader::fleet(|topology| {
         certificate.serve(topology);
+        // The guide's size limit needs split files.
+        topology.control.uploads.part_size = ByteSize::mib(4);
         topology.control.api.require_explicit_targets = true;
         let sites = &mut topology.control.sites;
         // With its own sites domain, the network returns HTTPS URLs without a port.
