@@ -1,9 +1,11 @@
 //! Decoders. Each checks the dimensions in the header before it allocates pixels.
 
+mod avif;
 mod bitmap;
 mod decoded;
 mod gif;
 mod jpeg;
+mod jxl;
 mod png;
 mod webp;
 
@@ -23,6 +25,8 @@ pub(crate) fn still_image(
         SourceFormat::Png => png::decode(source, max_pixels),
         SourceFormat::Webp => webp::decode(source, max_pixels),
         SourceFormat::Gif => gif::decode(source, max_pixels),
+        SourceFormat::Avif => avif::decode(source, max_pixels),
+        SourceFormat::JpegXl => jxl::decode(source, max_pixels),
         SourceFormat::Bmp => bitmap::decode_bmp(source, max_pixels).map(Some),
         SourceFormat::Ico => bitmap::decode_icon(source, max_pixels),
     }

@@ -1,4 +1,4 @@
-//! EXIF orientation.
+//! The orientation of a stored image.
 
 use crate::raster::{Raster, Size};
 
@@ -17,7 +17,20 @@ pub(crate) struct Orientation {
 impl Orientation {
     /// Reads the orientation. Missing or invalid EXIF data means upright, as in browsers.
     pub(crate) fn from_exif(exif: Option<&[u8]>) -> Self {
-        let value = exif.and_then(orientation_value).unwrap_or(1);
+        Self::from_exif_value(exif.and_then(orientation_value).unwrap_or(1))
+    }
+
+    /// Reads an AVIF's properties: counterclockwise quarter turns, and then a mirror that is vertical (0) or horizontal (1).
+    pub(crate) fn from_heif(quarter_turns: u8, mirror: Option<u8>) -> Self {
+        let values = match mirror {
+            None => [1, 8, 3, 6],
+            Some(0) => [4, 5, 2, 7],
+            Some(_) => [2, 7, 4, 5],
+        };
+        Self::from_exif_value(values[usize::from(quarter_turns % 4)])
+    }
+
+    fn from_exif_value(value: usize) -> Self {
         Self {
             mirrors_x: matches!(value, 2 | 3 | 7 | 8),
             mirrors_y: matches!(value, 3 | 4 | 6 | 7),

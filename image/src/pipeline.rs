@@ -46,7 +46,8 @@ fn output_format(target: Target, source: SourceFormat, channels: Channels) -> Fo
             SourceFormat::Png | SourceFormat::Gif | SourceFormat::Bmp | SourceFormat::Ico => {
                 Format::Png
             }
-            SourceFormat::Webp => Format::Webp,
+            // Every browser that shows AVIF or JPEG XL also shows WebP.
+            SourceFormat::Webp | SourceFormat::Avif | SourceFormat::JpegXl => Format::Webp,
         },
     }
 }

@@ -1,9 +1,11 @@
 //! The worker program, driven through its pool.
 //!
-//! The files in `images` are synthetic. Their quadrants are red and green above, and blue and white below.
+//! The files in `images` are synthetic. Unless a module says otherwise, their quadrants are red and green above, and blue and white below.
 
 #[path = "resize/appearance.rs"]
 mod appearance;
+#[path = "resize/avif_and_jxl.rs"]
+mod avif_and_jxl;
 #[path = "resize/large.rs"]
 mod large;
 
@@ -236,9 +238,17 @@ async fn small_images_lose_their_metadata_and_are_not_enlarged() {
 #[tokio::test]
 async fn animations_and_other_formats_pass_through() {
     let pool = pool(Limits::default());
-    let animations = ["animated.gif", "animated.png", "animated.webp"].map(image);
-    let others =
-        ["<svg/>", "BMW,Audi,Mercedes-Benz,Opel", "\0\0\x01\0ftypavif", ""].map(Bytes::from);
+    let animations =
+        ["animated.gif", "animated.png", "animated.webp", "avif/animated.avif", "jxl/animated.jxl"]
+            .map(image);
+    let others = [
+        "<svg/>",
+        "BMW,Audi,Mercedes-Benz,Opel",
+        "\0\0\x01\0ftypheic",
+        "\0\0\0\x0cftypheicavif",
+        "",
+    ]
+    .map(Bytes::from);
     for source in animations.into_iter().chain(others) {
         assert_eq!(pool.resize(THUMBNAIL, &[source]).await, Ok(Outcome::PassThrough));
     }
@@ -247,7 +257,16 @@ async fn animations_and_other_formats_pass_through() {
 #[tokio::test]
 async fn truncated_images_are_rejected_and_trailing_data_is_ignored() {
     let pool = pool(Limits::default());
-    for name in ["photo.jpg", "alpha.png", "lossy.webp", "still.gif", "palette.bmp", "bitmap.ico"] {
+    for name in [
+        "photo.jpg",
+        "alpha.png",
+        "lossy.webp",
+        "still.gif",
+        "palette.bmp",
+        "bitmap.ico",
+        "avif/grid.avif",
+        "jxl/lossy.jxl",
+    ] {
         let source = image(name);
         let result = pool.resize(THUMBNAIL, &[source.slice(..source.len() / 3)]).await;
         assert!(matches!(result, Err(ResizeError::Damaged(_))), "{name}: {result:?}");

@@ -43,7 +43,11 @@ pub(super) fn damaged(cause: impl Display) -> ResizeError {
     ResizeError::Damaged(cause.to_string())
 }
 
-/// Classifies a codec's error. The JPEG decoder identifies a failed allocation only by its message.
+pub(super) fn truncated() -> ResizeError {
+    damaged("the file is truncated, so pixels are missing")
+}
+
+/// Classifies a codec's error. The JPEG and AVIF decoders identify a failed allocation only by its message.
 pub(super) fn codec_error(error: impl Display) -> ResizeError {
     let message = error.to_string();
     if message.contains("alloc") {

@@ -10,7 +10,7 @@ use zune_jpeg::{
     zune_core::{bytestream::ZCursor, colorspace::ColorSpace as Samples, options::DecoderOptions},
 };
 
-use super::decoded::{Decoded, checked_size, codec_error, damaged};
+use super::decoded::{Decoded, checked_size, codec_error, damaged, truncated};
 use crate::{
     color::{ColorModel, ColorSpace},
     layout::Layout,
@@ -114,8 +114,4 @@ fn decoder(source: &[u8]) -> Decoder<'_> {
 fn has_end_marker(decoder: &mut Decoder<'_>, source: &[u8]) -> bool {
     let scan_start = decoder.inner_reader().position().unwrap_or(0);
     memchr::memmem::rfind(source, &END_OF_IMAGE).is_some_and(|end| end as u64 >= scan_start)
-}
-
-fn truncated() -> ResizeError {
-    damaged("the file is truncated, so pixels are missing")
 }

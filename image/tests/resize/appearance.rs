@@ -6,17 +6,19 @@ use jpeg_encoder::ColorType as JpegColors;
 
 use super::*;
 
-type Rgb = [u8; 3];
+pub(super) type Rgb = [u8; 3];
 type Chunk = ([u8; 4], Vec<u8>);
 
 /// The stored quadrants of the test images. Color management changes these more than pure colors.
-const TONES: [Rgb; 4] = [[128, 128, 128], [200, 60, 40], [40, 160, 90], [30, 30, 30]];
+pub(super) const TONES: [Rgb; 4] = [[128, 128, 128], [200, 60, 40], [40, 160, 90], [30, 30, 30]];
 const GRAYS: [Rgb; 4] = [[128; 3], [100; 3], [116; 3], [30; 3]];
 
-const LINEAR: [Rgb; 4] = [[188, 188, 188], [229, 133, 110], [110, 208, 160], [96, 96, 96]];
+pub(super) const LINEAR: [Rgb; 4] =
+    [[188, 188, 188], [229, 133, 110], [110, 208, 160], [96, 96, 96]];
 const LINEAR_GRAYS: [Rgb; 4] = [[188; 3], [168; 3], [180; 3], [96; 3]];
-const DISPLAY_P3: [Rgb; 4] = [[128, 128, 128], [217, 42, 23], [0, 163, 82], [30, 30, 30]];
-const PQ: [Rgb; 4] = [[132, 132, 132], [255, 0, 0], [0, 225, 0], [4, 4, 4]];
+pub(super) const DISPLAY_P3: [Rgb; 4] =
+    [[128, 128, 128], [217, 42, 23], [0, 163, 82], [30, 30, 30]];
+pub(super) const PQ: [Rgb; 4] = [[132, 132, 132], [255, 0, 0], [0, 225, 0], [4, 4, 4]];
 
 /// Returns the samples of a 64x48 image, with the first `samples` values of each color.
 fn quadrants(colors: [Rgb; 4], samples: usize) -> Vec<u8> {
@@ -107,7 +109,7 @@ fn linear_profile(space: &[u8; 4], extra_tags: &[Chunk]) -> Vec<u8> {
     profile
 }
 
-async fn assert_colors(cases: impl IntoIterator<Item = (&str, Bytes, [Rgb; 4])>) {
+pub(super) async fn assert_colors(cases: impl IntoIterator<Item = (&str, Bytes, [Rgb; 4])>) {
     let pool = pool(Limits::default());
     for (name, source, expected) in cases {
         let (_, output) = resize(&pool, THUMBNAIL, source).await;

@@ -7,6 +7,9 @@ use bytes::Bytes;
 /// Version of the output's appearance. It is part of each variant's ETag, so a new value discards all cached variants.
 pub const PIPELINE_VERSION: u8 = 1;
 
+/// Version of the set of files that the worker can resize. An edge does not rely on the rejection of a peer with a lower one.
+pub const DECODER_VERSION: u32 = 1;
+
 /// Maximum width and height of an output, which is WebP's limit.
 pub const MAX_DIMENSION: u32 = 16_383;
 
@@ -50,16 +53,27 @@ pub enum SourceFormat {
     Bmp,
     /// Windows icon.
     Ico,
+    /// AVIF.
+    Avif,
+    /// JPEG XL.
+    JpegXl,
 }
 
 impl SourceFormat {
-    /// Detects the format from the first 18 bytes of a file.
+    /// Detects the format from the start of a file. 64 bytes are enough.
     pub fn detect(first_bytes: &[u8]) -> Option<Self> {
         match first_bytes {
             [0xff, 0xd8, 0xff, ..] => Some(Self::Jpeg),
             [0x89, b'P', b'N', b'G', ..] => Some(Self::Png),
             [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some(Self::Webp),
             [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => Some(Self::Gif),
+            [a, b, c, d, b'f', b't', b'y', b'p', ..] => {
+                let box_size = u32::from_be_bytes([*a, *b, *c, *d]) as usize;
+                // Any of the brands in the box may name the format.
+                let mut brands = first_bytes.as_chunks().0.iter().take(box_size / 4);
+                brands.any(|brand| brand == b"avif").then_some(Self::Avif)
+            }
+            [0xff, 0x0a, ..] | [0, 0, 0, 12, b'J', b'X', b'L', b' ', ..] => Some(Self::JpegXl),
             // These signatures are short, so the next fields must be plausible too.
             [b'B', b'M', rest @ ..] => {
                 let header_size = u32::from_le_bytes(*rest.get(12..)?.first_chunk()?);
@@ -69,9 +83,16 @@ impl SourceFormat {
             _ => None,
         }
     }
+
+    /// Returns whether a file that the worker fails on is treated like a format that it does not decode.
+    ///
+    /// Pages rely on getting the original of such a file, and the decoders do not support every file that browsers show.
+    pub const fn passes_through_on_failure(self) -> bool {
+        matches!(self, Self::Avif | Self::JpegXl)
+    }
 }
 
-/// Returns whether the first 18 bytes of a file indicate a format that the worker decodes.
+/// Returns whether the start of a file indicates a format that the worker decodes.
 pub fn is_supported(first_bytes: &[u8]) -> bool {
     SourceFormat::detect(first_bytes).is_some()
 }
@@ -85,7 +106,7 @@ pub enum Target {
     Png = 1,
     /// WebP.
     Webp = 2,
-    /// The source's format, or PNG for a GIF, BMP or ICO.
+    /// The source's format. A GIF, BMP or ICO gives PNG, and an AVIF or JPEG XL gives WebP.
     Source = 3,
     /// PNG if any pixel is transparent, otherwise JPEG.
     JpegOrPng = 4,

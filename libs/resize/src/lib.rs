@@ -8,7 +8,7 @@ pub mod wire;
 mod worker;
 
 pub use job::{
-    Fit, Format, Frame, FramedJob, Job, Limits, MAX_DIMENSION, MAX_OUTPUT_BYTES, Outcome,
-    PIPELINE_VERSION, ResizeError, SourceFormat, Target, is_supported,
+    DECODER_VERSION, Fit, Format, Frame, FramedJob, Job, Limits, MAX_DIMENSION, MAX_OUTPUT_BYTES,
+    Outcome, PIPELINE_VERSION, ResizeError, SourceFormat, Target, is_supported,
 };
 pub use pool::Pool;

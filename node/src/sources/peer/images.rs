@@ -66,6 +66,9 @@ pub(crate) struct ImageResponse {
     pub(crate) token_seq: u64,
     #[prost(oneof = "Rejection", tags = "4, 5, 6")]
     pub(crate) rejection: Option<Rejection>,
+    /// The sender's [`wcdn_resize::DECODER_VERSION`].
+    #[prost(uint32, tag = "7")]
+    pub(crate) decoder_version: u32,
 }
 
 /// A reason for having no variant that a retry would not change. Messages are for viewers.

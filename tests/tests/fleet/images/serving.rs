@@ -12,6 +12,8 @@ use super::{JOBS, PHOTO, create_vaults, png_size, store};
 
 const ROTATED: &[u8] = include_bytes!("../../../../image/tests/images/rotated.jpg");
 const ANIMATED: &[u8] = include_bytes!("../../../../image/tests/images/animated.gif");
+const AVIF: &[u8] = include_bytes!("../../../../image/tests/images/avif/420-limited.avif");
+const JPEG_XL: &[u8] = include_bytes!("../../../../image/tests/images/jxl/lossy.jxl");
 const HUGE: &[u8] = include_bytes!("../../../../image/tests/images/huge.png");
 
 const JSON: &str = "application/json";
@@ -156,6 +158,8 @@ async fn files_without_variants_get_a_clear_result_and_are_examined_once() {
         ("huge.png", HUGE, Some("IMAGE_TOO_LARGE")),
         ("long.jpg", &long[..], Some("IMAGE_TOO_LARGE")),
         ("moving.gif", ANIMATED, None),
+        ("cut.avif", &AVIF[..AVIF.len() - 20], None),
+        ("long.avif", &AVIF.repeat((1 << 20) / AVIF.len() + 1), None),
     ] {
         store(&fleet, "plain", name, content).await;
         for _ in 0..2 {
@@ -166,7 +170,12 @@ async fn files_without_variants_get_a_clear_result_and_are_examined_once() {
             }
         }
     }
-    assert_eq!(fleet.metric(JOBS, "").await, 4.0);
+    assert_eq!(fleet.metric(JOBS, "").await, 6.0);
+    for (name, content) in [("whole.avif", AVIF), ("whole.jxl", JPEG_XL)] {
+        store(&fleet, "plain", name, content).await;
+        let reply = fleet.get(&format!("/cdn/n/plain/{name}?width=64&format=png")).await;
+        assert_eq!(png_size(&reply), [64, 48], "{name}");
+    }
     assert_eq!(fleet.get("/cdn/n/plain/cut.jpg?width=0").await.code(), "INVALID_IMAGE_OPTIONS");
 
     let empty = tempfile::tempdir().unwrap();

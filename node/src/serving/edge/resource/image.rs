@@ -30,7 +30,7 @@ const RESIZABLE_TYPES: [&str; 6] =
 enum StoredType {
     /// One of [`RESIZABLE_TYPES`], or a type that says nothing about the content.
     Resizable,
-    /// Another raster image. Its bytes decide, because a JPEG can be stored as `image/heic`.
+    /// Another raster image, for which the original is the fallback. Its bytes decide whether it has variants.
     OtherImage,
     Html,
     Other,
@@ -137,7 +137,7 @@ fn fixed_variant(token: &str) -> Option<ImageOptions> {
     token.contains("~i").then(|| LinkToken::unverified(token)?.image).flatten()
 }
 
-/// Returns whether a stored type names an image format that the worker does not decode.
+/// Returns whether a stored type names an image format that the worker may not decode.
 pub(in crate::edge) fn is_unsupported_type(media: &MediaType) -> bool {
     classify(media) == StoredType::OtherImage
 }

@@ -105,9 +105,9 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
             Original::Gone => return Ok(None),
         }
     };
-    if !original.is_supported() {
+    let Some(format) = original.format() else {
         return reject(images, &image, Rejection::PassThrough(()), token);
-    }
+    };
     let worker = images.wait_for(images.worker_slots.acquire(image.owner), &mut queue_time).await?;
     let started = Instant::now();
     let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;
@@ -117,6 +117,12 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
     let rejection = match outcome {
         Ok(Outcome::Resized { bytes, .. }) => return store(&edge, &image, bytes, token).await,
         Ok(Outcome::PassThrough) => Rejection::PassThrough(()),
+        Err(error @ (ResizeError::Damaged(_) | ResizeError::TooLarge(_)))
+            if format.passes_through_on_failure() =>
+        {
+            tracing::info!(file = %image.file.id, %error, "an image has no variants");
+            Rejection::PassThrough(())
+        }
         Err(error @ ResizeError::Damaged(_)) => Rejection::Damaged(error.to_string()),
         Err(error @ ResizeError::TooLarge(_)) => Rejection::TooLarge(error.to_string()),
         Err(ResizeError::Deadline) => return Err(images.overloaded()),

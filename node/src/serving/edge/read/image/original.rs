@@ -4,6 +4,7 @@ use std::{any::Any, future::poll_fn, mem, time::Duration};
 
 use bytes::{Buf as _, Bytes};
 use tokio::time::{sleep, timeout};
+use wcdn_resize::SourceFormat;
 
 use crate::{
     cache::payload::PayloadSource,
@@ -48,10 +49,10 @@ pub(super) struct LoadedImage {
 }
 
 impl LoadedImage {
-    /// Returns whether the bytes start like a format that the worker decodes.
-    pub(super) fn is_supported(&self) -> bool {
+    /// Returns the format that the bytes start like, if the worker decodes it.
+    pub(super) fn format(&self) -> Option<SourceFormat> {
         let start: Vec<u8> = self.chunks.iter().flatten().take(SNIFFED).copied().collect();
-        wcdn_resize::is_supported(&start)
+        SourceFormat::detect(&start)
     }
 }
 
@@ -86,14 +87,14 @@ async fn load_verified(
     let account = edge.viewers.clients.own_account();
     let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
     let mut delays = RETRY_DELAYS.into_iter();
-    // Such a file is almost never resized, so it must not wait for memory or for its verification.
+    // A file that the worker cannot decode must not wait for memory or for its verification.
     let mut needs_format_check = image.file.media.as_ref().is_some_and(is_unsupported_type);
     loop {
         let opening =
             Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
         let Some(content) = opening.await? else { return Ok(Original::Gone) };
         if mem::take(&mut needs_format_check) {
-            if !starts_like_supported_format(content).await? {
+            if sniff(content).await?.is_none() {
                 return Ok(Original::Rejected(Rejection::PassThrough(())));
             }
             continue;
@@ -123,16 +124,16 @@ fn unverified() -> ServeError {
 
 async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, ServeError> {
     let length = content.length;
-    if !starts_like_supported_format(content).await? {
+    if sniff(content).await?.is_none_or(SourceFormat::passes_through_on_failure) {
         return Ok(Rejection::PassThrough(()));
     }
     let limit = edge.images.config.max_source;
     Ok(Rejection::TooLarge(format!("the image has {length} bytes, and the limit is {limit}")))
 }
 
-async fn starts_like_supported_format(content: Content) -> Result<bool, ServeError> {
+async fn sniff(content: Content) -> Result<Option<SourceFormat>, ServeError> {
     let start = content.source.into_payload(0..content.length.min(SNIFFED as u64));
-    Ok(wcdn_resize::is_supported(&copy(start).await?.concat()))
+    Ok(SourceFormat::detect(&copy(start).await?.concat()))
 }
 
 async fn collect(

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use prost::Message as _;
 use tokio::time::timeout;
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_resize::{Fit, PIPELINE_VERSION};
+use wcdn_resize::{DECODER_VERSION, Fit, PIPELINE_VERSION};
 use wcdn_types::{
     ContentId, Name, NameKey, Position,
     image::{ImageFit, ImageOptions},
@@ -76,7 +76,10 @@ pub(super) async fn request(edge: &Edge, image: &FileVariant, vault: String) -> 
         return None;
     }
     if let Some(rejection) = response.rejection {
-        images.store.reject(image, rejection, token);
+        // During an upgrade, this edge may decode a file that its peer cannot.
+        if response.decoder_version >= DECODER_VERSION {
+            images.store.reject(image, rejection, token);
+        }
         return None;
     }
     // A newer peer's rejection decodes as an empty body.
@@ -94,7 +97,7 @@ async fn respond(edge: Arc<Edge>, request: ImageRequest) -> Option<Bytes> {
     };
     let length = found.as_ref().map_or(0, |(entry, _)| entry.record().length);
     let memory = edge.cache.reserve_by_size(cost(length))?;
-    let mut response = ImageResponse::default();
+    let mut response = ImageResponse { decoder_version: DECODER_VERSION, ..Default::default() };
     let token = match found {
         Some((entry, _)) => {
             response.body = entry.slices().concat().into();
