@@ -165,6 +165,10 @@ fn advance(
         if resource.has_bytes_of(&opened.resource) {
             return send(edge, request, resource, opened.content);
         }
+        if resource.is_same_variant(&opened.resource) {
+            let content = Content { id: resource.identity.content, ..opened.content };
+            return send(edge, request, resource, content);
+        }
         if opened.reads >= MAX_READS_OF_REPLACED_FILE
             && let Some(earlier) = resource.overwritten_version(opened.resource)
         {

@@ -149,6 +149,16 @@ impl Resource {
         is_read_alike && self.identity.content == earlier.identity.content
     }
 
+    /// Returns whether both are the same resized image of one version, whose content ID changes when it is certified.
+    pub(super) fn is_same_variant(&self, earlier: &Self) -> bool {
+        let (ResourceKind::Vault(now), ResourceKind::Vault(then)) = (&self.kind, &earlier.kind)
+        else {
+            return false;
+        };
+        let is_same_version = now.file.id == then.file.id && now.file.version == then.file.version;
+        is_same_version && now.image.is_some() && now.image == then.image
+    }
+
     /// Returns `earlier` with the current access rights, if this resource is an upload that has just overwritten it.
     pub(super) fn overwritten_version(&self, mut earlier: Self) -> Option<Self> {
         let (ResourceKind::Vault(now), ResourceKind::Vault(then)) = (&self.kind, &mut earlier.kind)
