@@ -13,9 +13,10 @@ impl ServeError {
         &self.message
     }
 
-    /// No site is served at the request's host name.
+    /// Neither a site nor a vault is served at the request's host name.
     pub(in crate::edge) fn site_not_found() -> Self {
-        let message = "no site is deployed at this host name; check the address, or publish a site with `wcdn deploy`";
+        let message = "nothing is served at this host name; check the address, publish a site with `wcdn deploy`, \
+            or check a custom domain with `wcdn domains list`";
         Self::new(Code::SiteNotFound, message)
     }
 
