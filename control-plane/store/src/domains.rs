@@ -186,6 +186,17 @@ impl Store {
     }
 }
 
+/// Returns one of the host names that a vault claims for its files.
+pub(crate) async fn any_host_of_vault(
+    connection: &mut AnyConnection,
+    vault: &VaultId,
+) -> Result<Option<String>, StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT host FROM domains WHERE vault = $1 AND serves_vault = 1 ORDER BY host LIMIT 1",
+    );
+    Ok(select.bind(vault.as_str()).fetch_optional(connection).await?)
+}
+
 async fn load(
     connection: &mut AnyConnection,
     vault: &str,

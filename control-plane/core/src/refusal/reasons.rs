@@ -71,6 +71,13 @@ impl From<VaultRefused> for Refusal {
                 "access",
                 "cannot be public for a site's vault with server-side encryption, because named URLs would bypass the site's password; use private or key",
             ),
+            VaultRefused::TransferWithDomain { host } => Self::invalid(
+                "owner",
+                format!(
+                    "cannot change while the vault has the domain {host}, whose DNS records the current tenant \
+                     controls; remove it with `wcdn domains delete`, and add it again afterwards"
+                ),
+            ),
             VaultRefused::Invalid(invalid) => invalid.into(),
             VaultRefused::Restricted { key } => Self::VaultsOnly { key },
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },

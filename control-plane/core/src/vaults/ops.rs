@@ -9,16 +9,13 @@ pub mod reserved_names;
 use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    domains::model::{Domain, DomainSite},
     files::log_change::FileDeletion,
     now_ms,
     vaults::{
         VaultQuery,
         change::VaultChange,
         fold_for_search,
-        model::{
-            TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings,
-        },
+        model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
         normalize_nfc,
     },
 };
@@ -230,10 +227,7 @@ pub async fn update(
         !owner.is_empty() && *owner != before.settings.owner && !caller.key.settings.is_bound()
     });
     let new_owner = match new_owner {
-        Some(name) => {
-            check_has_no_domain(records, &before).await?;
-            Some(Owner::resolve(records, caller, name).await?)
-        }
+        Some(name) => Some(Owner::resolve(records, caller, name).await?),
         None => None,
     };
     let mut response = apply_change(records, caller, &before, revision, change).await?;
@@ -241,21 +235,6 @@ pub async fn update(
         response.warning = join_warnings([owner.register(records, caller).await, response.warning]);
     }
     Ok(response)
-}
-
-/// Rejects the transfer of a vault with a domain. The former tenant controls its DNS records, and could receive the new one's signed URLs.
-async fn check_has_no_domain(records: &Records, vault: &Vault) -> Result<(), Refusal> {
-    let store = &records.store;
-    let target = DomainSite::Vault(vault.id.clone());
-    let first =
-        store.in_time(store.list_domains(&VaultScope::All, Some(&target), ("", ""), 1)).await?;
-    let Some(domain) = first.into_iter().find(Domain::serves_vault) else { return Ok(()) };
-    let problem = format!(
-        "cannot change while the vault has the domain {}, whose DNS records the current tenant \
-         controls; remove it with `wcdn domains delete`, and add it again afterwards",
-        domain.host
-    );
-    Err(Refusal::invalid("owner", problem))
 }
 
 /// Validates and commits a change to a vault that the caller may update, and notifies edges.

@@ -13,6 +13,7 @@ use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     db::statement::Statement,
+    domains,
     files::{names, tags},
     members,
     settings::{SetBy, Settings as _},
@@ -57,6 +58,12 @@ impl Store {
             }
             if let Err(invalid) = settings.validate_changes(&before.settings) {
                 return Ok(Rollback(Err(VaultRefused::Invalid(invalid))));
+            }
+            // The former tenant controls a domain's DNS records, and could receive the new one's signed URLs.
+            if settings.owner != before.settings.owner
+                && let Some(host) = domains::any_host_of_vault(&mut tx, id).await?
+            {
+                return Ok(Rollback(Err(VaultRefused::TransferWithDomain { host })));
             }
             if sets_limit {
                 let requested = settings.max_bytes;
