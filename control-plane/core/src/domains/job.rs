@@ -94,7 +94,7 @@ impl DomainJob {
     }
 
     /// Applies configuration changes to stored domains: re-encrypts the account and the private keys after a cluster
-    /// key rotation, and schedules orders after ACME is enabled.
+    /// key rotation, schedules orders after ACME is enabled, and follows a change of `sites.url_scheme`.
     async fn reconcile(&self) -> Result<(), StoreError> {
         self.acme.reseal_account().await?;
         let DomainManager { store, sealer, .. } = &self.manager;
@@ -113,8 +113,9 @@ impl DomainJob {
             for domain in store.in_time(store.verified_domains(batch)).await? {
                 let order_at = self.manager.schedule().order_at(&domain);
                 let is_late = order_at.is_some_and(|time| time < domain.next_check_at_ms);
-                // Every update also reschedules the domain.
-                if is_late || stale_key(&domain).is_some() {
+                let is_outdated = self.manager.is_reachable(&domain) != domain.is_reachable;
+                // Every update also reschedules the domain, and decides again whether it is reachable.
+                if is_late || is_outdated || stale_key(&domain).is_some() {
                     self.manager.update(&domain, Updater::Job(self.fence), reseal_key).await?;
                 }
             }
