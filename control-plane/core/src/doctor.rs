@@ -9,6 +9,7 @@ mod blob_urls;
 mod certificates;
 mod check;
 mod congestion;
+mod domains;
 mod drains;
 mod encryption;
 mod event_log;
@@ -170,6 +171,7 @@ impl Doctor {
         checks.extend(publishers);
         checks.extend(renewals);
         checks.extend(Box::pin(site_renewal::check(store)).await);
+        checks.extend(Box::pin(domains::check(store)).await);
         checks.extend(Box::pin(tenants::check(store)).await);
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));

@@ -145,6 +145,19 @@ impl Store {
         .await
     }
 
+    /// Lists the verified claims that are in the failing state, by host name.
+    pub async fn failing_domains(&self) -> Result<Vec<Domain>, StoreError> {
+        // Alerts read this often, so healthy rows are excluded before they are loaded and parsed.
+        const HEALTHY_STATUS: &str = r#"%"dns_problem_since_ms":0,"certificate_problem":"",%"#;
+        let mut domains = select(&mut *self.readers.acquire().await?, |query| {
+            query.push("h.host IS NOT NULL AND d.status NOT LIKE ").bind(HEALTHY_STATUS.to_owned());
+            query.push(" ORDER BY d.host");
+        })
+        .await?;
+        domains.retain(|domain| domain.failure().is_some());
+        Ok(domains)
+    }
+
     /// Returns one site's or vault's claim to `host`.
     pub async fn domain(&self, vault: &str, host: &str) -> Result<Option<Domain>, StoreError> {
         load(&mut *self.readers.acquire().await?, vault, host).await

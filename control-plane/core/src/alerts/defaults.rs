@@ -150,6 +150,13 @@ fn operation_rules() -> Vec<Rule> {
              requesting it. A site on the allow list or with a custom domain gets its own alert.",
         ),
         build_rule(
+            "domain-failing",
+            Warning,
+            threshold_above(AlertMetric::DomainsFailing, GroupBy::Domain, 0.0, 0),
+            "Run `wcdn domains list` to see the cause. The domain's owner must fix its DNS records or certificate, \
+             or delete it. While a vault's domain does not work, new URLs use the deployment's own host name.",
+        ),
+        build_rule(
             "traffic-cap-near",
             Notice,
             threshold_above(AlertMetric::TrafficCapsNearlyReached, GroupBy::Cap, 0.0, 0),

@@ -23,6 +23,8 @@ pub enum GroupBy {
     ControlPlane,
     /// A background job, by name.
     Job,
+    /// A custom domain, by host name.
+    Domain,
 }
 
 /// The unit of a metric's values.
@@ -143,6 +145,8 @@ figures! {
         "Control planes whose master key is missing or wrong";
     JobsFailing = "jobs_failing", Count [Job] "failing background jobs",
         "Background jobs that have failed repeatedly or are stuck, on any control plane";
+    DomainsFailing = "domains_failing", Count [Domain] "failing custom domains",
+        "Verified custom domains of sites and vaults whose DNS records or certificate need attention";
     WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
         "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
     VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
@@ -241,6 +245,7 @@ impl GroupBy {
             Self::Coin => "coin",
             Self::ControlPlane => "control_plane",
             Self::Job => "job",
+            Self::Domain => "domain",
         }
     }
 }

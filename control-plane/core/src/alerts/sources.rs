@@ -89,6 +89,7 @@ impl MetricSources {
             ("origins", self.read_origin_metrics(&mut readings, now_ms).await),
             ("uploads and caps", self.read_store_metrics(&mut readings, now_ms).await),
             ("Walrus Sites", self.read_walrus_site_metrics(&mut readings, now_ms).await),
+            ("custom domains", self.read_domain_metrics(&mut readings).await),
             ("audit log", self.read_audit_metrics(&mut readings).await),
             ("expired files", renewals::read_losses(&self.store, &mut readings).await),
             ("blocked uploads", renewals::read_blocked_uploads(&self.store, &mut readings).await),
@@ -129,6 +130,17 @@ impl MetricSources {
             readings.set_known_problems(AlertMetric::JobsFailing, GroupBy::Job, problems.collect());
         }
         result
+    }
+
+    async fn read_domain_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
+        let failing = self.store.in_time(self.store.failing_domains()).await?;
+        // The summary omits the cause, which quotes DNS records that a tenant controls.
+        let problems = failing.into_iter().map(|domain| {
+            let summary = format!("custom domain {} is failing", domain.host);
+            (domain.host, summary)
+        });
+        readings.set_problems(AlertMetric::DomainsFailing, GroupBy::Domain, problems.collect());
+        Ok(())
     }
 
     async fn read_audit_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {

@@ -48,6 +48,7 @@ impl Reading<'_> {
             WalletsUnknown => self.count("wallet", HAS, "an unknown balance"),
             MasterKeysUnavailable => self.count("control plane", IS, "missing the master key"),
             JobsFailing => self.count("background job", IS, "failing"),
+            DomainsFailing => self.count("custom domain", IS, "failing"),
             WalrusSitesExpiring => {
                 self.count("Walrus Site", HAS, "expired, or will within 14 days")
             }
@@ -127,6 +128,7 @@ impl Reading<'_> {
             GroupBy::Coin => format!("the {subject} balance"),
             GroupBy::ControlPlane => format!("control plane {subject}"),
             GroupBy::Job => format!("job {subject}"),
+            GroupBy::Domain => format!("custom domain {subject}"),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the claims of Walrus Sites, next to those of deployed sites.
+//! Tests of claims to host names.
 
 use futures_util::future::join_all;
 use wcdn_proto::ObjectId;
@@ -20,6 +20,7 @@ const WALRUS_SITE: DomainSite = DomainSite::Walrus(ID);
 
 on_both!(
     a_host_moves_between_both_kinds_of_site,
+    only_verified_domains_with_a_problem_are_failing,
     tenants_do_not_see_the_domains_of_walrus_sites,
     concurrent_claims_of_a_walrus_site_respect_the_limit,
 );
@@ -78,6 +79,32 @@ async fn a_host_moves_between_both_kinds_of_site(on: Backend) {
     assert_eq!(serving(&store).await, (None, Some(ID)));
     store.remove_domain(&pending.vault, HOST, &Author::internal("test")).await.unwrap().unwrap();
     assert_eq!(serving(&store).await, (None, None));
+}
+
+async fn only_verified_domains_with_a_problem_are_failing(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let blog = add_site(&store).await;
+    claim(&store, &blog, HOST).await.unwrap();
+    for (is_verified, dns, certificate, is_failing) in [
+        (false, "no record", "", false),
+        (true, "", "", false),
+        (true, "no record", "", true),
+        (true, "", "expired", true),
+        (true, "", "", false),
+    ] {
+        let change = Box::new(|domain: &mut Domain| {
+            domain.is_verified = is_verified;
+            domain.status.checked_at_ms = 1;
+            domain.status.ownership.problem = dns.to_owned();
+            domain.status.certificate_problem = certificate.to_owned();
+            domain.status.summarize_dns();
+        });
+        let author = Author::internal("test");
+        let updater = Updater::Caller(&author);
+        store.update_domain(&blog.to_string(), HOST, updater, change).await.unwrap().unwrap();
+        let failing = store.failing_domains().await.unwrap();
+        assert_eq!(failing.len(), usize::from(is_failing), "{dns:?}, {certificate:?}");
+    }
 }
 
 async fn tenants_do_not_see_the_domains_of_walrus_sites(on: Backend) {

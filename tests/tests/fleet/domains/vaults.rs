@@ -135,6 +135,17 @@ async fn returned_urls_use_a_domain_only_while_it_works() {
     network.dns.txt(&format!("_wcdn.{HOST}"), &["another value"]);
     assert_eq!(check().await["state"], "failing");
     assert!(!is_on_domain().await);
+
+    let is_alerting = async || {
+        let alerts = network.operator.get("/alerts").await;
+        let mut alerts = alerts["items"].as_array().unwrap().iter();
+        alerts.any(|alert| alert["rule"] == "domain-failing" && alert.to_string().contains(HOST))
+    };
+    eventually("the alert fires", is_alerting).await;
+    let report = network.operator.post("/doctor", json!({})).await;
+    let mut checks = report["checks"].as_array().unwrap().iter();
+    let warning = checks.find(|check| check["name"] == "custom-domain").unwrap();
+    assert_eq!([&warning["subject"], &warning["status"]], [HOST, "warn"]);
 }
 
 #[tokio::test]
