@@ -83,13 +83,6 @@ impl SourceFormat {
             _ => None,
         }
     }
-
-    /// Returns whether a file that the worker fails on is treated like a format that it does not decode.
-    ///
-    /// Pages rely on getting the original of such a file, and the decoders do not support every file that browsers show.
-    pub const fn passes_through_on_failure(self) -> bool {
-        matches!(self, Self::Avif | Self::JpegXl)
-    }
 }
 
 /// Returns whether the start of a file indicates a format that the worker decodes.

@@ -19,6 +19,9 @@ use wcdn_tests::{Fleet, client::Reply, uploader::Uploader};
 /// A JPEG of 640 by 480 pixels.
 pub(crate) const PHOTO: &[u8] = include_bytes!("../../../image/tests/images/photo.jpg");
 
+/// An AVIF of 64 by 48 pixels.
+const AVIF: &[u8] = include_bytes!("../../../image/tests/images/avif/420-limited.avif");
+
 pub(crate) const JOBS: &str = "wcdn_image_jobs_total";
 
 /// Creates the public vaults `plain` and `encrypted`, with resizing.

@@ -5,7 +5,7 @@ use serde_json::json;
 use wcdn_proto::link::{LinkSecret, LinkToken};
 use wcdn_tests::client::Reply;
 
-use super::{PHOTO, png_size};
+use super::{AVIF, PHOTO, png_size};
 use crate::support::{
     account::{Account, success, text},
     network::{Database, Network},
@@ -97,6 +97,25 @@ async fn an_original_comes_with_a_warning_and_never_from_a_strict_vault() {
     network.operator.run("vaults update media --strict-images=false --wait").await;
     let original = get("a.jpg?width=64").await;
     assert_eq!(original.header("x-image-warning"), "original; reason=resizing-off");
+}
+
+#[tokio::test]
+async fn a_damaged_avif_gives_its_original_only_where_that_is_allowed() {
+    let network = Box::pin(start("public")).await;
+    let Network { fleet, operator, .. } = &network;
+    let cut = &AVIF[..AVIF.len() - 20];
+    put(operator, "cut.avif", cut, ("content-type", "image/avif")).await;
+    fleet.operator().barrier().await;
+    let path = "/cdn/n/media/cut.avif?width=64";
+    let signed = sign(operator, "media", "f~i_w64", "cut.avif").await + "/cut.avif";
+    for _ in 0..2 {
+        let reply = fleet.get(path).await;
+        assert_eq!(reply.body, cut);
+        assert_eq!(reply.header("x-image-warning"), "original; reason=unsupported");
+        assert_eq!(fleet.get(&signed).await.code(), "IMAGE_DAMAGED");
+    }
+    operator.run("vaults update media --strict-images --wait").await;
+    assert_eq!(fleet.get(path).await.code(), "IMAGE_DAMAGED");
 }
 
 #[tokio::test]

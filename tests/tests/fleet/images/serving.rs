@@ -8,11 +8,10 @@ use wcdn_tests::{
     sites::{self, Deployer},
 };
 
-use super::{JOBS, PHOTO, create_vaults, png_size, store};
+use super::{AVIF, JOBS, PHOTO, create_vaults, png_size, store};
 
 const ROTATED: &[u8] = include_bytes!("../../../../image/tests/images/rotated.jpg");
 const ANIMATED: &[u8] = include_bytes!("../../../../image/tests/images/animated.gif");
-const AVIF: &[u8] = include_bytes!("../../../../image/tests/images/avif/420-limited.avif");
 const JPEG_XL: &[u8] = include_bytes!("../../../../image/tests/images/jxl/lossy.jxl");
 const HUGE: &[u8] = include_bytes!("../../../../image/tests/images/huge.png");
 

@@ -22,7 +22,7 @@ pub(in crate::edge) enum Obstacle {
     MediaType,
     ContentEncoding,
     NoTransform,
-    /// The bytes are an animation, or have a format that the worker does not decode.
+    /// The bytes are an animation, or have a format that the worker does not decode. For a less common format, the worker may also have failed.
     Unsupported,
 }
 
@@ -69,8 +69,8 @@ impl Obstacle {
             Self::ContentEncoding => "the file has a Content-Encoding; upload it without one",
             Self::NoTransform => "the file's Cache-Control has no-transform; remove that directive",
             Self::Unsupported => {
-                "the file is animated, has an unsupported format such as HEIC, or is a damaged or \
-                 very large AVIF or JPEG XL; upload a still JPEG, PNG or WebP image"
+                "the file is animated or has an unsupported format, such as HEIC; upload a still \
+                 JPEG, PNG or WebP image"
             }
         }
     }

@@ -11,13 +11,14 @@ use crate::{
     content::ServedFrom,
     edge::{
         context::Edge,
-        error::ServeError,
+        error::{Code, ServeError},
         images::{jobs::JobResult, store::FileVariant, variant::Variant},
         resource::vault_file::VaultFile,
         response::CacheResult,
     },
     entry::Level,
     names::FileVersion,
+    peer::images::Rejection,
 };
 
 /// Returns a variant if it is in memory. Its source need not be.
@@ -30,10 +31,15 @@ pub(super) fn from_memory(
     variant: Variant,
 ) -> Result<Option<Content>, ServeError> {
     let store = &edge.images.store;
-    match store.get(file, variant) {
-        Some(entry) => Ok(Some(Content::hit(file.content, entry))),
-        None => store.rejection(file, variant).map_or(Ok(None), compute::rejected),
+    if let Some(entry) = store.get(file, variant) {
+        return Ok(Some(Content::hit(file.content, entry)));
     }
+    let (code, cause) = match store.rejection(file, variant) {
+        Some(Rejection::Damaged(cause)) => (Code::ImageDamaged, cause),
+        Some(Rejection::TooLarge(cause)) => (Code::ImageTooLarge, cause),
+        Some(Rejection::PassThrough(())) | None => return Ok(None),
+    };
+    Err(ServeError::new(code, format!("{cause}; only a URL of the original serves this file")))
 }
 
 /// Loads or computes a variant. Returns `None` if the URL must be resolved again.

@@ -22,15 +22,14 @@ use crate::{
     },
 };
 
-const RESIZABLE_TYPES: [&str; 6] =
-    ["image/jpeg", "image/png", "image/webp", "image/gif", "image/bmp", "image/vnd.microsoft.icon"];
+const RESIZABLE_TYPES: [&str; 4] = ["image/jpeg", "image/png", "image/webp", "image/gif"];
 
 /// What a file's stored type says about resizing it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum StoredType {
     /// One of [`RESIZABLE_TYPES`], or a type that says nothing about the content.
     Resizable,
-    /// Another raster image, for which the original is the fallback. Its bytes decide whether it has variants.
+    /// Another raster image. Its bytes decide whether it has variants. Pages rely on getting its original instead of an error.
     OtherImage,
     Html,
     Other,
@@ -83,15 +82,21 @@ impl VaultFile {
         options: &ImageOptions,
         rule: Option<VariantOnly>,
     ) -> Result<(), ServeError> {
-        let examined = || edge.images.store.passes_through(&self.file);
+        let selected = SelectedVariant::new(options, &request.headers, &edge.images.config.widths);
+        let store = &edge.images.store;
+        let examined = || match (rule, self.stored_type()) {
+            (None, StoredType::OtherImage) => {
+                store.rejection(&self.file, selected.variant).is_some()
+            }
+            _ => store.passes_through(&self.file),
+        };
         let obstacle =
             self.obstacle(edge, rule).or_else(|| examined().then_some(Obstacle::Unsupported));
         if let Some(obstacle) = obstacle {
             self.image_warning = Some(ImageWarning::Original(obstacle));
             return rule.map_or(Ok(()), |rule| Err(not_resizable(rule, obstacle)));
         }
-        let widths = &edge.images.config.widths;
-        self.image = Some(SelectedVariant::new(options, &request.headers, widths));
+        self.image = Some(selected);
         if let Some(overrides) = &mut self.overrides
             && let Some(value) = overrides.cache_control.as_ref().and_then(without_immutable)
         {
@@ -184,7 +189,7 @@ mod tests {
             ("image/pjpeg", StoredType::Resizable),
             ("image/x-png", StoredType::Resizable),
             ("application/octet-stream", StoredType::Resizable),
-            ("image/x-icon", StoredType::Resizable),
+            ("image/x-icon", StoredType::OtherImage),
             ("image/heic", StoredType::OtherImage),
             ("image/svg+xml; charset=utf-8", StoredType::Other),
             ("text/html", StoredType::Html),

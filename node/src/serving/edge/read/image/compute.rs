@@ -35,8 +35,8 @@ pub(super) async fn find_cached(
 /// Computes a variant, or joins the job that already does.
 pub(super) async fn locally(edge: &Arc<Edge>, image: &FileVariant) -> JobResult {
     let images = &edge.images;
-    if let Some(rejection) = images.store.rejection(&image.file, image.variant) {
-        return rejected(rejection);
+    if images.store.rejection(&image.file, image.variant).is_some() {
+        return Ok(None);
     }
     let create = || Ok(run(Arc::clone(edge), image.clone()));
     let job = images.local_jobs.join(image.cache_key(), image.owner, create)?;
@@ -47,19 +47,6 @@ pub(super) async fn locally(edge: &Arc<Edge>, image: &FileVariant) -> JobResult 
 pub(super) async fn wait(images: &Images, job: Option<Flight<JobResult>>) -> JobResult {
     let job = job.ok_or_else(|| images.overloaded())?;
     job.wait().await.ok_or_else(|| images.overloaded())?
-}
-
-/// Returns the viewer's error, or `None` if the file is served unchanged.
-pub(super) fn rejected<T>(rejection: Rejection) -> Result<Option<T>, ServeError> {
-    let (code, cause) = match rejection {
-        Rejection::PassThrough(()) => return Ok(None),
-        Rejection::Damaged(cause) => (Code::ImageDamaged, cause),
-        Rejection::TooLarge(cause) => (Code::ImageTooLarge, cause),
-    };
-    Err(ServeError::new(
-        code,
-        format!("{cause}; only a URL without image options serves this file"),
-    ))
 }
 
 /// Hashes a variant on a blocking thread, and caches it in memory.
@@ -105,9 +92,9 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
             Original::Gone => return Ok(None),
         }
     };
-    let Some(format) = original.format() else {
+    if !original.is_supported() {
         return reject(images, &image, Rejection::PassThrough(()), token);
-    };
+    }
     let worker = images.wait_for(images.worker_slots.acquire(image.owner), &mut queue_time).await?;
     let started = Instant::now();
     let outcome = Box::pin(images.pool.resize(image.variant.job(), &original.chunks)).await;
@@ -117,12 +104,6 @@ async fn run(edge: Arc<Edge>, image: FileVariant) -> JobResult {
     let rejection = match outcome {
         Ok(Outcome::Resized { bytes, .. }) => return store(&edge, &image, bytes, token).await,
         Ok(Outcome::PassThrough) => Rejection::PassThrough(()),
-        Err(error @ (ResizeError::Damaged(_) | ResizeError::TooLarge(_)))
-            if format.passes_through_on_failure() =>
-        {
-            tracing::info!(file = %image.file.id, %error, "an image has no variants");
-            Rejection::PassThrough(())
-        }
         Err(error @ ResizeError::Damaged(_)) => Rejection::Damaged(error.to_string()),
         Err(error @ ResizeError::TooLarge(_)) => Rejection::TooLarge(error.to_string()),
         Err(ResizeError::Deadline) => return Err(images.overloaded()),
@@ -145,6 +126,7 @@ async fn store(edge: &Edge, image: &FileVariant, body: Bytes, token: Position) -
     Ok(Some((entry, ServedFrom::Edge)))
 }
 
+/// Remembers a rejection. Each waiting request then resolves its URL again, and gets an error or the original.
 fn reject(
     images: &Images,
     image: &FileVariant,
@@ -156,6 +138,9 @@ fn reject(
         Rejection::Damaged(_) => "damaged",
         Rejection::TooLarge(_) => "too_large",
     });
-    images.store.reject(image, rejection.clone(), token);
-    rejected(rejection)
+    if let Rejection::Damaged(cause) | Rejection::TooLarge(cause) = &rejection {
+        tracing::info!(file = %image.file.id, cause, "cannot resize an image");
+    }
+    images.store.reject(image, rejection, token);
+    Ok(None)
 }

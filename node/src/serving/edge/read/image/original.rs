@@ -4,7 +4,6 @@ use std::{any::Any, future::poll_fn, mem, time::Duration};
 
 use bytes::{Buf as _, Bytes};
 use tokio::time::{sleep, timeout};
-use wcdn_resize::SourceFormat;
 
 use crate::{
     cache::payload::PayloadSource,
@@ -49,10 +48,10 @@ pub(super) struct LoadedImage {
 }
 
 impl LoadedImage {
-    /// Returns the format that the bytes start like, if the worker decodes it.
-    pub(super) fn format(&self) -> Option<SourceFormat> {
+    /// Returns whether the bytes start like a format that the worker decodes.
+    pub(super) fn is_supported(&self) -> bool {
         let start: Vec<u8> = self.chunks.iter().flatten().take(SNIFFED).copied().collect();
-        SourceFormat::detect(&start)
+        wcdn_resize::is_supported(&start)
     }
 }
 
@@ -80,7 +79,7 @@ async fn load_verified(
     // Pending and encrypted files have their own integrity checks. For others, neither a download nor a retry would help.
     if !edge.fills.checks() && image.key.is_none() && image.file.pending.is_none() {
         let message = "the edge resizes only verified images, and its verify.mode is off; ask the \
-            operator to enable verification, or use a URL without image options";
+            operator to enable verification, or use a URL of the original";
         return Err(ServeError::new(Code::ImageUnverified, message));
     }
     // The first viewer paid for the job. Its limits must not fail the viewers that joined.
@@ -94,7 +93,7 @@ async fn load_verified(
             Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
         let Some(content) = opening.await? else { return Ok(Original::Gone) };
         if mem::take(&mut needs_format_check) {
-            if sniff(content).await?.is_none() {
+            if !starts_like_supported_format(content).await? {
                 return Ok(Original::Rejected(Rejection::PassThrough(())));
             }
             continue;
@@ -118,22 +117,22 @@ async fn load_verified(
 
 fn unverified() -> ServeError {
     let message = "the edge resizes only verified images, and could not verify this one; try again \
-        later, or use a URL without image options";
+        later, or use a URL of the original";
     ServeError::new(Code::ResizeUnavailable, message)
 }
 
 async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, ServeError> {
     let length = content.length;
-    if sniff(content).await?.is_none_or(SourceFormat::passes_through_on_failure) {
+    if !starts_like_supported_format(content).await? {
         return Ok(Rejection::PassThrough(()));
     }
     let limit = edge.images.config.max_source;
     Ok(Rejection::TooLarge(format!("the image has {length} bytes, and the limit is {limit}")))
 }
 
-async fn sniff(content: Content) -> Result<Option<SourceFormat>, ServeError> {
+async fn starts_like_supported_format(content: Content) -> Result<bool, ServeError> {
     let start = content.source.into_payload(0..content.length.min(SNIFFED as u64));
-    Ok(SourceFormat::detect(&copy(start).await?.concat()))
+    Ok(wcdn_resize::is_supported(&copy(start).await?.concat()))
 }
 
 async fn collect(

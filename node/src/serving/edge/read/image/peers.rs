@@ -24,7 +24,7 @@ use crate::{
     },
     entry::{Entry, budget::Reservation, cost},
     names::{DecryptionKey, FileVersion, NameCacheView},
-    peer::images::{ImageFrame, ImageProvider, ImageRequest, ImageResponse},
+    peer::images::{ImageFrame, ImageProvider, ImageRequest, ImageResponse, Rejection},
 };
 
 /// An encoded response, which counts against the cache's memory until it is sent.
@@ -75,18 +75,20 @@ pub(super) async fn request(edge: &Edge, image: &FileVariant, vault: String) -> 
     if images.store.is_purged(file, token) {
         return None;
     }
-    if let Some(rejection) = response.rejection {
-        // During an upgrade, this edge may decode a file that its peer cannot.
-        if response.decoder_version >= DECODER_VERSION {
-            images.store.reject(image, rejection, token);
-        }
+    if let Some(rejection) = binding_rejection(&response) {
+        images.store.reject(image, rejection, token);
         return None;
     }
-    // A newer peer's rejection decodes as an empty body.
+    // Any other rejection has an empty body, including a kind that only a newer peer knows.
     if !wcdn_resize::is_supported(&response.body) {
         return None;
     }
     compute::cache(images, image, response.body, token, memory).await
+}
+
+/// Returns a peer's rejection, unless the peer is older and this edge may decode the file.
+fn binding_rejection(response: &ImageResponse) -> Option<Rejection> {
+    response.rejection.clone().filter(|_| response.decoder_version >= DECODER_VERSION)
 }
 
 async fn respond(edge: Arc<Edge>, request: ImageRequest) -> Option<Bytes> {
@@ -187,6 +189,15 @@ mod tests {
     use super::*;
 
     const WIDTHS: [u32; 2] = [64, 256];
+
+    #[test]
+    fn an_older_peers_rejection_is_ignored() {
+        for (decoder_version, is_binding) in [(0, false), (DECODER_VERSION, true)] {
+            let rejection = Some(Rejection::PassThrough(()));
+            let response = ImageResponse { rejection, decoder_version, ..Default::default() };
+            assert_eq!(binding_rejection(&response).is_some(), is_binding);
+        }
+    }
 
     #[test]
     fn a_peer_computes_exactly_the_requested_variant_or_declines() {
