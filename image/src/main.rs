@@ -10,11 +10,14 @@ mod raster;
 mod resample;
 mod sandbox;
 
-use std::{env, io, process::ExitCode};
+use std::{
+    env, io, panic,
+    process::{self, ExitCode},
+};
 
 use wcdn_resize::{
     FramedJob,
-    wire::{self, EXIT_USAGE, Settings},
+    wire::{self, EXIT_PANIC, EXIT_USAGE, Settings},
 };
 
 fn main() -> ExitCode {
@@ -27,6 +30,12 @@ fn main() -> ExitCode {
         eprintln!("wcdn-node starts wcdn-image to resize images; install both in one directory");
         return ExitCode::from(EXIT_USAGE);
     };
+    // A panic behind a C interface would abort, which the edge takes for a failed allocation.
+    let report = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        process::exit(EXIT_PANIC);
+    }));
     match serve(settings) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

@@ -205,6 +205,25 @@ async fn damaged_exif_data_does_not_fail_a_job() {
 }
 
 #[tokio::test]
+async fn irregular_metadata_is_ignored() {
+    let pool = pool(Limits::default());
+    // The flags announce EXIF and XMP chunks that a tool has removed.
+    let simple = image("lossless.webp");
+    let chunks = [b"VP8X\x0a\0\0\0\x0c\0\0\0\x3f\0\0\x2f\0\0", &simple[12..]].concat();
+    let length = u32::try_from(chunks.len() + 4).unwrap().to_le_bytes();
+    let webp = [b"RIFF", &length[..], b"WEBP", &chunks].concat();
+
+    // An extension with an unknown label follows the palette.
+    let mut gif = image("still.gif").to_vec();
+    let palette_end = 13 + (6 << (gif[10] & 7));
+    gif.splice(palette_end..palette_end, *b"\x21\x99\x02ab\0");
+    for source in [webp, gif] {
+        let (_, png) = resize(&pool, THUMBNAIL, source.into()).await;
+        assert_looks_like(&png, [48, 36], UPRIGHT);
+    }
+}
+
+#[tokio::test]
 async fn transparency_is_kept_except_in_jpeg() {
     let pool = pool(Limits::default());
     for (target, expected, corner) in [

@@ -28,31 +28,34 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
     let image = container.image();
     let item = image.primary_item();
     let declared = item.dimensions().ok_or_else(|| damaged("it has no dimensions"))?;
-    checked_size(declared.width as usize, declared.height as usize, max_pixels)?;
-    let signal = signal(image, &item)?;
+    let declared = checked_size(declared.width as usize, declared.height as usize, max_pixels)?;
+    let signal = read_signal(image, &item)?;
 
     let mut decoder = Av1Decoder { max_pixels };
     let limits = DecodeLimits::new(u32::MAX, max_pixels);
     let mut planes =
         |id| image.decode_item_planar_with_limits(id, &mut decoder, limits).map_err(codec_error);
     let color = planes(item.id())?;
-    let size = visible_size(&item, Size { width: color.width(), height: color.height() });
+    let coded = Size { width: color.width(), height: color.height() };
+    let size = visible_size(&item, coded);
     let mut raster = pixels::to_rgb(&color, signal, size)?;
     drop(color);
     if let Some(alpha) = image.alpha_auxiliary_of(item.id()) {
         let is_premultiplied = image.is_premultiplied(item.id());
-        raster = pixels::with_alpha(raster, &planes(alpha.id())?, is_premultiplied)?;
+        let is_full_range = read_signal(image, &alpha)?.full_range;
+        raster = pixels::with_alpha(raster, &planes(alpha.id())?, is_full_range, is_premultiplied)?;
     }
     Ok(Some(Decoded {
         raster,
-        stored_size: size,
+        // Browsers scale a frame to the size that the container declares.
+        stored_size: if coded == declared { size } else { declared },
         orientation: Orientation::from_heif(item.rotation().unwrap_or(0), item.mirror()),
         color_space: color_space(&item, signal).unwrap_or_default(),
     }))
 }
 
 /// Returns the code points that describe the samples. The container's take precedence over those of the first tile.
-fn signal(image: &AvifImage, item: &AvifItem<'_>) -> Result<NclxColr, ResizeError> {
+fn read_signal(image: &AvifImage, item: &AvifItem<'_>) -> Result<NclxColr, ResizeError> {
     for property in &item.as_isobmff_item().properties {
         if let PropertyKind::Colour(ColourInformation::Nclx(signal)) = property.kind {
             return Ok(signal);

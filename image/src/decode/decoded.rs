@@ -13,7 +13,7 @@ use crate::{
 /// A source's pixels, and the metadata that affects their appearance.
 pub(crate) struct Decoded {
     pub(crate) raster: Raster,
-    /// The size in the header. The raster of a JPEG may be smaller.
+    /// The size in the header. The raster of a JPEG or an AVIF may have another scale.
     pub(crate) stored_size: Size,
     pub(crate) orientation: Orientation,
     pub(crate) color_space: ColorSpace,

@@ -11,6 +11,7 @@ use crate::{color::ColorSpace, orientation::Orientation, raster::Raster};
 pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
     let mut options = DecodeOptions::new();
     options.set_color_output(ColorOutput::RGBA);
+    options.allow_unknown_blocks(true);
     // The process has its own limit.
     options.set_memory_limit(MemoryLimit::Unlimited);
     // A file with all of its pixels may lack the terminator of its last block.

@@ -1,6 +1,6 @@
 //! WebP sources. The decoder is written in Rust; libwebp only encodes.
 
-use std::io::Cursor;
+use std::{borrow::Cow, io::Cursor};
 
 use image_webp::WebPDecoder;
 use wcdn_resize::ResizeError;
@@ -12,8 +12,13 @@ use crate::{
     raster::Raster,
 };
 
+/// The position of the flags in an extended file, and the bits that announce EXIF and XMP chunks.
+const FLAGS_OFFSET: usize = 20;
+const METADATA_FLAGS: u8 = 0x0c;
+
 pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
-    let mut decoder = WebPDecoder::new(Cursor::new(source)).map_err(codec_error)?;
+    let source = without_metadata_flags(source);
+    let mut decoder = WebPDecoder::new(Cursor::new(&source[..])).map_err(codec_error)?;
     if decoder.num_frames() > 1 {
         return Ok(None);
     }
@@ -30,4 +35,14 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
         orientation: Orientation::default(),
         color_space: ColorSpace::from_icc(&profile, ColorModel::Rgb).unwrap_or_default(),
     }))
+}
+
+/// Clears the flags for metadata. Some tools remove the chunks but not their flags, which the decoder rejects.
+fn without_metadata_flags(source: &[u8]) -> Cow<'_, [u8]> {
+    let is_extended = source.get(12..16) == Some(b"VP8X");
+    let mut file = Cow::Borrowed(source);
+    if is_extended && source.get(FLAGS_OFFSET).is_some_and(|flags| flags & METADATA_FLAGS != 0) {
+        file.to_mut()[FLAGS_OFFSET] &= !METADATA_FLAGS;
+    }
+    file
 }

@@ -26,6 +26,7 @@ async fn every_sample_format_and_color_space_looks_as_in_chromium() {
         ("avif/420-limited.avif", TONES),
         ("avif/422-12-bit.avif", TONES),
         ("avif/lossless.avif", TONES),
+        ("avif/limited-identity.avif", TONES),
         ("avif/odd-size.avif", TONES),
         ("avif/gray.avif", [[128; 3], [100; 3], [116; 3], [30; 3]]),
         ("avif/profile.avif", SWAPPED),
@@ -69,6 +70,11 @@ async fn transparency_tiles_rotation_and_crops_apply() {
         (turned(1, 1), 64, [d, b, c, a]),
         (turned(2, 0), 36, [b, a, d, c]),
         (turned(3, 0), 64, [d, b, c, a]),
+        (
+            with_box(&image("avif/10-bit.avif"), b"ispe", &[0, 0, 0, 0, 0, 0, 0, 48]),
+            48,
+            [a, b, c, d],
+        ),
         (image("avif/cropped-inside.avif"), 36, [a, b, c, d]),
     ] {
         let (_, png) = resize(&pool, THUMBNAIL, source).await;
@@ -76,6 +82,9 @@ async fn transparency_tiles_rotation_and_crops_apply() {
     }
     let (_, png) = resize(&pool, THUMBNAIL, image("avif/cropped.avif")).await;
     assert_looks_like(&png, [40, 30], [a; 4]);
+    let (_, png) = resize(&pool, THUMBNAIL, image("avif/limited-alpha.avif")).await;
+    let [opaque, _, clear, _] = quadrant_colors(&png, [48, 36]).map(|color| color[3]);
+    assert!(opaque >= 254 && clear <= 1, "{opaque}, {clear}");
 }
 
 #[tokio::test]
@@ -98,9 +107,11 @@ async fn a_changed_byte_fails_at_most_its_own_job() {
             let mut source = whole.to_vec();
             source[offset] ^= 0x55;
             let result = pool.resize(THUMBNAIL, &[source.into()]).await;
-            let is_retried =
-                matches!(result, Err(ResizeError::Unavailable(_) | ResizeError::Deadline));
-            assert!(!is_retried, "{name} at {offset}: {result:?}");
+            let is_explained = match &result {
+                Ok(_) | Err(ResizeError::Damaged(_)) => true,
+                Err(error) => error.to_string().contains("pixels, and the limit is"),
+            };
+            assert!(is_explained, "{name} at {offset}: {result:?}");
         }
         resize(&pool, THUMBNAIL, whole).await;
     }

@@ -19,6 +19,9 @@ pub const PROTOCOL_VERSION: u8 = 2;
 /// Exit status of a worker that does not accept its arguments.
 pub const EXIT_USAGE: u8 = 2;
 
+/// Exit status of a worker that panics.
+pub const EXIT_PANIC: i32 = 101;
+
 const CONTAIN: u8 = 0x80;
 const COVER: u8 = 0x81;
 

@@ -13,14 +13,11 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use crate::{
     job::{FramedJob, Outcome, ResizeError},
-    wire::{self, EXIT_USAGE, Settings},
+    wire::{self, EXIT_PANIC, EXIT_USAGE, Settings},
 };
 
 /// Number of jobs after which a worker is replaced, so that heap fragmentation cannot use up its memory limit.
 const MAX_JOBS: u32 = 256;
-
-/// Exit status of a Rust program that panics.
-const EXIT_PANIC: i32 = 101;
 
 /// A child process that is killed when dropped.
 #[derive(Debug)]

@@ -17,7 +17,8 @@ pub(super) fn to_rgb(
     size: Size,
 ) -> Result<Raster, ResizeError> {
     let matrix = matrix(frame, signal)?;
-    let levels = eight_bit_levels(frame);
+    // A matrix has already expanded a limited range.
+    let levels = eight_bit_levels(frame, signal.full_range || matrix.is_some());
     let (shift_x, shift_y) = match frame.chroma() {
         ChromaFormat::Yuv420 => (1, 1),
         ChromaFormat::Yuv422 => (1, 0),
@@ -47,13 +48,14 @@ pub(super) fn to_rgb(
 pub(super) fn with_alpha(
     mut raster: Raster,
     alpha: &DecodedFrame,
+    is_full_range: bool,
     is_premultiplied: bool,
 ) -> Result<Raster, ResizeError> {
     let size = raster.size;
     if alpha.width() < size.width || alpha.height() < size.height {
         return Err(damaged("its alpha plane is smaller than its color planes"));
     }
-    let levels = eight_bit_levels(alpha);
+    let levels = eight_bit_levels(alpha, is_full_range);
     let rows = raster.pixels_mut().chunks_exact_mut(size.width as usize);
     for (row, alpha_row) in rows.zip(alpha.y().chunks_exact(alpha.width() as usize)) {
         for ([color @ .., opacity], &sample) in row.iter_mut().zip(alpha_row) {
@@ -83,9 +85,11 @@ fn matrix(frame: &DecodedFrame, signal: NclxColr) -> Result<Option<YcbcrMatrix>,
 }
 
 /// Returns the 8-bit level for each sample value of a frame.
-fn eight_bit_levels(frame: &DecodedFrame) -> Vec<u8> {
-    let maximum = (1 << frame.bit_depth()) - 1;
-    (0..=maximum).map(|sample| scale(sample, maximum)).collect()
+fn eight_bit_levels(frame: &DecodedFrame, is_full_range: bool) -> Vec<u8> {
+    let maximum: u32 = (1 << frame.bit_depth()) - 1;
+    let step: u32 = 1 << (frame.bit_depth() - 8);
+    let (black, white) = if is_full_range { (0, maximum) } else { (16 * step, 235 * step) };
+    (0..=maximum).map(|sample| scale(sample.saturating_sub(black), white - black)).collect()
 }
 
 /// Returns `value` as a share of `maximum`, where 255 represents 1.
