@@ -27,6 +27,9 @@ use crate::{
 
 const CORRUPT_DOMAIN: StoreError = StoreError::Damaged { what: "domain" };
 
+/// A `LIKE` pattern for the stored status of a domain without a problem.
+const HEALTHY_STATUS: &str = r#"%"dns_problem_since_ms":0,"certificate_problem":"",%"#;
+
 const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, \
     CASE WHEN d.serves_vault = 1 THEN '' ELSE COALESCE(s.name, d.vault) END AS site, \
     CASE WHEN d.serves_vault = 1 THEN v.name ELSE '' END AS vault_name, d.is_reachable, \
@@ -148,7 +151,6 @@ impl Store {
     /// Lists the verified claims that are in the failing state, by host name.
     pub async fn failing_domains(&self) -> Result<Vec<Domain>, StoreError> {
         // Alerts read this often, so healthy rows are excluded before they are loaded and parsed.
-        const HEALTHY_STATUS: &str = r#"%"dns_problem_since_ms":0,"certificate_problem":"",%"#;
         let mut domains = select(&mut *self.readers.acquire().await?, |query| {
             query.push("h.host IS NOT NULL AND d.status NOT LIKE ").bind(HEALTHY_STATUS.to_owned());
             query.push(" ORDER BY d.host");

@@ -12,10 +12,16 @@ const MAX_DOMAINS: usize = 100;
 
 /// Returns a warning for each such domain.
 pub(super) async fn check(store: &Store) -> Vec<Check> {
-    match store.in_time(store.failing_domains()).await {
-        Ok(domains) => domains.iter().filter_map(warning).take(MAX_DOMAINS).collect(),
-        Err(error) => vec![CheckBuilder::new(CHECK_NAME, "").database_error(&error)],
+    let domains = match store.in_time(store.failing_domains()).await {
+        Ok(domains) => domains,
+        Err(error) => return vec![CheckBuilder::new(CHECK_NAME, "").database_error(&error)],
+    };
+    let mut checks: Vec<Check> = domains.iter().take(MAX_DOMAINS).filter_map(warning).collect();
+    if domains.len() > MAX_DOMAINS {
+        let message = format!("{} domains are failing, and not all are listed", domains.len());
+        checks.push(CheckBuilder::new(CHECK_NAME, "").warn(message, "Run `wcdn domains list`."));
     }
+    checks
 }
 
 fn warning(domain: &Domain) -> Option<Check> {

@@ -47,7 +47,8 @@ pub async fn add(
     }
     let (now, limit, author) = (now_ms(), domains.config.max_domains, caller.author());
     let times = (now, now + MIN_RECHECK_MS);
-    let insert = records.store.add_domain(&site, &host, times, limit, &author);
+    let scope = caller.accessible_vaults(&records.store).await?;
+    let insert = records.store.add_domain(&scope, &site, &host, times, limit, &author);
     let domain = insert.await?.map_err(|refused| match refused {
         DomainRefused::NoSite if request.vault.is_empty() => Refusal::NoSite { site: request.site },
         DomainRefused::NoSite => Refusal::NoVault { vault: request.vault },

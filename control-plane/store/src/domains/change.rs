@@ -20,7 +20,10 @@ use crate::{
     sites::last_modified,
     sql,
     tenants::inherit,
-    vaults::load_and_lock,
+    vaults::{
+        load_and_lock,
+        model::{Vault, VaultScope},
+    },
 };
 
 /// Key of the advisory lock that serializes new claims of Walrus Sites: "wdom" in ASCII.
@@ -32,7 +35,7 @@ const REMOVED_HOST_RETENTION_MS: u64 = 365 * 86_400_000;
 /// The reason why a claim cannot be added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DomainRefused {
-    /// The site or vault was deleted.
+    /// The site or vault was deleted, or belongs to another tenant.
     NoSite,
     /// The site or vault has the maximum number of claims.
     LimitReached,
@@ -48,9 +51,10 @@ pub enum Updater<'a> {
 }
 
 impl Store {
-    /// Adds a pending claim, or returns the site's existing claim to `host`.
+    /// Adds a pending claim, or returns the site's existing claim to `host`. `scope` is the caller's.
     pub async fn add_domain(
         &self,
+        scope: &VaultScope,
         site: &DomainSite,
         host: &str,
         (now_ms, first_check_at_ms): (u64, u64),
@@ -58,7 +62,10 @@ impl Store {
         author: &Author,
     ) -> Result<Result<Domain, DomainRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
-            lock_site(&mut tx, site).await?;
+            // The vault may have moved to another tenant since the caller looked it up.
+            if lock_site(&mut tx, site).await?.is_some_and(|vault| !scope.includes(&vault)) {
+                return Ok(Rollback(Err(DomainRefused::NoSite)));
+            }
             let vault = &site.to_string();
             if let Some(existing) = load(&mut tx, vault, host).await? {
                 return Ok(Rollback(Ok(existing)));
@@ -209,11 +216,11 @@ async fn inherited_backoff(tx: &mut Tx, host: &str) -> Result<serde_json::Value,
     Ok(serde_json::from_str::<DomainStatus>(&status).map_err(|_| CORRUPT_DOMAIN)?.order_backoff)
 }
 
-/// Keeps other transactions from adding a claim for `site`.
-async fn lock_site(tx: &mut Tx, site: &DomainSite) -> Result<(), StoreError> {
+/// Keeps other transactions from adding a claim for `site`. Returns its vault, if it has one.
+async fn lock_site(tx: &mut Tx, site: &DomainSite) -> Result<Option<Vault>, StoreError> {
     match site {
         DomainSite::Deployed(vault) | DomainSite::Vault(vault) => {
-            drop(load_and_lock(tx, vault).await?)
+            return load_and_lock(tx, vault).await;
         }
         // SQLite has a single writer.
         DomainSite::Walrus(_) if tx.backend_name() == "SQLite" => {}
@@ -223,7 +230,7 @@ async fn lock_site(tx: &mut Tx, site: &DomainSite) -> Result<(), StoreError> {
             lock.bind(WALRUS_SITE_CLAIMS_LOCK_KEY).execute(&mut **tx).await?;
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 async fn lock_and_load(tx: &mut Tx, vault: &str, host: &str) -> Result<Option<Domain>, StoreError> {

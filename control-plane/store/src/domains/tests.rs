@@ -4,8 +4,9 @@ use futures_util::future::join_all;
 use wcdn_proto::ObjectId;
 
 use super::{
+    HEALTHY_STATUS,
     change::{DomainRefused, Updater},
-    model::{Domain, DomainSite, RecordCheck, parse_walrus_site_id},
+    model::{Domain, DomainSite, DomainStatus, RecordCheck, parse_walrus_site_id},
 };
 use crate::{
     Store,
@@ -20,6 +21,7 @@ const WALRUS_SITE: DomainSite = DomainSite::Walrus(ID);
 
 on_both!(
     a_host_moves_between_both_kinds_of_site,
+    a_former_tenant_cannot_add_a_domain,
     only_verified_domains_with_a_problem_are_failing,
     tenants_do_not_see_the_domains_of_walrus_sites,
     concurrent_claims_of_a_walrus_site_respect_the_limit,
@@ -35,7 +37,10 @@ async fn add_site(store: &Store) -> DomainSite {
 }
 
 async fn claim(store: &Store, site: &DomainSite, host: &str) -> Result<Domain, DomainRefused> {
-    store.add_domain(site, host, (1, 2), 2, &Author::internal("test")).await.unwrap()
+    store
+        .add_domain(&VaultScope::All, site, host, (1, 2), 2, &Author::internal("test"))
+        .await
+        .unwrap()
 }
 
 async fn verify(store: &Store, site: &DomainSite) {
@@ -79,6 +84,23 @@ async fn a_host_moves_between_both_kinds_of_site(on: Backend) {
     assert_eq!(serving(&store).await, (None, Some(ID)));
     store.remove_domain(&pending.vault, HOST, &Author::internal("test")).await.unwrap().unwrap();
     assert_eq!(serving(&store).await, (None, None));
+}
+
+async fn a_former_tenant_cannot_add_a_domain(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = DomainSite::Vault(add_vault(&store, "media").await);
+    for (owner, expected) in [("former", Err(DomainRefused::NoSite)), ("media", Ok(()))] {
+        let scope = VaultScope::Only { owners: [owner.to_owned()].into(), vaults: [].into() };
+        let author = Author::internal("test");
+        let added = store.add_domain(&scope, &vault, HOST, (1, 2), 2, &author).await.unwrap();
+        assert_eq!(added.map(drop), expected);
+    }
+}
+
+#[test]
+fn the_pattern_for_healthy_domains_matches_the_stored_form() {
+    let stored = serde_json::to_string(&DomainStatus::default()).unwrap();
+    assert!(stored.contains(HEALTHY_STATUS.trim_matches('%')), "{stored}");
 }
 
 async fn only_verified_domains_with_a_problem_are_failing(on: Backend) {
