@@ -36,6 +36,7 @@ fn identity(media: &str) -> &str {
         // Both names are in use, so neither replaces the other in a response.
         "text/xml" => "application/xml",
         "text/yaml" | "text/x-yaml" | "application/x-yaml" => "application/yaml",
+        "text/toml" | "text/x-toml" => "application/toml",
         "text/rtf" => "application/rtf",
         "application/javascript" | "application/x-javascript" => "text/javascript",
         other => other,

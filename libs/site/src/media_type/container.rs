@@ -6,6 +6,7 @@ pub(super) const ZIP: &str = "application/zip";
 pub(super) const OLE: &str = "application/x-ole-storage";
 
 const ZIP_ENTRY: &[u8] = b"PK\x03\x04";
+const ZIP_DIRECTORY_ENTRY: &[u8] = b"PK\x01\x02";
 const OLE_HEADER: &[u8] = b"\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1";
 
 /// Bytes at the end of an archive that are searched for its directory. That is enough for about 3,000 entries.
@@ -27,7 +28,7 @@ pub(super) enum Office {
 pub(super) enum Container {
     /// An archive whose entries are unknown.
     Zip,
-    /// An archive whose whole directory has no Office document.
+    /// An archive whose directory has no Office document.
     OtherZip,
     OpenXml(Office),
     Android,
@@ -36,6 +37,12 @@ pub(super) enum Container {
     /// A compound file of an application other than Office, such as an installer.
     OtherOle,
     LegacyOffice(Office),
+}
+
+/// The last entries of an archive's directory.
+struct ZipDirectory<'a> {
+    names: Vec<&'a [u8]>,
+    is_whole: bool,
 }
 
 /// Returns the part of a file that lists the content of its container, if it is one. `length` is the file's size.
@@ -51,7 +58,7 @@ impl Container {
     /// Inspects the first bytes of a file, and the bytes in its [`directory_range`] if they are available.
     pub(super) fn detect(prefix: &[u8], directory: Option<&[u8]>) -> Option<Self> {
         if prefix.starts_with(ZIP_ENTRY) {
-            let listed = directory.and_then(zip_directory).map(|names| Self::of_zip(&names));
+            let listed = directory.and_then(zip_directory).and_then(|it| Self::of_zip(&it));
             return listed
                 .or_else(|| first_office_part(prefix).map(Self::OpenXml))
                 .or(Some(Self::Zip));
@@ -120,12 +127,14 @@ impl Container {
         }
     }
 
-    fn of_zip(names: &[&[u8]]) -> Self {
+    /// Returns `None` if the missing part of the directory would decide.
+    fn of_zip(ZipDirectory { names, is_whole }: &ZipDirectory<'_>) -> Option<Self> {
         let has = |name: &str| names.iter().any(|it| it.eq_ignore_ascii_case(name.as_bytes()));
         match names.iter().find_map(|name| office_of_part(name)) {
-            Some(office) if has("[Content_Types].xml") => Self::OpenXml(office),
-            _ if has("AndroidManifest.xml") => Self::Android,
-            _ => Self::OtherZip,
+            Some(office) if has("[Content_Types].xml") => Some(Self::OpenXml(office)),
+            Some(_) if !is_whole => None,
+            _ if has("AndroidManifest.xml") => Some(Self::Android),
+            _ => Some(Self::OtherZip),
         }
     }
 }
@@ -200,20 +209,34 @@ fn first_office_part(mut rest: &[u8]) -> Option<Office> {
     }
 }
 
-/// Returns the names of all entries, or `None` unless `tail` has the archive's whole directory.
-fn zip_directory(tail: &[u8]) -> Option<Vec<&[u8]>> {
-    let end = tail.windows(4).rposition(|it| it == b"PK\x05\x06")?;
-    let size = usize::try_from(u32_at(tail, end + 12)?).ok()?;
-    let mut rest = &tail[end.checked_sub(size)?..end];
+/// Reads the entries that are in an archive's `tail`. Returns `None` if the directory is damaged.
+fn zip_directory(tail: &[u8]) -> Option<ZipDirectory<'_>> {
+    let (end, size) = zip_directory_end(tail)?;
+    let start = end.checked_sub(usize::try_from(size).ok()?);
+    let first_entry = || tail[..end].windows(4).position(|it| it == ZIP_DIRECTORY_ENTRY);
+    let mut rest = &tail[start.or_else(first_entry)?..end];
     let mut names = Vec::new();
     while !rest.is_empty() {
-        let header = rest.get(..46).filter(|it| it.starts_with(b"PK\x01\x02"))?;
+        let header = rest.get(..46).filter(|it| it.starts_with(ZIP_DIRECTORY_ENTRY))?;
         let length_at = |offset| u16_at(header, offset).map(usize::from);
         let name_end = header.len() + length_at(28)?;
         names.push(rest.get(header.len()..name_end)?);
         rest = rest.get(name_end + length_at(30)? + length_at(32)?..)?;
     }
-    Some(names)
+    Some(ZipDirectory { names, is_whole: start.is_some() })
+}
+
+/// Returns the position in `tail` at which an archive's directory ends, and its size.
+fn zip_directory_end(tail: &[u8]) -> Option<(usize, u32)> {
+    const ZIP64_LOCATOR_BYTES: usize = 20;
+    let find_last = |bytes: &[u8], mark: &[u8; 4]| bytes.windows(4).rposition(|it| it == mark);
+    let end = find_last(tail, b"PK\x05\x06")?;
+    // ZIP64 puts its own end record and a locator after the directory.
+    if tail[end.saturating_sub(ZIP64_LOCATOR_BYTES)..].starts_with(b"PK\x06\x07") {
+        let end = find_last(&tail[..end], b"PK\x06\x06")?;
+        return Some((end, u32_at(tail, end + 40)?));
+    }
+    Some((end, u32_at(tail, end + 12)?))
 }
 
 fn ole_directory_offset(prefix: &[u8]) -> Option<u64> {

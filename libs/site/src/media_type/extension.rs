@@ -31,6 +31,11 @@ const HLS_PLAYLIST: &str = "application/vnd.apple.mpegurl";
 /// Extensions that both source code and a video format use: TypeScript, and `go.mod`.
 const CODE_OR_VIDEO_EXTENSIONS: [&str; 3] = ["ts", "mts", "mod"];
 
+const SCRIPT_EXTENSIONS: [&str; 16] = [
+    "bash", "bat", "cmd", "command", "csh", "hta", "jse", "php", "pl", "ps1", "py", "rb", "sh",
+    "vbe", "vbs", "wsf",
+];
+
 /// Returns the media type for the extension of `name`, if it has a known one.
 ///
 /// `is_text` tells whether the content is text. Source code whose extension also denotes video is `text/plain`.
@@ -43,6 +48,11 @@ pub fn of_extension(name: &str, is_text: bool) -> Option<&'static str> {
     let media = listed.map(|(_, media)| media);
     let media = media.or_else(|| mime_guess::from_ext(&extension).first_raw())?;
     (media != "application/octet-stream").then_some(media)
+}
+
+/// Returns whether a desktop or a web server runs a text file with this name as a program.
+pub fn is_script_name(name: &str) -> bool {
+    extension(name).is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension.as_str()))
 }
 
 /// Whether `declared` is the wrong type that browsers derive from the extension of a text file called `name`.

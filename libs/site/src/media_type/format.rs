@@ -102,7 +102,7 @@ impl Format {
             Structure::Single => false,
             Structure::Text { first_byte } => is_text_type(media, first_byte),
             Structure::HtmlFragment => media == MARKDOWN,
-            Structure::Xml => media.starts_with("application/") && media.ends_with("+xml"),
+            Structure::Xml => media.ends_with("+xml") && !media.starts_with("image/"),
             Structure::Tiff => TIFF_BASED.contains(&media),
             Structure::Container(container) => container.holds(media),
         };

@@ -223,6 +223,7 @@ impl UrlHolder {
                 if matches!(
                     refusal,
                     Refusal::UploadUrlType { .. }
+                        | Refusal::MediaRefused { .. }
                         | Refusal::UploadUrlForm
                         | Refusal::UploadUrlInvalid { .. }
                         | Refusal::UploadUrlUsed

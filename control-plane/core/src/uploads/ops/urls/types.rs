@@ -6,7 +6,7 @@ use futures_util::TryStreamExt as _;
 use wcdn_config::MediaRange;
 use wcdn_site::media_type::{
     Format, UNKNOWN_TYPE, can_run_scripts, canonical, directory_range, essence, is_in_range,
-    is_text, of_extension,
+    is_script_name, is_text, of_extension,
 };
 use wcdn_store::{
     files::media_type::for_name,
@@ -115,7 +115,7 @@ fn text_candidates(ranges: &[String], format: &Format, name: &str) -> Vec<String
     let is_named_as_text =
         of_extension(name, true).is_some_and(|it| format.can_be(it) || can_run_scripts(it));
     let mut candidates = vec![named];
-    if !is_named_as_text {
+    if !is_named_as_text && !is_script_name(name) {
         let others = content_candidates(ranges, format, None);
         candidates.extend(others.into_iter().filter(|media| media != UNKNOWN_TYPE));
     }

@@ -105,6 +105,13 @@ fn zip(names: &[&str], entry_len: usize) -> Vec<u8> {
     [archive.as_slice(), &directory, b"PK\x05\x06", &[0; 8], &size, &[0; 6]].concat()
 }
 
+/// Adds the end record and the locator of ZIP64 to an archive.
+fn as_zip64(archive: &[u8]) -> Vec<u8> {
+    let (entries, end) = archive.split_at(archive.len() - 22);
+    let size = &end[12..16];
+    [entries, b"PK\x06\x06", &[0; 36], size, &[0; 12], b"PK\x06\x07", &[0; 16], end].concat()
+}
+
 fn open_xml(part: &str, entry_len: usize) -> Vec<u8> {
     zip(&["[Content_Types].xml", "_rels/.rels", "docProps/thumbnail.jpeg", part], entry_len)
 }
@@ -141,6 +148,7 @@ fn a_document_gets_its_own_type_under_any_name() {
         (open_xml("word/document.xml", 100), DOCX),
         (open_xml("word/document.xml", 100_000), DOCX),
         (open_xml("xl/workbook.xml", 5_000), XLSX),
+        (as_zip64(&open_xml("xl/workbook.xml", 5_000)), XLSX),
         (open_xml("ppt/presentation.xml", 5_000), PPTX),
         (ole(0x0002_0906, "1Table"), DOC),
         (ole(0, "Workbook"), XLS),
@@ -169,6 +177,10 @@ fn a_container_passes_only_as_a_type_that_it_can_hold() {
     const KMZ: &str = "application/vnd.google-earth.kmz";
     let word = open_xml("word/document.xml", 100);
     let archive = zip(&["a.txt", "word/list.txt"], 100);
+    let zip64 = as_zip64(&archive);
+    let long_archive = zip(&["node_modules/a/index.js"; 5_000], 0);
+    let long_word =
+        zip(&[&["[Content_Types].xml"][..], &["word/media/image.png"; 5_000]].concat(), 0);
     let with_password = ole(0, "EncryptedPackage");
     for (ranges, content, name, expected) in [
         (ZIP, &word, "a.docx", Some(ZIP)),
@@ -176,6 +188,9 @@ fn a_container_passes_only_as_a_type_that_it_can_hold() {
         ("", &word, "a.docm", Some(DOCM)),
         ("", &archive, "a.docx", Some(ZIP)),
         (DOCX, &archive, "a.docx", None),
+        (DOCX, &zip64, "a.docx", None),
+        (DOCX, &long_archive, "a.docx", None),
+        (DOCX, &long_word, "a", Some(DOCX)),
         (KMZ, &archive, "a", Some(KMZ)),
         ("image/* text/html", &archive, "a.html", None),
         (DOCX, &with_password, "a", Some(DOCX)),
@@ -188,8 +203,11 @@ fn a_container_passes_only_as_a_type_that_it_can_hold() {
 fn an_allowed_type_is_accepted_with_and_without_its_extension() {
     let stl =
         [[0; 80].as_slice(), &[1, 0, 0, 0], &1.5_f32.to_le_bytes().repeat(12), &[0; 2]].concat();
+    let dae = "model/vnd.collada+xml";
     let gpx = "application/gpx+xml";
-    let cases: [(&str, &[u8], &str, &str); 25] = [
+    let cases: [(&str, &[u8], &str, &str); 27] = [
+        ("application/toml", b"a = 1\n", "toml", "application/toml"),
+        (dae, b"<?xml version='1.0'?><COLLADA/>", "dae", dae),
         ("application/xml", b"<?xml version='1.0'?><a/>", "xml", "application/xml"),
         ("text/xml", b"<?xml version='1.0'?><gpx/>", "gpx", "text/xml"),
         ("application/rss+xml application/gpx+xml", b"<?xml version='1.0'?><gpx/>", "gpx", gpx),
@@ -252,6 +270,10 @@ fn disguised_pages_and_scripts_are_rejected() {
         ("", "<p>\n# Title", "a.html"),
         ("text/plain text/csv", "alert(1)", "a.js"),
         ("text/plain text/csv", "#!/bin/sh\n", "a.csv"),
+        ("text/plain text/csv", "del *", "a.bat"),
+        ("text/plain text/csv", "rm *", "a.sh"),
+        ("text/plain text/csv", "alert(1)", "a.hta"),
+        ("text/csv", "Remove-Item *", "a.ps1"),
         ("text/csv", "MZ\0\0", "a.csv"),
         ("application/gpx+xml", "<?xml version='1.0'?><html/>", "a.gpx"),
         ("application/xml", "<?xml version='1.0'?><svg/>", "a.xml"),
