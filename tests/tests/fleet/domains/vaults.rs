@@ -175,3 +175,18 @@ async fn a_domain_moves_between_a_site_and_vaults_and_ends_with_its_vault() {
     network.add_domain("blog", HOST).await;
     wait_for_body(&network, "/", "site").await;
 }
+
+#[tokio::test]
+async fn a_domain_without_a_certificate_leaves_urls_when_the_scheme_becomes_https() {
+    let mut network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    let file = ann.store("ann", "a.txt", "content").await;
+    network.add_vault_domain("ann", HOST).await;
+    assert!(file_url(&ann, &file).await.contains(HOST));
+
+    let fleet = &mut network.fleet;
+    fleet.stop_control_plane().await;
+    fleet.cluster.reconfigure_control_plane(|it| it.sites.url_scheme = "https".to_owned());
+    fleet.start_control_plane().await;
+    eventually("URLs leave the domain", async || !file_url(&ann, &file).await.contains(HOST)).await;
+}
