@@ -153,7 +153,7 @@ fn operation_rules() -> Vec<Rule> {
             "domain-failing",
             Warning,
             threshold_above(AlertMetric::DomainsFailing, GroupBy::Domain, 0.0, 0),
-            "Run `wcdn domains list` to see the cause. The domain's owner must fix its DNS records or certificate, \
+            "Run `wcdn domains show HOST` to see the cause. The domain's owner must fix its DNS records or certificate, \
              or delete it. While a vault's domain does not work, new URLs use the deployment's own host name.",
         ),
         build_rule(

@@ -271,17 +271,15 @@ impl RuleCheckResult {
     /// Returns the result for a subject that has no current reading.
     fn without_reading(rule: &Rule, readings: &MetricReadings) -> Self {
         let status = match &rule.condition {
+            RuleCondition::Metric(condition) if readings.lists_all_problems(condition.metric) => {
+                ConditionStatus::Healthy
+            }
+            // Unlike `Unknown`, this never resolves the alert.
             RuleCondition::Metric(condition)
                 if condition.metric.guards_data()
                     || condition.metric == AlertMetric::JobsFailing =>
             {
-                if readings.has_total(condition.metric) {
-                    // The metric lists only the subjects that have a problem.
-                    ConditionStatus::Healthy
-                } else {
-                    // Unlike `Unknown`, this never resolves the alert.
-                    ConditionStatus::WithinMargin
-                }
+                ConditionStatus::WithinMargin
             }
             _ => ConditionStatus::Unknown,
         };

@@ -17,6 +17,8 @@ pub struct MetricReadings {
     summaries: HashMap<(AlertMetric, GroupBy), BTreeMap<String, String>>,
     /// The amounts to add that summaries state, in FROST or MIST.
     amounts: HashMap<(AlertMetric, GroupBy), BTreeMap<String, u64>>,
+    /// The metrics for which every subject without a value is healthy.
+    complete_lists: BTreeSet<AlertMetric>,
 }
 
 /// Minimum number of requests for rates and latencies to be meaningful.
@@ -52,6 +54,7 @@ impl MetricReadings {
     ) {
         self.set_count(metric, summaries.len() as u64, None);
         self.set_known_problems(metric, group_by, summaries);
+        self.complete_lists.insert(metric);
     }
 
     /// Like [`Self::set_problems`], for subjects that lack funds. Each has the amount to add, and the summary that states it.
@@ -102,9 +105,9 @@ impl MetricReadings {
         self.amounts.get(&(metric, group_by))?.get(subject).copied()
     }
 
-    /// Returns whether a metric has an ungrouped value.
-    pub(crate) fn has_total(&self, metric: AlertMetric) -> bool {
-        self.values.contains_key(&(metric, GroupBy::Ungrouped))
+    /// Returns whether a metric was recorded with [`Self::set_problems`].
+    pub(crate) fn lists_all_problems(&self, metric: AlertMetric) -> bool {
+        self.complete_lists.contains(&metric)
     }
 
     /// Counts `(region, node, is_counted)` items in total, per region and per node.

@@ -318,3 +318,20 @@ fn the_alert_of_a_job_resolves_once_the_job_is_known_to_have_recovered() {
     healthy.set_problems(AlertMetric::JobsFailing, GroupBy::Job, BTreeMap::new());
     assert_eq!(changes_in_ten_minutes(&healthy), (0, 1));
 }
+
+#[test]
+fn an_alert_resolves_when_its_subject_leaves_the_list_of_problems() {
+    let rules = crate::alerts::defaults::built_in_rules();
+    let mut scene =
+        Scene::new(rules.into_iter().filter(|it| it.name == "domain-failing").collect());
+    let mut changes_in_ten_minutes = |hosts: &[&str]| {
+        let mut readings = MetricReadings::default();
+        let problems = hosts.iter().map(|host| (host.to_string(), String::new()));
+        readings.set_problems(AlertMetric::DomainsFailing, GroupBy::Domain, problems.collect());
+        let looks = (0..20).map(|_| scene.look_at(&readings, &HashMap::new(), &HashMap::new()));
+        looks.fold((0, 0), |(begun, ended), it| (begun + it.begun.len(), ended + it.ended.len()))
+    };
+    assert_eq!(changes_in_ten_minutes(&["a.example", "b.example"]), (2, 0));
+    assert_eq!(changes_in_ten_minutes(&["b.example"]), (0, 1));
+    assert_eq!(changes_in_ten_minutes(&[]), (0, 1));
+}
