@@ -111,7 +111,7 @@ async fn a_damaged_avif_gives_its_original_only_where_that_is_allowed() {
     for _ in 0..2 {
         let reply = fleet.get(path).await;
         assert_eq!(reply.body, cut);
-        assert_eq!(reply.header("x-image-warning"), "original; reason=unsupported");
+        assert_eq!(reply.header("x-image-warning"), "original; reason=failed");
         assert_eq!(fleet.get(&signed).await.code(), "IMAGE_DAMAGED");
     }
     operator.run("vaults update media --strict-images --wait").await;

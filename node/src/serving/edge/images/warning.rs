@@ -22,8 +22,10 @@ pub(in crate::edge) enum Obstacle {
     MediaType,
     ContentEncoding,
     NoTransform,
-    /// The bytes are an animation, or have a format that the worker does not decode. For a less common format, the worker may also have failed.
+    /// The bytes are an animation, or have a format that the worker does not decode.
     Unsupported,
+    /// The file is damaged or too large, and has a type whose original is sent instead of an error.
+    Failed,
 }
 
 impl ImageWarning {
@@ -34,6 +36,7 @@ impl ImageWarning {
             Self::Original(Obstacle::ContentEncoding) => "original; reason=content-encoding",
             Self::Original(Obstacle::NoTransform) => "original; reason=no-transform",
             Self::Original(Obstacle::Unsupported) => "original; reason=unsupported",
+            Self::Original(Obstacle::Failed) => "original; reason=failed",
             Self::Ignored(ImageParameter::Width) => "ignored; option=width",
             Self::Ignored(ImageParameter::Height) => "ignored; option=height",
             Self::Ignored(ImageParameter::Fit) => "ignored; option=fit",
@@ -68,9 +71,12 @@ impl Obstacle {
             }
             Self::ContentEncoding => "the file has a Content-Encoding; upload it without one",
             Self::NoTransform => "the file's Cache-Control has no-transform; remove that directive",
+            Self::Failed => {
+                "the image is damaged or too large to resize; the edge's log has the cause"
+            }
             Self::Unsupported => {
                 "the file is animated or has an unsupported format, such as HEIC; upload a still \
-                 JPEG, PNG or WebP image"
+                 JPEG, PNG, WebP or AVIF image"
             }
         }
     }

@@ -15,7 +15,7 @@ use crate::{
         context::Edge,
         error::{Code, ServeError},
         images::{
-            variant::SelectedVariant,
+            variant::{SelectedVariant, Variant},
             warning::{ImageWarning, Obstacle},
         },
         request::Request,
@@ -83,15 +83,8 @@ impl VaultFile {
         rule: Option<VariantOnly>,
     ) -> Result<(), ServeError> {
         let selected = SelectedVariant::new(options, &request.headers, &edge.images.config.widths);
-        let store = &edge.images.store;
-        let examined = || match (rule, self.stored_type()) {
-            (None, StoredType::OtherImage) => {
-                store.rejection(&self.file, selected.variant).is_some()
-            }
-            _ => store.passes_through(&self.file),
-        };
-        let obstacle =
-            self.obstacle(edge, rule).or_else(|| examined().then_some(Obstacle::Unsupported));
+        let examined = || self.remembered_obstacle(edge, selected.variant, rule);
+        let obstacle = self.obstacle(edge, rule).or_else(examined);
         if let Some(obstacle) = obstacle {
             self.image_warning = Some(ImageWarning::Original(obstacle));
             return rule.map_or(Ok(()), |rule| Err(not_resizable(rule, obstacle)));
@@ -123,6 +116,21 @@ impl VaultFile {
             true => Some(Obstacle::ContentEncoding),
             false => Some(Obstacle::NoTransform),
         }
+    }
+
+    /// Returns a reason against resizing that an earlier job has found. Other failures become errors when the variant is read.
+    fn remembered_obstacle(
+        &self,
+        edge: &Edge,
+        variant: Variant,
+        rule: Option<VariantOnly>,
+    ) -> Option<Obstacle> {
+        let store = &edge.images.store;
+        if store.passes_through(&self.file) {
+            return Some(Obstacle::Unsupported);
+        }
+        let has_fallback = rule.is_none() && self.stored_type() == StoredType::OtherImage;
+        (has_fallback && store.rejection(&self.file, variant).is_some()).then_some(Obstacle::Failed)
     }
 
     /// Returns whether the response is a website's page or error page, whose query is meant for its scripts.
