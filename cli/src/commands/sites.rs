@@ -77,7 +77,10 @@ pub(super) async fn run(
         C::Rollback(args) => deployments::make_live(connect, output, args).await,
         C::Domains(mut args) => {
             if let Some(site) = args.required_site() {
-                *site = Some(site_or_default(site.take(), "--site <NAME>|--walrus-site <ID>")?);
+                *site = Some(site_or_default(
+                    site.take(),
+                    "--site <NAME>|--vault <VAULT>|--walrus-site <ID>",
+                )?);
             }
             domains::run(&mut connect().await?, output, args).await
         }

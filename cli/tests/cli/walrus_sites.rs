@@ -156,7 +156,7 @@ async fn a_domain_needs_either_a_site_name_or_an_object_id() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     for (options, expected) in [
-        ("", "--site <NAME>|--walrus-site <ID>"),
+        ("", "--site <NAME>|--vault <VAULT>|--walrus-site <ID>"),
         (&format!("--site blog --walrus-site {ID}"), "cannot be used with"),
         ("--walrus-site docs.sui", "wcdn sites walrus refresh docs.sui"),
         ("--walrus-site 0xzz", "expected a Sui object ID"),

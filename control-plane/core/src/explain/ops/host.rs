@@ -61,7 +61,10 @@ impl Explainer<'_> {
             report.suggest_url(near_miss::describe(host, &domain.host), url);
         }
         let command = format!("wcdn domains create --site SITE {}", last_argument(host));
-        report.suggest_command("Add the domain to one of your sites, SITE", command);
+        report.suggest_command(
+            "Add the domain to one of your sites, SITE, or to a vault with --vault",
+            command,
+        );
         Ok(())
     }
 }
