@@ -1,6 +1,6 @@
 //! The worker program, driven through its pool.
 //!
-//! The files in `images` are synthetic. Unless a module says otherwise, their quadrants are red and green above, and blue and white below.
+//! The files in `images` are synthetic. Their quadrants are red and green above, and blue and white below, except in its subfolders.
 
 #[path = "resize/appearance.rs"]
 mod appearance;

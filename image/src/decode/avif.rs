@@ -37,30 +37,36 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
         |id| image.decode_item_planar_with_limits(id, &mut decoder, limits).map_err(codec_error);
     let color = planes(item.id())?;
     let coded = Size { width: color.width(), height: color.height() };
-    let size = visible_size(&item, coded);
+    // Browsers scale a frame to the size that the container declares.
+    let is_scaled = coded != declared;
+    let size = if is_scaled { coded } else { visible_size(&item, coded) };
     let mut raster = pixels::to_rgb(&color, signal, size)?;
     drop(color);
     if let Some(alpha) = image.alpha_auxiliary_of(item.id()) {
         let is_premultiplied = image.is_premultiplied(item.id());
-        let is_full_range = read_signal(image, &alpha)?.full_range;
+        let is_full_range = coded_signal(image, &alpha)?.full_range;
         raster = pixels::with_alpha(raster, &planes(alpha.id())?, is_full_range, is_premultiplied)?;
     }
     Ok(Some(Decoded {
         raster,
-        // Browsers scale a frame to the size that the container declares.
-        stored_size: if coded == declared { size } else { declared },
+        stored_size: if is_scaled { declared } else { size },
         orientation: Orientation::from_heif(item.rotation().unwrap_or(0), item.mirror()),
         color_space: color_space(&item, signal).unwrap_or_default(),
     }))
 }
 
-/// Returns the code points that describe the samples. The container's take precedence over those of the first tile.
+/// Returns the code points that describe the samples. The container's take precedence over the coded ones.
 fn read_signal(image: &AvifImage, item: &AvifItem<'_>) -> Result<NclxColr, ResizeError> {
     for property in &item.as_isobmff_item().properties {
         if let PropertyKind::Colour(ColourInformation::Nclx(signal)) = property.kind {
             return Ok(signal);
         }
     }
+    coded_signal(image, item)
+}
+
+/// Returns the code points in the first tile's AV1 header. An alpha plane has no others.
+fn coded_signal(image: &AvifImage, item: &AvifItem<'_>) -> Result<NclxColr, ResizeError> {
     let first_tile = item.derivation_target_ids().first().copied().unwrap_or(item.id());
     let color = image.av1_sequence_header(first_tile).map_err(codec_error)?.color;
     Ok(NclxColr {
