@@ -115,9 +115,12 @@ fn text_candidates(ranges: &[String], format: &Format, name: &str) -> Vec<String
     let is_named_as_text =
         of_extension(name, true).is_some_and(|it| format.can_be(it) || can_run_scripts(it));
     let mut candidates = vec![named];
-    if !is_named_as_text && !is_script_name(name) {
+    if !is_named_as_text {
+        // The types of scripts are unregistered, such as `text/x-ruby`.
+        let fits_name = |media: &str| !is_script_name(name) || media.starts_with("text/x-");
         let others = content_candidates(ranges, format, None);
-        candidates.extend(others.into_iter().filter(|media| media != UNKNOWN_TYPE));
+        candidates
+            .extend(others.into_iter().filter(|media| media != UNKNOWN_TYPE && fits_name(media)));
     }
     candidates
 }

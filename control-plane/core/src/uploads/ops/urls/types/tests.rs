@@ -205,7 +205,9 @@ fn an_allowed_type_is_accepted_with_and_without_its_extension() {
         [[0; 80].as_slice(), &[1, 0, 0, 0], &1.5_f32.to_le_bytes().repeat(12), &[0; 2]].concat();
     let dae = "model/vnd.collada+xml";
     let gpx = "application/gpx+xml";
-    let cases: [(&str, &[u8], &str, &str); 27] = [
+    let cases: [(&str, &[u8], &str, &str); 29] = [
+        ("text/x-ruby", b"puts 1\n", "rb", "text/x-ruby"),
+        ("text/x-shellscript", b"ls\n", "sh", "text/x-shellscript"),
         ("application/toml", b"a = 1\n", "toml", "application/toml"),
         (dae, b"<?xml version='1.0'?><COLLADA/>", "dae", dae),
         ("application/xml", b"<?xml version='1.0'?><a/>", "xml", "application/xml"),
