@@ -5,7 +5,7 @@ use wcdn_node::config::Mode;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{Fleet, sites};
 
-use super::{JOBS, PHOTO, create_vaults, png_size, store};
+use super::{AVIF, JOBS, PHOTO, create_vaults, png_size, store};
 use crate::uploads::id_of;
 
 const PLAIN: &str = "/cdn/n/plain/a.jpg?width=64&format=png";
@@ -58,5 +58,9 @@ async fn without_verification_the_error_names_the_setting() {
     assert_eq!(reply.code(), "IMAGE_UNVERIFIED");
     assert!(String::from_utf8_lossy(&reply.body).contains("verify.mode"));
     assert_eq!(png_size(&fleet.get(ENCRYPTED).await), [64, 48]);
+
+    store(&fleet, "plain", "a.avif", AVIF).await;
+    let original = fleet.get("/cdn/n/plain/a.avif?width=64").await;
+    assert_eq!(original.header("x-image-warning"), "original; reason=unverified");
     fleet.stop().await;
 }

@@ -26,6 +26,8 @@ pub(in crate::edge) enum Obstacle {
     Unsupported,
     /// The file is damaged or too large, and has a type whose original is sent instead of an error.
     Failed,
+    /// The file has such a type, and the edge does not verify content.
+    Unverified,
 }
 
 impl ImageWarning {
@@ -37,6 +39,7 @@ impl ImageWarning {
             Self::Original(Obstacle::NoTransform) => "original; reason=no-transform",
             Self::Original(Obstacle::Unsupported) => "original; reason=unsupported",
             Self::Original(Obstacle::Failed) => "original; reason=failed",
+            Self::Original(Obstacle::Unverified) => "original; reason=unverified",
             Self::Ignored(ImageParameter::Width) => "ignored; option=width",
             Self::Ignored(ImageParameter::Height) => "ignored; option=height",
             Self::Ignored(ImageParameter::Fit) => "ignored; option=fit",
@@ -74,6 +77,7 @@ impl Obstacle {
             Self::Failed => {
                 "the image is damaged or too large to resize; the edge's log has the cause"
             }
+            Self::Unverified => "the edge's verify.mode is off; the operator can enable it",
             Self::Unsupported => {
                 "the file is animated or has an unsupported format, such as HEIC; upload a still \
                  JPEG, PNG, WebP or AVIF image"

@@ -107,7 +107,7 @@ impl VaultFile {
             StoredType::Html | StoredType::Other => return Some(Obstacle::MediaType),
             // Without verification, examining the bytes would fail a request that the original can answer.
             StoredType::OtherImage if rule.is_none() && !edge.fills.checks() => {
-                return Some(Obstacle::Unsupported);
+                return Some(Obstacle::Unverified);
             }
             StoredType::OtherImage | StoredType::Resizable => {}
         }
