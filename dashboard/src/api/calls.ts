@@ -2,7 +2,6 @@
 
 import {
   keepPreviousData,
-  type UseMutationResult,
   type UseQueryResult,
   useInfiniteQuery,
   useMutation,
@@ -102,16 +101,25 @@ interface MutationOptions<Name extends Operation> {
   successMessage?: (response: ResponseOf<Name>, params: ParamsOf<Name>) => string;
   /** Message of the error toast, which appends the cause. */
   errorMessage?: string;
+  /** Handles a result that must not be lost, at once. The callbacks of `mutate` wait for the invalidated queries. */
+  onResult?: (response: ResponseOf<Name>) => void;
+}
+
+interface MutationCallbacks<Name extends Operation> {
+  onSuccess?: ((response: ResponseOf<Name>) => void) | undefined;
+  onError?: (error: RequestError) => void;
+  onSettled?: () => void;
 }
 
 /** Returns a mutation for an operation: `const pin = useApiMutation("pin", …)`, then `pin.mutate({ id })`. */
 export function useApiMutation<Name extends Operation>(
   name: Name,
-  { invalidates = [], successMessage, errorMessage }: MutationOptions<Name> = {},
-): UseMutationResult<ResponseOf<Name>, RequestError, ParamsOf<Name>> {
-  return useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
+  { invalidates = [], successMessage, errorMessage, onResult }: MutationOptions<Name> = {},
+) {
+  const mutation = useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
     mutationFn: (params) => callApi(name, params),
     onSuccess: (response, params) => {
+      onResult?.(response);
       if (successMessage) toast.success(successMessage(response, params));
     },
     onError: (error) => {
@@ -119,6 +127,12 @@ export function useApiMutation<Name extends Operation>(
     },
     onSettled: () => invalidateOperations(invalidates),
   });
+  // TanStack's `mutate` drops its callbacks on unmount, which the refetch causes when it removes the caller's row or panel.
+  const mutate = (params: ParamsOf<Name>, callbacks: MutationCallbacks<Name> = {}) => {
+    const { onSuccess, onError = () => {}, onSettled } = callbacks;
+    void mutation.mutateAsync(params).then(onSuccess, onError).finally(onSettled);
+  };
+  return { ...mutation, mutate };
 }
 
 /**
@@ -144,7 +158,7 @@ export async function callApi<Name extends Operation>(
   params?: ParamsOf<Name>,
   signal?: AbortSignal,
 ): Promise<ResponseOf<Name>> {
-  const { client, key } = useSession.getState();
+  const { client, credential, key } = useSession.getState();
   const code = rejectionCode(key, name);
   if (code) {
     const message =
@@ -152,6 +166,10 @@ export async function callApi<Name extends Operation>(
         ? `the API key does not have the required scope: ${OPERATIONS[name][2].join(" or ")}`
         : "the API key is restricted to some tenants or vaults; use an operator's key";
     throw new ApiError(code, 403, message, "", [], undefined);
+  }
+  if (name === "rotateKey" && credential) {
+    const rotation = params as ParamsOf<"rotateKey">;
+    if (rotation.id === key?.id) return credential.rotate(rotation) as Promise<ResponseOf<Name>>;
   }
   // `params` is optional only for some operations, which TypeScript cannot infer from a type parameter.
   const response = await client.call(name, ...([params, { signal }] as unknown as CallArgs<Name>));

@@ -1,8 +1,11 @@
 /** The query cache and its invalidation. */
 
-import { MutationCache, QueryCache, QueryClient } from "@tanstack/react-query";
+import { MutationCache, notifyManager, QueryCache, QueryClient } from "@tanstack/react-query";
 import { Unreachable } from "@wcdn/client";
 import { isSessionEnded, type Operation, signOutIfRejected, useSession } from "./session";
+
+// By default, a timer reports a mutation's start, and a second click can arrive before its button is disabled.
+notifyManager.setScheduler(queueMicrotask);
 
 export const queryClient = new QueryClient({
   queryCache: new QueryCache({ onError: (error) => void signOutIfRejected(error) }),
@@ -17,6 +20,8 @@ export const queryClient = new QueryClient({
       retry: (count, error) => error instanceof Unreachable && count < 2,
       refetchOnWindowFocus: false,
     },
+    // Fail while offline. A paused mutation would lock its dialog, and then run unattended.
+    mutations: { networkMode: "always" },
   },
 });
 

@@ -4,6 +4,7 @@ import { ApiError, Client, type Key, type Operations, type Session } from "@wcdn
 import { create } from "zustand";
 import { selectTranslation } from "@/format/words";
 import { toast } from "@/ui/toast";
+import { Credential } from "./credential";
 import { clearSignInLinkKey } from "./link-key";
 import { rejectionCode } from "./permissions";
 import { staggeredFetch } from "./staggered-fetch";
@@ -19,6 +20,8 @@ const words = selectTranslation({
 
 interface SignInState {
   client: Client;
+  /** The source of `client`'s secret. Undefined while signed out. */
+  credential?: Credential | undefined;
   /** The API key's metadata. Undefined until the key is validated. */
   key: Key | undefined;
   /** Undefined if the user signed in with an API key. */
@@ -44,25 +47,31 @@ export function anonymousClient(): Client {
 
 /**
  * Signs in with an API key, or throws the control plane's error. The `signIn` operation records the sign-in in the
- * audit log. A tab that restores its key, or receives a new secret for it, uses `getCaller`.
+ * audit log. A tab that restores its key uses `getCaller`.
  */
 export async function signIn(
   secret: string,
   operation: "signIn" | "getCaller" = "getCaller",
 ): Promise<void> {
-  const client = new Client({ key: secret, fetch: fetchImpl });
+  const credential = new Credential(secret, fetchImpl);
+  const { client } = credential;
   const { key, session } = await client.call(operation);
   if (!key) throw new Error("the control plane did not recognize the API key");
   storeKey(secret);
   clearSignInLinkKey();
-  useSession.setState({ client, key, session, hasSessionEnded: false });
+  useSession.setState({ client, credential, key, session, hasSessionEnded: false });
 }
 
 /** Signs out this tab only, such as when its key is rejected. Other tabs may use a different key. */
 export function signOut(): void {
   clearStoredKey();
   clearSignInLinkKey();
-  useSession.setState({ client: new Client(), key: undefined, session: undefined });
+  useSession.setState({
+    client: new Client(),
+    credential: undefined,
+    key: undefined,
+    session: undefined,
+  });
 }
 
 export function isSessionEnded(error: unknown): boolean {

@@ -3,6 +3,7 @@
 import { OPERATIONS } from "@wcdn/client";
 import type { ParamsOf, ResponseOf } from "@/api/calls";
 import type { Operation } from "@/api/session";
+import { revisionTag } from "@/api/snapshot";
 
 /** Mock handlers by operation. Each maps the request parameters to a response. */
 export type MockHandlers = {
@@ -47,7 +48,7 @@ export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
   const files = Object.values(handlerModules);
   const handlers: MockHandlers = Object.assign({}, ...files.map((it) => it.handlers), overrides);
   const defaultStreams: MockStreams = Object.assign({}, ...files.map((it) => it.streams));
-  return async (input, init) => {
+  const mockFetch: typeof fetch = async (input, init) => {
     init?.signal?.throwIfAborted();
     const url = new URL(String(input), "http://demo");
     const match = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
@@ -63,15 +64,30 @@ export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
     const handler = handlers[name] as ((params: object) => unknown) | undefined;
     try {
       if (!handler) throw new MockApiError(501, "NO_DEMO", `the demo does not implement ${name}`);
-      const response = await handler(params);
+      const ifMatch = new Headers(init?.headers).get("if-match");
+      if (ifMatch && init?.method === "PATCH") {
+        const current = (await mockFetch(input)).headers.get("etag");
+        if (ifMatch !== current) throw new MockApiError(412, "CHANGED", "the ETag is outdated");
+      }
+      const response = await handler({ ...params, ...(ifMatch && { ifMatch }) });
       if (response === undefined) return new Response(null, { status: 204 });
       // Strings are file downloads, and are not JSON-encoded.
-      return typeof response === "string" ? new Response(response) : Response.json(response);
+      if (typeof response === "string") return new Response(response);
+      return Response.json(response, { headers: { etag: revisionTag(mockRevision(response)) } });
     } catch (error) {
       if (error instanceof MockApiError) return errorResponse(error);
       throw error;
     }
   };
+  return mockFetch;
+}
+
+/** Derives a revision from a resource's content, so that handlers need not count changes. */
+export function mockRevision(resource: unknown): number {
+  let hash = 0;
+  for (const character of JSON.stringify(resource))
+    hash = (hash * 31 + character.charCodeAt(0)) >>> 0;
+  return hash;
 }
 
 /** Finds the operation for a method and path, and extracts the path parameters. */

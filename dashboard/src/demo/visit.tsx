@@ -7,6 +7,7 @@ import { useLiveStatus } from "@/api/live";
 import { queryClient } from "@/api/queries";
 import { setApiFetch, signIn } from "@/api/session";
 import { routeTree } from "@/routeTree.gen";
+import { useSecretDialogs } from "@/ui/one-time-secret/store";
 import { type MockHandlers, mockControlPlane } from "./control-plane";
 import { resetMockState } from "./mock-state";
 
@@ -25,6 +26,7 @@ import "@/ui/toast/viewport";
 export async function visitPage(path: string, handlers: MockHandlers = {}) {
   resetMockState();
   queryClient.clear();
+  useSecretDialogs.setState([], true);
   useLiveStatus.setState(useLiveStatus.getInitialState());
   setApiFetch(mockControlPlane(handlers));
   await signIn("wcdn_demo");

@@ -15,6 +15,7 @@ import { AppLayout } from "@/shell/layout";
 import { SignIn } from "@/shell/sign-in";
 import { words } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
+import { PendingSecret } from "@/ui/one-time-secret/store";
 import { Panel } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
 import { Toasts } from "@/ui/toast";
@@ -43,6 +44,7 @@ function RootLayout() {
           <Outlet />
         </AppLayout>
       )}
+      <PendingSecret />
       <Toasts />
     </>
   );

@@ -18,7 +18,10 @@ interface Props {
   /** A verb with its object: "Purge 3 files". */
   confirmLabel: string;
   onConfirm: () => void;
+  /** Whether the action is in progress. The dialog cannot be closed until it ends. */
   isRunning?: boolean;
+  /** Whether all required input is present. */
+  isReady?: boolean;
   /** Whether the action affects viewers or origins. Makes the button red. */
   isDestructive?: boolean;
   /** Counts of what the action affects: `[["Copies", "31"], ["Nodes", "14"]]`. */
@@ -42,6 +45,7 @@ export function ConfirmDialog({
   const {
     title,
     isRunning = false,
+    isReady = true,
     isDestructive = false,
     impact,
     confirmationPhrase,
@@ -49,20 +53,18 @@ export function ConfirmDialog({
   } = rest;
   const [text, setText] = useState("");
   const id = useId();
-  const isReady =
-    !isRunning && (confirmationPhrase === undefined || text.trim() === confirmationPhrase);
-  const handleClose = () => {
-    setText("");
-    close();
-  };
+  // Each confirmation needs the phrase again.
+  if (!isOpen && text !== "") setText("");
+  const canConfirm =
+    isReady && (confirmationPhrase === undefined || text.trim() === confirmationPhrase);
   const actions = (
     <>
-      <Button kind="ghost" onClick={handleClose}>
+      <Button kind="ghost" onClick={close}>
         {words.cancel}
       </Button>
       <Button
         kind={isDestructive ? "dangerSolid" : "primary"}
-        disabled={!isReady}
+        disabled={!canConfirm}
         type="submit"
         form={id}
       >
@@ -71,7 +73,7 @@ export function ConfirmDialog({
     </>
   );
   return (
-    <Dialog isOpen={isOpen} close={handleClose} title={title} actions={actions}>
+    <Dialog isOpen={isOpen} close={close} title={title} actions={actions} isBusy={isRunning}>
       {impact && <ImpactSummary items={impact} isDestructive={confirmationPhrase !== undefined} />}
       <div>{children}</div>
       {command && <CopyableCommand>{command}</CopyableCommand>}
@@ -79,7 +81,7 @@ export function ConfirmDialog({
         id={id}
         onSubmit={(event) => {
           event.preventDefault();
-          if (isReady) onConfirm();
+          if (canConfirm && !isRunning) onConfirm();
         }}
       >
         {confirmationPhrase && (

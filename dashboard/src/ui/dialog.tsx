@@ -1,8 +1,9 @@
 /** Modal dialog. It takes focus when it opens, and restores focus when it closes. */
 
 import { Dialog as Base } from "@base-ui/react/dialog";
-import type { ReactNode } from "react";
+import type { MouseEvent, ReactNode } from "react";
 import { cn } from "./classes";
+import { useConfirmUnload } from "./confirm-unload";
 
 interface Props {
   isOpen: boolean;
@@ -15,14 +16,18 @@ interface Props {
   wide?: boolean;
   /** Prevents closing by a click outside, for content that is shown only once. */
   preventDismiss?: boolean;
+  /** Whether a request is in flight. Keeps the dialog open and disables its actions, because closing would not cancel it. */
+  isBusy?: boolean;
 }
 
-export function Dialog({ isOpen, close, title, children, actions, wide, preventDismiss }: Props) {
+export function Dialog({ isOpen, close, title, children, actions, ...rest }: Props) {
+  const { wide = false, preventDismiss = false, isBusy = false } = rest;
+  useConfirmUnload(isOpen && isBusy);
   return (
     <Base.Root
       open={isOpen}
-      onOpenChange={(open) => !open && close()}
-      disablePointerDismissal={preventDismiss ?? false}
+      onOpenChange={(open) => !open && !isBusy && close()}
+      disablePointerDismissal={preventDismiss}
     >
       <Base.Portal>
         <Backdrop />
@@ -35,13 +40,25 @@ export function Dialog({ isOpen, close, title, children, actions, wide, preventD
         >
           <Base.Title className="text-lg font-semibold">{title}</Base.Title>
           <div className="mt-3 grid grid-cols-[minmax(0,1fr)] gap-3">{children}</div>
-          <footer className="sticky bottom-0 flex flex-wrap items-center justify-end gap-2 bg-popover py-3">
-            {actions}
+          <footer
+            className="sticky bottom-0 flex flex-wrap items-center justify-end gap-2 bg-popover py-3"
+            onClickCapture={ignoreRepeatedClick}
+          >
+            <fieldset disabled={isBusy} role="presentation" className="contents">
+              {actions}
+            </fieldset>
           </footer>
         </Base.Popup>
       </Base.Portal>
     </Base.Root>
   );
+}
+
+/** Drops the second click of a double click, which could land on the next dialog's button and confirm it unread. */
+function ignoreRepeatedClick(event: MouseEvent) {
+  if (event.detail < 2) return;
+  event.preventDefault();
+  event.stopPropagation();
 }
 
 export function Backdrop() {

@@ -11,14 +11,21 @@ interface Props {
   title?: string;
 }
 
-const words = selectTranslation({ en: { request: "Request ID" } });
+const words = selectTranslation({
+  en: {
+    request: "Request ID",
+    conflict:
+      "Nothing was saved, because these settings changed after you opened the form. Reopen the form to see the current values, then repeat your changes.",
+  },
+});
 
 export function ErrorNotice({ error, title }: Props) {
   const fields = error instanceof ApiError ? error.fields : [];
+  const isConflict = error instanceof ApiError && error.status === 412;
   return (
     <Notice tone="bad">
       <p className="break-words">
-        {title && <b>{title}:</b>} {error.message}
+        {title && <b>{title}:</b>} {isConflict ? words.conflict : error.message}
       </p>
       {fields.length > 1 && (
         <ul className="mt-1 list-disc pl-4">

@@ -60,7 +60,7 @@ export function FormDialog({
         kind={isDestructive ? "dangerSolid" : "primary"}
         type="submit"
         form={id}
-        disabled={!isReady || mutation.isPending}
+        disabled={!isReady}
       >
         {submitLabel}
       </Button>
@@ -74,6 +74,7 @@ export function FormDialog({
       actions={actions}
       wide={wide}
       preventDismiss={preventDismiss}
+      isBusy={mutation.isPending}
     >
       <form
         id={id}

@@ -4,8 +4,10 @@ import { TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
 import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
+import { useConfirmUnload } from "./confirm-unload";
 import { CopyButton } from "./copy";
 import { Dialog } from "./dialog";
+import { useSecretDialogs } from "./one-time-secret/store";
 
 const words = selectTranslation({
   en: {
@@ -16,18 +18,25 @@ const words = selectTranslation({
   },
 });
 
-interface Props {
+interface OneTimeSecret {
   title: string;
   /** Labels and values: `[["Secret", "whsec_…"]]`. */
   secrets: readonly (readonly [name: string, text: string])[];
   /** Instructions for using the secret. */
-  children: ReactNode;
-  onAcknowledge: () => void;
+  detail: ReactNode;
 }
 
-export function OneTimeSecretDialog({ title, secrets, children, onAcknowledge }: Props) {
+/** Shows a secret above whichever page is open. Call it from a mutation's `onResult`. */
+export function revealSecret(secret: OneTimeSecret): void {
+  const dialog = <SecretDialog key={secret.secrets.join()} {...secret} />;
+  useSecretDialogs.setState((dialogs) => [...dialogs, dialog], true);
+}
+
+function SecretDialog({ title, secrets, detail }: OneTimeSecret) {
+  useConfirmUnload();
+  const acknowledge = () => useSecretDialogs.setState((dialogs) => dialogs.slice(1), true);
   const action = (
-    <Button kind="primary" onClick={onAcknowledge}>
+    <Button kind="primary" onClick={acknowledge}>
       {words.done}
     </Button>
   );
@@ -41,7 +50,7 @@ export function OneTimeSecretDialog({ title, secrets, children, onAcknowledge }:
       {secrets.map(([name, text]) => (
         <CopyableField key={name} name={name} text={text} />
       ))}
-      <div className="text-muted-foreground">{children}</div>
+      <div className="text-muted-foreground">{detail}</div>
     </Dialog>
   );
 }

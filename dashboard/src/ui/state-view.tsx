@@ -153,12 +153,17 @@ export function SkeletonRows({ rows = 5 }: { rows?: number }) {
   );
 }
 
-/** Reserves space for its children but hides them for 200 ms, so that fast responses cause no flicker. */
+/** Reserves space for its children, but hides them while a response may still be fast. */
 function DelayedReveal({ children }: { children: ReactNode }) {
-  const [isRevealed, setRevealed] = useState(false);
+  return <div className={cn(!useIsSlow() && "invisible")}>{children}</div>;
+}
+
+/** Returns true from 200 ms after the component mounts. A placeholder that appears sooner would flicker. */
+export function useIsSlow(): boolean {
+  const [isSlow, setSlow] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setRevealed(true), 200);
+    const timer = setTimeout(() => setSlow(true), 200);
     return () => clearTimeout(timer);
   }, []);
-  return <div className={cn(!isRevealed && "invisible")}>{children}</div>;
+  return isSlow;
 }

@@ -74,6 +74,7 @@ async function givesKeyAndTakesItBack(tab) {
   const made = page.getByRole("dialog", { name: "Create an API key" });
   await made.getByLabel("Name", { exact: true }).fill("ci");
   await made.getByLabel("View files and vaults").check();
+  await made.getByRole("button", { name: "All tenants" }).click();
   await made.getByRole("button", { name: "Create key" }).click();
   const secret = page.getByRole("dialog", { name: "Secret for API key ci" });
   const text = await secret.locator("code").innerText();

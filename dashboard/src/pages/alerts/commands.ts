@@ -1,6 +1,6 @@
 /** Builds the CLI commands for alert rules, channels and silences. */
 
-import type { AlertChannel, AlertRule } from "@wcdn/client";
+import type { AlertChannel, AlertRule, NewSilence } from "@wcdn/client";
 import { wcdnCommand } from "@/format/shell";
 
 /** Settings that are passed as files: secrets, to keep them out of the shell history, and multiline values. */
@@ -72,14 +72,9 @@ function isSettingPassedAsFile(kind: string, name: string): boolean {
   return SETTINGS_PASSED_AS_FILES.includes(name) || (name === "url" && kind !== "pagerduty");
 }
 
-export function silenceCliCommand(values: {
-  rule: string;
-  subject: string;
-  for: string;
-  reason: string;
-}): string {
-  return wcdnCommand("alerts silences create", values.rule ? [values.rule] : [], {
-    subject: values.subject || undefined,
+export function silenceCliCommand(values: NewSilence): string {
+  return wcdnCommand("alerts silences create", values.allRules ? [] : [values.rule || "RULE"], {
+    subject: values.subject,
     for: values.for,
     reason: values.reason || "TEXT",
   });

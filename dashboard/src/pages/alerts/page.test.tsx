@@ -1,6 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { handlers } from "@/demo/handlers/alerts";
 import { visitPage } from "@/demo/visit";
 
 describe("the page of alerts", () => {
@@ -38,6 +39,22 @@ describe("the page of alerts", () => {
     expect(dialog).toEqual([
       { rule: "node-lost", subject: "asia-pacific", for: "2h", reason: "new disks" },
     ]);
+  });
+
+  it("silences every rule only when that is chosen", async () => {
+    const createSilence = vi.fn(handlers.createSilence);
+    await visitPage("/alerts", { createSilence });
+    await userEvent.click(await screen.findByRole("button", { name: "Create silence" }));
+    await userEvent.type(await screen.findByLabelText("Reason"), "move{Enter}");
+    expect(createSilence).not.toHaveBeenCalled();
+    await userEvent.selectOptions(screen.getByLabelText("Rule"), "All rules");
+    await userEvent.click(screen.getByRole("button", { name: "Create silence" }));
+    await screen.findByText("Silence created");
+    expect(createSilence.mock.lastCall?.[0].body).toEqual({
+      allRules: true,
+      for: "2h",
+      reason: "move",
+    });
   });
 
   it("acknowledges expired files", async () => {

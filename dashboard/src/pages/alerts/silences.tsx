@@ -1,6 +1,6 @@
 /** Panel that lists active silences, and the dialog that creates one. */
 
-import type { Alert, Silence } from "@wcdn/client";
+import type { Alert, NewSilence, Silence } from "@wcdn/client";
 import { Plus } from "lucide-react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
@@ -17,6 +17,9 @@ import { ruleLabel } from "./labels";
 import { words } from "./words";
 
 const SILENCE_MUTATION_OPTIONS = { invalidates: ["listSilences" as const, "listAlerts" as const] };
+
+/** The form's value for a silence of every rule. No rule can have this name. */
+const ALL_RULES = "*";
 
 const { form } = words;
 
@@ -101,13 +104,7 @@ export function SilenceDialog({ alert, close }: DialogProps) {
     successMessage: () => words.toasts.silenced,
   });
   const submit = (fields: FormData) => {
-    const { rule, subject, ...values } = silenceFromForm(fields);
-    const body = {
-      ...(rule ? { rule } : { allRules: true }),
-      ...(subject && { subject }),
-      ...values,
-    };
-    silence.mutate({ body }, { onSuccess: close });
+    silence.mutate({ body: silenceFromForm(fields) }, { onSuccess: close });
   };
   const targetAlert = alert === "new" ? undefined : alert;
   const names = rules.map(({ name }) => name);
@@ -127,9 +124,11 @@ export function SilenceDialog({ alert, close }: DialogProps) {
             {...control}
             key={names.length}
             name="rule"
+            required
             defaultValue={targetAlert?.rule ?? ""}
           >
-            <option value="">{form.allRules}</option>
+            <option value="">{form.chooseRule}</option>
+            <option value={ALL_RULES}>{form.allRules}</option>
             {(targetAlert && !names.includes(targetAlert.rule)
               ? [targetAlert.rule, ...names]
               : names
@@ -166,11 +165,11 @@ export function SilenceDialog({ alert, close }: DialogProps) {
   );
 }
 
-function silenceFromForm(fields: FormData) {
+function silenceFromForm(fields: FormData): NewSilence {
   const text = (name: string) => String(fields.get(name) ?? "").trim();
   return {
-    rule: text("rule"),
-    subject: text("subject"),
+    ...(text("rule") === ALL_RULES ? { allRules: true } : { rule: text("rule") }),
+    ...(text("subject") && { subject: text("subject") }),
     for: text("for"),
     reason: text("reason"),
   };

@@ -163,6 +163,7 @@ export const words = selectTranslation({
         "Saved secrets appear as “…” and are kept unless you replace them. If you change the channel's URL or SMTP server, enter its secrets again.",
       minSeverity: "Notify for",
       saveChannel: "Save channel",
+      chooseRule: "Choose a rule",
       allRules: "All rules",
       subject: "Subject",
       subjectHint:

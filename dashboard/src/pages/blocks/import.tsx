@@ -61,11 +61,7 @@ export function ImportBlocklistDialog({ isOpen, close }: { isOpen: boolean; clos
       <Button kind="ghost" onClick={handleClose}>
         {words.cancel}
       </Button>
-      <Button
-        kind="primary"
-        disabled={list.trim() === "" || importMutation.isPending}
-        onClick={runDryRun}
-      >
+      <Button kind="primary" disabled={list.trim() === ""} onClick={runDryRun}>
         {words.review}
       </Button>
     </>
@@ -81,7 +77,14 @@ export function ImportBlocklistDialog({ isOpen, close }: { isOpen: boolean; clos
       />
     );
   return (
-    <Dialog isOpen={isOpen} close={handleClose} title={words.new} actions={actions} wide>
+    <Dialog
+      isOpen={isOpen}
+      close={handleClose}
+      title={words.new}
+      actions={actions}
+      isBusy={importMutation.isPending}
+      wide
+    >
       <Field label={words.list} hint={words.listHint}>
         {(control) => (
           <TextArea
@@ -135,7 +138,8 @@ function ConfirmImportDialog({ preview, close, run, isRunning, buildCommand }: C
       title={isDone ? words.nothingNew : words.confirmTitle(blocked)}
       confirmLabel={isDone ? words.back : words.confirmAction(blocked)}
       onConfirm={() => (isDone ? close() : run(isLenient))}
-      isRunning={isRunning || (!isDone && damaged > 0 && !isLenient)}
+      isRunning={isRunning}
+      isReady={isDone || damaged === 0 || isLenient}
       isDestructive={!isDone}
       {...(!isDone && { command: buildCommand(isLenient) })}
       impact={[

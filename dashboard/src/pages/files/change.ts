@@ -1,9 +1,10 @@
 /** File updates and bulk operations, with result toasts and undo. */
 
-import type { File, FilePatch, FileResult } from "@wcdn/client";
+import type { File, FileResult } from "@wcdn/client";
 import { callApi } from "@/api/calls";
 import { invalidateOperations } from "@/api/queries";
-import { type Operation, useSession } from "@/api/session";
+import type { Operation } from "@/api/session";
+import { changedFields, fetchSnapshot } from "@/api/snapshot";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
@@ -60,31 +61,26 @@ export async function runBulkOperation(
   }
 }
 
-function showDeployWarning(results: readonly Pick<File, "warning">[]): void {
+export function showDeployWarning(results: readonly Pick<File, "warning">[]): void {
   const warning = results.find((result) => result.warning)?.warning;
   if (warning) toast.error(words.deployAffected, new Error(warning));
 }
 
-/** Updates a file. Throws if it was modified since it was displayed. */
-export async function updateFile(snapshot: File, body: FilePatch): Promise<void> {
-  const { client } = useSession.getState();
-  const response = await client.callRaw("getFile", { id: snapshot.id });
-  const latest = (await response.json()) as File;
-  if (latest.changedAt !== snapshot.changedAt) throw new Error(words.editConflict);
-  const ifMatch = response.headers.get("etag") ?? "*";
-  showDeployWarning([await callApi("updateFile", { id: snapshot.id, ifMatch, body })]);
-  await invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
+/** A file's place: its vault's ID and its name. */
+interface FileLocation {
+  vault: string;
+  name: string;
 }
 
 /** Moves files one at a time. Files that fail to move stay in place. */
 export async function moveFiles(
   files: readonly File[],
-  to: (file: File) => FilePatch,
+  to: (file: File) => FileLocation,
 ): Promise<void> {
   const problems: unknown[] = [];
   const moved: Pick<File, "warning">[] = [];
   for (const file of files) {
-    await callApi("updateFile", { id: file.id, ifMatch: "*", body: to(file) }).then(
+    await moveFile(file, to(file)).then(
       (result) => moved.push(result),
       (error) => problems.push(error),
     );
@@ -93,4 +89,14 @@ export async function moveFiles(
   void invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
   if (problems.length > 0) toast.error(words.partialFailure(problems.length), problems[0]);
   if (problems.length < files.length) toast.success(words.moved(files.length - problems.length));
+}
+
+/** Moves a file only from the place where the list showed it. A list has no ETags, so the file is read first. */
+async function moveFile(listed: File, to: FileLocation) {
+  const { resource: current, ifMatch } = await fetchSnapshot("getFile", listed.id);
+  if (current.vaultId !== listed.vaultId || current.name !== listed.name) {
+    throw new Error(words.moveConflict);
+  }
+  const body = changedFields(to, { vault: listed.vaultId, name: listed.name });
+  return callApi("updateFile", { id: listed.id, ifMatch, body });
 }

@@ -1,45 +1,49 @@
 /** Dialog that edits a file's name, vault and tags. */
 
-import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
+import { useApiMutation } from "@/api/calls";
+import { changedFields, hasChanges, type Snapshot } from "@/api/snapshot";
 import { escapeInvisible } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
-import { toast } from "@/ui/toast";
-import { updateFile } from "./change";
+import { SnapshotLoader } from "@/ui/snapshot-loader";
+import { INVALIDATED_BY_FILE_CHANGE, showDeployWarning } from "./change";
 import { moveCommand, useVaultName, VaultSelect } from "./move-dialog";
 import { words } from "./words";
 
-export function EditFileDialog({ file, close }: { file: File; close: () => void }) {
-  // Snapshot the file when the dialog opens, to detect concurrent changes.
-  const [snapshot] = useState(file);
+export function EditFileDialog({ id, close }: { id: string; close: () => void }) {
+  return (
+    <SnapshotLoader operation="getFile" id={id} close={close}>
+      {(snapshot) => <EditFileForm snapshot={snapshot} close={close} />}
+    </SnapshotLoader>
+  );
+}
+
+function EditFileForm({ snapshot, close }: { snapshot: Snapshot<File>; close: () => void }) {
+  const { resource: file, ifMatch } = snapshot;
   const [name, setName] = useState(file.name);
   const [vault, setVault] = useState(file.vaultId);
   const [tags, setTags] = useState(file.tags.join(", "));
-  const newTags = tags
+  const enteredTags = tags
     .split(",")
     .map((tag) => tag.trim())
     .filter(Boolean);
+  // A tag can contain a comma, so the text of an unedited field is not parsed.
+  const newTags = tags === file.tags.join(", ") ? file.tags : enteredTags;
   const to = `${useVaultName(vault)}/${name}`;
-  const save = useMutation({
-    mutationFn: () =>
-      updateFile(snapshot, {
-        ...(name !== snapshot.name && { name }),
-        ...(vault !== snapshot.vaultId && { vault }),
-        tags: newTags,
-      }),
-    onSuccess: () => {
-      toast.success(words.saved(escapeInvisible(name)));
-      close();
-    },
+  const body = changedFields({ name, vault, tags: newTags }, { ...file, vault: file.vaultId });
+  const save = useApiMutation("updateFile", {
+    invalidates: INVALIDATED_BY_FILE_CHANGE,
+    successMessage: () => words.saved(escapeInvisible(name)),
+    onResult: (result) => showDeployWarning([result]),
   });
-  const isMoved = name !== snapshot.name || vault !== snapshot.vaultId;
-  const added = newTags.filter((tag) => !snapshot.tags.includes(tag));
-  const removed = snapshot.tags.filter((tag) => !newTags.includes(tag));
+  const isMoved = "name" in body || "vault" in body;
+  const added = newTags.filter((tag) => !file.tags.includes(tag));
+  const removed = file.tags.filter((tag) => !newTags.includes(tag));
   const lines = [
-    ...(isMoved ? [moveCommand(snapshot, to)] : []),
+    ...(isMoved ? [moveCommand(file, to)] : []),
     ...(added.length + removed.length > 0
       ? [wcdnCommand("files tag", [to, ...added], { remove: removed })]
       : []),
@@ -49,7 +53,8 @@ export function EditFileDialog({ file, close }: { file: File; close: () => void 
       title={words.editFileTitle}
       submitLabel={words.save}
       close={close}
-      onSubmit={() => save.mutate()}
+      onSubmit={() => save.mutate({ id: file.id, ifMatch, body }, { onSuccess: close })}
+      isReady={hasChanges(body)}
       mutation={save}
       command={lines.join(" && ")}
     >

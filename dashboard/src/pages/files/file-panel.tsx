@@ -144,7 +144,7 @@ function FileDetails({ file }: { file: File }) {
       <FileParts file={file} />
       <FileVersions file={file} />
       {dialog === "link" && <SignedUrlDialog targets={[toSigningTarget(file)]} close={close} />}
-      {dialog === "change" && <EditFileDialog file={file} close={close} />}
+      {dialog === "change" && <EditFileDialog id={file.id} close={close} />}
     </>
   );
 }

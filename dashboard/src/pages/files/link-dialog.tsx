@@ -14,6 +14,7 @@ import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
+import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
@@ -47,6 +48,8 @@ export function SignedUrlDialog({
 }) {
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
+  const [isVaultConfirmed, setVaultConfirmed] = useState(false);
+  const coversVault = targets.some(({ covers }) => covers === "vault");
   const { region } = useViewFilter();
   const create = useMutation<ResponseOf<"createLink">[], RequestError>({
     mutationFn: async () => {
@@ -69,7 +72,11 @@ export function SignedUrlDialog({
         {link ? words.close : words.cancel}
       </Button>
       {!link && (
-        <Button kind="primary" disabled={create.isPending} onClick={() => create.mutate()}>
+        <Button
+          kind="primary"
+          disabled={coversVault && !isVaultConfirmed}
+          onClick={() => create.mutate()}
+        >
           {words.linkAction}
         </Button>
       )}
@@ -82,6 +89,7 @@ export function SignedUrlDialog({
       title={words.linkTitle}
       actions={actions}
       preventDismiss={link != null}
+      isBusy={create.isPending}
     >
       <div>
         <span className="text-muted-foreground">{words.linkTo}</span>
@@ -105,6 +113,11 @@ export function SignedUrlDialog({
         </>
       ) : (
         <>
+          {coversVault && (
+            <LabeledCheckbox checked={isVaultConfirmed} onCheckedChange={setVaultConfirmed}>
+              {words.linkWholeVault}
+            </LabeledCheckbox>
+          )}
           <Field label={words.linkExpiry} hint={words.linkDetail}>
             {(control) => (
               <Select

@@ -28,10 +28,7 @@ export function MoveDialog({ files, close }: Props) {
   const destinationName = (name: string) => (path ? `${path}/${splitPath(name)[1]}` : undefined);
   const move = async () => {
     setMoving(true);
-    await moveFiles(files, (file) => {
-      const name = destinationName(file.name);
-      return { vault, ...(name && { name }) };
-    });
+    await moveFiles(files, ({ name }) => ({ vault, name: destinationName(name) ?? name }));
     close(true);
   };
   const actions = (
@@ -39,7 +36,7 @@ export function MoveDialog({ files, close }: Props) {
       <Button kind="ghost" onClick={() => close(false)}>
         {words.cancel}
       </Button>
-      <Button kind="primary" disabled={isMoving} onClick={() => void move()}>
+      <Button kind="primary" onClick={() => void move()}>
         {words.moveAction}
       </Button>
     </>
@@ -50,6 +47,7 @@ export function MoveDialog({ files, close }: Props) {
       close={() => close(false)}
       title={words.moveTitle(files.length)}
       actions={actions}
+      isBusy={isMoving}
     >
       <p>{words.moveDetail}</p>
       <Field label={words.toVault}>

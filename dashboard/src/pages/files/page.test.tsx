@@ -118,6 +118,10 @@ describe("the page of files", () => {
     await visitPage("/files?vault=releases");
     await userEvent.click(await screen.findByRole("button", { name: "Create signed URL" }));
     await userEvent.selectOptions(screen.getByLabelText("Expires after"), "1 day");
+    expect(screen.getByRole<HTMLButtonElement>("button", { name: "Create URL" }).disabled).toBe(
+      true,
+    );
+    await userEvent.click(screen.getByLabelText(/^Grant access to every file in this vault/));
     await userEvent.click(screen.getByRole("button", { name: "Create URL" }));
     await screen.findByText(/Valid until/);
     expect(screen.getAllByText(/\/cdn\/l\//).length).toBe(4);

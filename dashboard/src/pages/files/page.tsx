@@ -22,7 +22,7 @@ import { RestrictionNotice } from "./restriction";
 import { EXPIRY_FILTER_DAYS, type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { SiteVaultNotice, useSiteVault, WITHOUT_SITE_VAULTS } from "./site-vaults";
 import { DAY_MS, expiryFilterStatus, filesStatus } from "./status";
-import { VaultFormDialog } from "./vault-dialog";
+import { VaultForm } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
 import { VaultSideNav, VaultsTable } from "./vaults";
 import { words } from "./words";
@@ -149,7 +149,7 @@ function FilesPageActions({ vault }: { vault: string | undefined }) {
           <Upload /> {words.upload}
         </Link>
       )}
-      {isCreating && <VaultFormDialog close={() => setCreating(false)} />}
+      {isCreating && <VaultForm close={() => setCreating(false)} />}
     </>
   );
 }

@@ -9,8 +9,8 @@ import { shellQuote } from "@/format/shell";
 import { formatDate } from "@/format/times";
 import { Button } from "@/ui/button";
 import { CopyableCommand } from "@/ui/copy";
-import { Dialog } from "@/ui/dialog";
 import { Input, Select } from "@/ui/field";
+import { revealSecret } from "@/ui/one-time-secret";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
@@ -108,6 +108,12 @@ function AddMemberForm({ id }: { id: string }) {
   const invite = useApiMutation("createInvitation", {
     invalidates: ["listInvitations"],
     errorMessage: words.membersFailed,
+    onResult: ({ code }) =>
+      revealSecret({
+        title: words.inviteTitle,
+        secrets: [[words.inviteCommand, `wcdn vaults join ${shellQuote(code)}`]],
+        detail: words.inviteDetail,
+      }),
   });
   const submit = (event: FormEvent) => {
     event.preventDefault();
@@ -140,16 +146,6 @@ function AddMemberForm({ id }: { id: string }) {
       <Button disabled={invite.isPending} onClick={() => invite.mutate({ id, body: { role } })}>
         {words.invite}
       </Button>
-      <Dialog
-        isOpen={invite.data !== undefined}
-        close={invite.reset}
-        preventDismiss
-        title={words.inviteTitle}
-        actions={<Button onClick={invite.reset}>{words.close}</Button>}
-      >
-        <p>{words.inviteDetail}</p>
-        <CopyableCommand>{`wcdn vaults join ${shellQuote(invite.data?.code ?? "")}`}</CopyableCommand>
-      </Dialog>
     </form>
   );
 }

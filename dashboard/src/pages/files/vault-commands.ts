@@ -1,6 +1,7 @@
 /** Builds the CLI commands that create or update a vault. */
 
 import type { Vault } from "@wcdn/client";
+import { changedFields, hasChanges } from "@/api/snapshot";
 import { wcdnCommand } from "@/format/shell";
 
 /** Values of the vault form. Settings that a Tusky backend manages are omitted. */
@@ -51,19 +52,8 @@ export function createEncryptedVaultCommand(name: string): string {
 /** Builds the update command with only the changed settings. Returns "" if nothing changed. */
 export function updateVaultCommand(vault: Vault, values: VaultFormValues): string {
   const change = changedFields(values, vault);
-  if (Object.keys(change).length === 0) return "";
+  if (!hasChanges(change)) return "";
   return wcdnCommand("vaults update", [vault.name], vaultCliOptions(change));
-}
-
-/** Returns the form values that differ from `current`. */
-export function changedFields(
-  values: Partial<VaultFormValues>,
-  current: object,
-): Partial<VaultFormValues> {
-  const before = new Map(Object.entries(current));
-  return Object.fromEntries(
-    Object.entries(values).filter(([field, value]) => value !== (before.get(field) ?? null)),
-  );
 }
 
 function vaultCliOptions({

@@ -3,18 +3,19 @@
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
+import { changedFields, hasChanges, type Snapshot } from "@/api/snapshot";
 import { escapeInvisible } from "@/format/escape";
 import { CopyableCommand } from "@/ui/copy";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { SnapshotLoader } from "@/ui/snapshot-loader";
 import { toast } from "@/ui/toast";
 import { INVALIDATED_BY_FILE_CHANGE } from "./change";
 import { MasterKeyNotice } from "./encryption";
 import { NoRenewalNotice, RetentionPeriod } from "./retention";
 import { useUpdateSearchParams } from "./search";
 import {
-  changedFields,
   createEncryptedVaultCommand,
   createVaultCommand,
   updateVaultCommand,
@@ -24,7 +25,22 @@ import { words } from "./words";
 
 const GIB = 2 ** 30;
 
-export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => void }) {
+export function EditVaultDialog({ id, close }: { id: string; close: () => void }) {
+  return (
+    <SnapshotLoader operation="getVault" id={id} close={close}>
+      {(snapshot) => <VaultForm snapshot={snapshot} close={close} />}
+    </SnapshotLoader>
+  );
+}
+
+interface Props {
+  /** The vault to edit. Omit it to create one. */
+  snapshot?: Snapshot<Vault>;
+  close: () => void;
+}
+
+export function VaultForm({ snapshot, close }: Props) {
+  const vault = snapshot?.resource;
   const updateSearch = useUpdateSearchParams();
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
@@ -68,6 +84,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const accessHint = vault?.hostedSite
     ? words.siteIgnoresAccess(vault.hostedSite)
     : words.accessHint;
+  const patch = changedFields(values, vault ?? {});
   const mutation = vault ? update : create;
   const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values, defaults);
 
@@ -77,16 +94,15 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
       close();
       updateSearch({ vault: name });
     };
-    if (!vault) {
+    if (!snapshot) {
       create.mutate(
         { body: values },
         { onSuccess: () => done(words.vaultCreated(escapeInvisible(name))) },
       );
       return;
     }
-    // Send only the changed fields, so that concurrent changes to other fields are kept.
     update.mutate(
-      { id: vault.id, ifMatch: "*", body: changedFields(values, vault) },
+      { id: snapshot.resource.id, ifMatch: snapshot.ifMatch, body: patch },
       { onSuccess: () => done(words.vaultChanged(escapeInvisible(name))) },
     );
   };
@@ -98,6 +114,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
       close={close}
       onSubmit={submit}
       mutation={mutation}
+      isReady={hasChanges(patch)}
     >
       <Field label={words.name} hint={words.vaultNameHint}>
         {(control) => (

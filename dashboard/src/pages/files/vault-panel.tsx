@@ -18,7 +18,7 @@ import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
 import { SiteAddress } from "./site";
 import { VaultDangerMenu } from "./vault-danger-menu";
-import { VaultFormDialog } from "./vault-dialog";
+import { EditVaultDialog } from "./vault-dialog";
 import { describeRenewal, VaultUsage } from "./vaults";
 import { words } from "./words";
 
@@ -84,7 +84,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
           close={close}
         />
       )}
-      {dialog === "change" && <VaultFormDialog vault={vault} close={close} />}
+      {dialog === "change" && <EditVaultDialog id={vault.id} close={close} />}
     </>
   );
 }

@@ -154,8 +154,7 @@ export const words = selectTranslation({
     saved: (name: string) => `${name} updated`,
     nameHint: "Use “/” to separate folders. After you rename a file, its old URL stops working.",
     tagsHint: "Separate tags with commas. You can purge files by tag.",
-    editConflict:
-      "The file was modified after you opened this dialog. Reopen the dialog and try again.",
+    moveConflict: "The file was renamed or moved after it was listed.",
     close: "Close",
     cancel: "Cancel",
     contentType: "Content type",
@@ -200,6 +199,7 @@ export const words = selectTranslation({
     link: "Create signed URL",
     linkTitle: "Create a signed URL",
     linkTo: "Grants access to",
+    linkWholeVault: "Grant access to every file in this vault, including files uploaded later",
     linkExpiry: "Expires after",
     linkDurations: {
       "1h": "1 hour",
@@ -276,8 +276,9 @@ export const words = selectTranslation({
     invitation: (uses: number) => `Invitation for ${plural(uses, "1 API key", "# API keys")}`,
     invite: "Create invitation",
     inviteTitle: "Invitation code",
+    inviteCommand: "Command",
     inviteDetail:
-      "The invitation code is shown only once and expires in 7 days. To join the vault, the recipient runs this command with their own API key:",
+      "To join the vault, the recipient runs this command with their own API key. The invitation expires in 7 days.",
     revokeInvitation: "Revoke invitation",
     invitationRevoked: "Invitation revoked",
     encryptedMembersHint:

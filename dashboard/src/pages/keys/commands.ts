@@ -2,14 +2,16 @@
 
 import type { Key } from "@wcdn/client";
 import { wcdnCommand } from "@/format/shell";
-import { type KeyDraft, keyFromDraft, patchFromDraft } from "./draft";
+import { hasAccess, type KeyDraft, keyFromDraft, patchFromDraft } from "./draft";
 
 export function createKeyCommand(draft: KeyDraft): string {
   const { key } = keyFromDraft(draft);
   const days = (value: string) => value && `${value}d`;
   return wcdnCommand("keys create", [key.name || "NAME"], {
     scope: key.scopes.length > 0 ? key.scopes : "SCOPE",
-    vault: key.vaults,
+    tenant: key.owners,
+    vault: hasAccess(draft) ? key.vaults : "VAULT",
+    "member-only": key.memberOnly,
     network: key.networks,
     "rotate-every": days(draft.rotationDays) || undefined,
     "expire-if-not-rotated": key.endsIfNotRotated,
@@ -34,8 +36,11 @@ export function updateKeyCommand(
   };
   return wcdnCommand("keys update", [id], {
     scope: patch.scopes,
+    tenant: patch.owners,
+    "any-tenant": patch.owners?.length === 0,
     vault: patch.vaults,
     "any-vault": patch.vaults?.length === 0,
+    [`member-only=${patch.memberOnly}`]: patch.memberOnly !== undefined,
     network: patch.networks,
     "any-network": patch.networks?.length === 0,
     "rate-limit": limit("perMinute", ""),

@@ -1,40 +1,46 @@
-/** Dialog that creates an API key: scopes, vaults, networks and expiry. */
+/** Dialog that creates an API key: scopes, access, networks and expiry. */
 
-import type { MadeKey } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { createKeyCommand } from "./commands";
-import { EMPTY_DRAFT, type FieldErrors, fieldErrors, type KeyDraft, keyFromDraft } from "./draft";
+import {
+  EMPTY_DRAFT,
+  type FieldErrors,
+  fieldErrors,
+  type KeyDraft,
+  type KeyFieldsProps,
+  keyFromDraft,
+  missingPermissions,
+} from "./draft";
 import { DurationOptions } from "./duration-options";
 import { KeyLimitFields } from "./limits";
-import { PermissionFields, type PermissionFieldsProps } from "./permission-fields";
+import { MissingInput, PermissionFields } from "./permission-fields";
+import { revealKeySecret } from "./secret-dialog";
 import { words } from "./words";
-
-interface Props {
-  close: () => void;
-  onCreated: (key: MadeKey) => void;
-}
 
 const { form } = words;
 
-export function CreateKeyDialog({ close, onCreated }: Props) {
+export function CreateKeyDialog({ close }: { close: () => void }) {
   const [draft, setDraft] = useState<KeyDraft>(EMPTY_DRAFT);
   const [validationErrors, setValidationErrors] = useState<FieldErrors>({});
-  const create = useApiMutation("createKey", { invalidates: ["listKeys"] });
+  const create = useApiMutation("createKey", {
+    invalidates: ["listKeys"],
+    onResult: (created) => {
+      close();
+      revealKeySecret(created);
+    },
+  });
   const onChange = (part: Partial<KeyDraft>) => setDraft((previous) => ({ ...previous, ...part }));
   const problems = { ...fieldErrors(create.error), ...validationErrors };
   const submit = () => {
     const { key, problems } = keyFromDraft(draft);
     setValidationErrors(problems);
-    const body = { ...key, ...(draft.vaults.length === 0 && { allTenants: true }) };
-    if (Object.keys(problems).length === 0) create.mutate({ body }, { onSuccess: onCreated });
+    if (Object.keys(problems).length === 0) create.mutate({ body: key });
   };
-  const hasName = draft.name.trim() !== "";
-  const hasScopes = draft.isAll || draft.scopes.length > 0;
-  const isReady = hasName && hasScopes;
+  const missing = [...(draft.name.trim() ? [] : [form.missingName]), ...missingPermissions(draft)];
   return (
     <FormDialog
       preventDismiss
@@ -44,7 +50,7 @@ export function CreateKeyDialog({ close, onCreated }: Props) {
       close={close}
       onSubmit={submit}
       mutation={create}
-      isReady={isReady}
+      isReady={missing.length === 0}
       command={createKeyCommand(draft)}
     >
       <Field label={form.name} hint={form.nameHint} problem={problems.name}>
@@ -61,16 +67,12 @@ export function CreateKeyDialog({ close, onCreated }: Props) {
       <PermissionFields draft={draft} onChange={onChange} problems={problems} />
       <ExpiryFields draft={draft} onChange={onChange} />
       <KeyLimitFields draft={draft} onChange={onChange} problems={problems} />
-      {!isReady && (
-        <p role="status" className="text-muted-foreground">
-          {hasName ? form.missingScope : hasScopes ? form.missingName : form.missingBoth}
-        </p>
-      )}
+      <MissingInput steps={missing} />
     </FormDialog>
   );
 }
 
-function ExpiryFields({ draft, onChange }: Pick<PermissionFieldsProps, "draft" | "onChange">) {
+function ExpiryFields({ draft, onChange }: Pick<KeyFieldsProps, "draft" | "onChange">) {
   const expiresByRotation = draft.rotationDays !== "" && draft.expireIfNotRotated;
   return (
     <div className="grid gap-4 sm:grid-cols-2">

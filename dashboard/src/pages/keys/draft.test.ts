@@ -58,7 +58,12 @@ describe("a key that is changed", () => {
       maxFile: 48_234_567,
     });
     expect(before).toMatchObject({ maxFile: "46 MiB", isAll: false, perMinute: "" });
+    expect(patchFromDraft({ ...before, vaults: ["site"] }, before).patch).toEqual({});
     expect(patchFromDraft({ ...before, vaults: [] }, before).patch).toEqual({ vaults: [] });
+    expect(patchFromDraft({ ...before, allTenants: true }, before).patch).toEqual({
+      allTenants: true,
+      vaults: [],
+    });
     expect(patchFromDraft({ ...before, isAll: true, maxFile: "" }, before).patch).toEqual({
       maxFile: null,
       scopes: ["*"],

@@ -1,6 +1,9 @@
 /** Form state of an API key, and its conversion to API requests. */
 
 import { ApiError, type Key, type KeyPatch, type NewKey } from "@wcdn/client";
+import { isRestrictedKey } from "@/api/permissions";
+import { changedFields } from "@/api/snapshot";
+import { formatInlineName } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { words } from "./words";
 
@@ -8,7 +11,11 @@ export interface KeyDraft {
   name: string;
   isAll: boolean;
   scopes: string[];
+  /** Whether the user chose an unrestricted key. If so, the next three fields are ignored. */
+  allTenants: boolean;
+  owners: string[];
   vaults: string[];
+  memberOnly: boolean;
   networks: string[];
   /** Days until expiry, as text. Empty means never. */
   expiryDays: string;
@@ -23,7 +30,10 @@ export const EMPTY_DRAFT: KeyDraft = {
   name: "",
   isAll: false,
   scopes: [],
+  allTenants: false,
+  owners: [],
   vaults: [],
+  memberOnly: false,
   networks: [],
   expiryDays: "",
   rotationDays: "",
@@ -34,6 +44,37 @@ export const EMPTY_DRAFT: KeyDraft = {
 };
 
 export type FieldErrors = { [field: string]: string };
+
+/** Props of a group of form fields. */
+export interface KeyFieldsProps {
+  draft: KeyDraft;
+  onChange: (part: Partial<KeyDraft>) => void;
+  problems: FieldErrors;
+}
+
+/** Returns whether the user chose what the key can access. Empty lists never mean every tenant. */
+export function hasAccess({ allTenants, owners, vaults, memberOnly }: KeyDraft): boolean {
+  return allTenants || owners.length > 0 || vaults.length > 0 || memberOnly;
+}
+
+/** Describes the sum of the draft's grants. */
+export function describeAccess({ allTenants, owners, vaults }: KeyDraft): string {
+  const { summary } = words.access;
+  if (allTenants) return summary.all;
+  return summary.grants([
+    ...owners.map(formatInlineName).map(summary.tenant),
+    ...vaults.map(formatInlineName).map(summary.vault),
+    summary.shared,
+  ]);
+}
+
+/** Returns what the user must still choose before the draft's permissions can be saved. */
+export function missingPermissions(draft: KeyDraft): string[] {
+  return [
+    ...(draft.isAll || draft.scopes.length > 0 ? [] : [words.form.missingScope]),
+    ...(hasAccess(draft) ? [] : [words.access.missing]),
+  ];
+}
 
 /** Parses a size in binary or decimal units, such as "50 MiB" or "50 MB", to bytes. */
 export function parseSize(text: string): number | undefined {
@@ -66,7 +107,9 @@ export function keyFromDraft(
   const key: NewKey = {
     name: draft.name.trim(),
     scopes: draft.isAll ? ["*"] : draft.scopes,
-    vaults: draft.vaults,
+    ...(draft.allTenants
+      ? { allTenants: true, owners: [], vaults: [], memberOnly: false }
+      : { owners: draft.owners, vaults: draft.vaults, memberOnly: draft.memberOnly }),
     networks: draft.networks,
     perMinute: read("perMinute", isCount ? perMinute : undefined, invalidCount),
     maxFile: read("maxFile", parseSize(draft.maxFile), invalidSize),
@@ -88,7 +131,10 @@ export function draftFromKey(key: Key): KeyDraft {
     name: key.name,
     isAll: key.scopes.includes("*"),
     scopes: key.scopes.filter((scope) => scope !== "*"),
+    allTenants: !isRestrictedKey(key),
+    owners: key.owners,
     vaults: key.vaults,
+    memberOnly: key.memberOnly,
     networks: key.networks,
     perMinute: key.perMinute ? String(key.perMinute) : "",
     maxFile: size(key.maxFile),
@@ -96,18 +142,13 @@ export function draftFromKey(key: Key): KeyDraft {
   };
 }
 
-const EDITABLE_FIELDS = ["vaults", "networks", "perMinute", "maxFile", "maxBytes"] as const;
-
 /** Builds a patch of the edited fields. Unedited sizes are omitted, because the form holds only rounded values. */
 export function patchFromDraft(
   draft: KeyDraft,
   before: KeyDraft,
 ): { patch: KeyPatch; problems: FieldErrors } {
   const { key, problems } = keyFromDraft(draft);
-  const fields = EDITABLE_FIELDS.filter((field) => draft[field] !== before[field]);
-  const scopesChanged = draft.isAll !== before.isAll || draft.scopes !== before.scopes;
-  const patch: KeyPatch = Object.fromEntries(fields.map((field) => [field, key[field]]));
-  return { patch: scopesChanged ? { ...patch, scopes: key.scopes } : patch, problems };
+  return { patch: changedFields(key, keyFromDraft(before).key), problems };
 }
 
 /** Extracts the per-field validation errors from an API error. */

@@ -3,32 +3,40 @@
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
+import type { Snapshot } from "@/api/snapshot";
 import { formatInlineName } from "@/format/escape";
-import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
+import { FormDialog } from "@/ui/form-dialog";
+import { SnapshotLoader } from "@/ui/snapshot-loader";
 import { daysFromNow } from "./draft";
 import { DurationOptions } from "./duration-options";
 import { words } from "./words";
 
 const { extend } = words;
 
-export function ExtendKeyExpiryDialog({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
+export function ExtendKeyExpiryDialog({ id, close }: { id: string; close: () => void }) {
+  return (
+    <SnapshotLoader operation="getKey" id={id} close={close}>
+      {(snapshot) => <ExpiryForm snapshot={snapshot} close={close} />}
+    </SnapshotLoader>
+  );
+}
+
+function ExpiryForm({ snapshot, close }: { snapshot: Snapshot<Key>; close: () => void }) {
+  const { resource: key, ifMatch } = snapshot;
   const [days, setDays] = useState("90");
-  const onChange = useApiMutation("updateKey", {
+  const save = useApiMutation("updateKey", {
     invalidates: ["listKeys", "getKey"],
     successMessage: () => extend.done(formatInlineName(key.name)),
-    errorMessage: extend.failed,
   });
-  // Send only the expiry, so that concurrent changes to other fields are kept.
   const body = { expiresAt: days === "" ? null : daysFromNow(days) };
   return (
-    <ConfirmDialog
-      isOpen
+    <FormDialog
       close={close}
       title={extend.title(formatInlineName(key.name))}
-      confirmLabel={extend.action}
-      onConfirm={() => onChange.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
-      isRunning={onChange.isPending}
+      submitLabel={extend.action}
+      onSubmit={() => save.mutate({ id: key.id, ifMatch, body }, { onSuccess: close })}
+      mutation={save}
       command={`wcdn keys update ${key.id} --expires ${days === "" ? "never" : `${days}d`}`}
     >
       <Field label={words.form.expires}>
@@ -38,6 +46,6 @@ export function ExtendKeyExpiryDialog({ apiKey: key, close }: { apiKey: Key; clo
           </Select>
         )}
       </Field>
-    </ConfirmDialog>
+    </FormDialog>
   );
 }

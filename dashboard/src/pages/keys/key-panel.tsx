@@ -1,6 +1,6 @@
 /** Detail panel and actions for the selected API key. */
 
-import type { Key, MadeKey } from "@wcdn/client";
+import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { Button, CloseButton } from "@/ui/button";
@@ -13,7 +13,6 @@ import { KeyAuditLink, KeyProperties } from "./properties";
 import { RevokeKeyDialog } from "./revoke";
 import { RotateKeyDialog } from "./rotate";
 import { S3CredentialsButton } from "./s3-credentials";
-import { KeySecretDialog } from "./secret-dialog";
 import { isRevokedOrExpired } from "./status";
 import { EndedKeyImpact } from "./transfer";
 import { words } from "./words";
@@ -27,7 +26,6 @@ interface Props {
 
 export function KeyPanel({ id, keys, close }: Props) {
   const [dialog, setDialog] = useState<"change" | "rotate" | "extend" | "revoke">();
-  const [newSecret, setNewSecret] = useState<MadeKey>();
   const query = useApiQuery("getKey", { id });
   // Placeholder data belongs to the previously selected key, so it is not shown.
   const found = query.isPlaceholderData ? undefined : query.data;
@@ -60,27 +58,15 @@ export function KeyPanel({ id, keys, close }: Props) {
             <PanelFoot>
               <KeyAuditLink name={key.name} />
             </PanelFoot>
-            {dialog === "change" && <EditKeyDialog apiKey={key} close={handleClose} />}
-            {dialog === "extend" && <ExtendKeyExpiryDialog apiKey={key} close={handleClose} />}
-            {dialog === "rotate" && (
-              <RotateKeyDialog
-                apiKey={key}
-                close={handleClose}
-                onRotated={(created) => {
-                  handleClose();
-                  setNewSecret(created);
-                }}
-              />
-            )}
+            {dialog === "change" && <EditKeyDialog id={id} close={handleClose} />}
+            {dialog === "extend" && <ExtendKeyExpiryDialog id={id} close={handleClose} />}
+            {dialog === "rotate" && <RotateKeyDialog apiKey={key} close={handleClose} />}
             {dialog === "revoke" && (
               <RevokeKeyDialog apiKey={key} keys={keys} close={handleClose} />
             )}
           </>
         )}
       </QueryStateView>
-      {newSecret && (
-        <KeySecretDialog createdKey={newSecret} onAcknowledge={() => setNewSecret(undefined)} />
-      )}
     </Panel>
   );
 }

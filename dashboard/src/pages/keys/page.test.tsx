@@ -16,6 +16,7 @@ describe("the page of keys", () => {
     await userEvent.type(screen.getByLabelText("Name"), "nightly");
     await userEvent.click(screen.getByLabelText("pins:write Pin and unpin blobs"));
     expect(screen.getByLabelText<HTMLInputElement>("pins:read View pins").disabled).toBe(true);
+    await press("All tenants");
     await press("Create key");
     const secretText = await screen.findByRole("dialog", { name: "Secret for API key nightly" });
     expect(within(secretText).getByText(/^wcdn_/)).toBeTruthy();

@@ -1,7 +1,7 @@
 /** The API keys page: each key's scopes, last use, expiry and rotation date. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import type { Key, MadeKey } from "@wcdn/client";
+import type { Key } from "@wcdn/client";
 import { KeyRound, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
@@ -17,7 +17,6 @@ import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { keyColumns } from "./columns";
 import { CreateKeyDialog } from "./create-dialog";
 import { KeyPanel } from "./key-panel";
-import { KeySecretDialog } from "./secret-dialog";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue, keysStatus } from "./status";
 import { words } from "./words";
 
@@ -28,7 +27,6 @@ export function KeysPage() {
   const { id, ended } = useSearch({ from: "/keys" });
   const navigate = useNavigate({ from: "/keys" });
   const [isCreating, setCreating] = useState(false);
-  const [newSecret, setNewSecret] = useState<MadeKey>();
   const ownKeyId = useSession(({ key }) => key?.id);
   const list = useApiList("listKeys", ended ? { ended: true } : {}, { pollSeconds: 30 });
   const columns = useMemo(() => keyColumns(ownKeyId), [ownKeyId]);
@@ -100,18 +98,7 @@ export function KeysPage() {
           </QueryStateView>
         </Panel>
       </ListDetailLayout>
-      {isCreating && (
-        <CreateKeyDialog
-          close={() => setCreating(false)}
-          onCreated={(key) => {
-            setCreating(false);
-            setNewSecret(key);
-          }}
-        />
-      )}
-      {newSecret && (
-        <KeySecretDialog createdKey={newSecret} onAcknowledge={() => setNewSecret(undefined)} />
-      )}
+      {isCreating && <CreateKeyDialog close={() => setCreating(false)} />}
     </>
   );
 }

@@ -1,28 +1,21 @@
-/** Form fields for a key's scopes, vaults and allowed networks. */
+/** Form fields for a key's scopes, access and allowed networks. */
 
-import { useApiQuery } from "@/api/calls";
 import { hasScope } from "@/api/scopes";
-import { useCanCall, useSession } from "@/api/session";
+import { useSession } from "@/api/session";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput } from "@/ui/multi-value-input";
 import { SegmentedControl } from "@/ui/segments";
-import type { FieldErrors, KeyDraft } from "./draft";
+import { AccessFields } from "./access-fields";
+import type { KeyFieldsProps } from "./draft";
 import { RoleField } from "./role-field";
 import { ScopeLabel } from "./scope-label";
 import { SCOPES, type Scope } from "./scopes";
 import { words } from "./words";
 
-export interface PermissionFieldsProps {
-  draft: KeyDraft;
-  onChange: (part: Partial<KeyDraft>) => void;
-  problems: FieldErrors;
-}
-
 const { form } = words;
 
-export function PermissionFields({ draft, onChange, problems }: PermissionFieldsProps) {
+export function PermissionFields({ draft, onChange, problems }: KeyFieldsProps) {
   const ownScopes = useSession(({ key }) => key?.scopes) ?? [];
-  const vaults = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
   return (
     <>
       <RoleField
@@ -36,14 +29,7 @@ export function PermissionFields({ draft, onChange, problems }: PermissionFields
         ownScopes={ownScopes}
         problem={problems.scopes}
       />
-      <MultiValueInput
-        label={form.vaults}
-        hint={form.vaultsHint}
-        problem={problems.vaults}
-        value={draft.vaults}
-        onChange={(vaults) => onChange({ vaults })}
-        suggestions={vaults.data?.items.map(({ name }) => name) ?? []}
-      />
+      <AccessFields draft={draft} onChange={onChange} problems={problems} />
       <MultiValueInput
         label={form.networks}
         hint={form.networksHint}
@@ -55,7 +41,7 @@ export function PermissionFields({ draft, onChange, problems }: PermissionFields
   );
 }
 
-interface ScopePickerProps extends Omit<PermissionFieldsProps, "problems"> {
+interface ScopePickerProps extends Omit<KeyFieldsProps, "problems"> {
   ownScopes: readonly string[];
   problem: string | undefined;
 }
@@ -100,5 +86,15 @@ function ScopePicker({ draft, onChange, ownScopes, problem }: ScopePickerProps) 
         {problem ?? form.scopesHint}
       </p>
     </fieldset>
+  );
+}
+
+/** Explains why the form cannot be submitted yet. */
+export function MissingInput({ steps }: { steps: readonly string[] }) {
+  if (steps.length === 0) return null;
+  return (
+    <p role="status" className="text-muted-foreground">
+      {steps.join(" ")}
+    </p>
   );
 }

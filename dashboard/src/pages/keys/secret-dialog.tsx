@@ -2,32 +2,25 @@
 
 import type { MadeKey } from "@wcdn/client";
 import { formatInlineName } from "@/format/escape";
-import { OneTimeSecretDialog } from "@/ui/one-time-secret";
+import { revealSecret } from "@/ui/one-time-secret";
 import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 const { secretDialog } = words;
 
-export function KeySecretDialog({
-  createdKey: created,
-  onAcknowledge,
-}: {
-  createdKey: MadeKey;
-  onAcknowledge: () => void;
-}) {
-  const until = created.about?.previousUntil;
-  return (
-    <OneTimeSecretDialog
-      title={secretDialog.title(formatInlineName(created.about?.name ?? created.id))}
-      secrets={[[secretDialog.text, created.key]]}
-      onAcknowledge={onAcknowledge}
-    >
-      <p>{secretDialog.explanation}</p>
-      {until && (
-        <p>
-          {secretDialog.oldSecretUntil} <FormattedTimestamp at={until} />
-        </p>
-      )}
-    </OneTimeSecretDialog>
-  );
+export function revealKeySecret({ id, key, about }: MadeKey): void {
+  revealSecret({
+    title: secretDialog.title(formatInlineName(about?.name ?? id)),
+    secrets: [[secretDialog.text, key]],
+    detail: (
+      <>
+        <p>{secretDialog.explanation}</p>
+        {about?.previousUntil && (
+          <p>
+            {secretDialog.oldSecretUntil} <FormattedTimestamp at={about.previousUntil} />
+          </p>
+        )}
+      </>
+    ),
+  });
 }

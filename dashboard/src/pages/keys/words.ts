@@ -89,9 +89,6 @@ export const words = selectTranslation({
       scopesHint: "You can grant only the scopes that your own key has.",
       everything: "All scopes",
       selectedScopes: "Selected scopes",
-      vaults: "Vaults",
-      vaultsHint:
-        "The key can access only the vaults that you list. Leave empty to allow all vaults.",
       networks: "Allowed IP ranges",
       networksHint:
         "The key works only from the IP ranges that you list, such as 192.0.2.0/24. Leave empty to allow any address.",
@@ -117,7 +114,28 @@ export const words = selectTranslation({
       action: "Create key",
       missingName: "Enter a name.",
       missingScope: "Select at least one scope.",
-      missingBoth: "Enter a name and select at least one scope.",
+    },
+    access: {
+      label: "Access",
+      selected: "Selected tenants and vaults",
+      all: "All tenants",
+      tenants: "Tenants",
+      tenantsHint: "The key can access every vault and site of these tenants, including new ones.",
+      addTenant: "Add a tenant",
+      noTenants: "No tenants yet. Create one on the Tenants page.",
+      vaults: "Vaults",
+      vaultsHint:
+        "The key can access these vaults in addition to those of its tenants. To limit it to some of a tenant's vaults, remove the tenant.",
+      sharedOnly: "Allow only vaults that are shared with this key",
+      missing: "Add a tenant or a vault, or choose All tenants.",
+      summary: {
+        all: "The key can access every vault and site of every tenant.",
+        grants: (grants: string[]) =>
+          `The key can access ${new Intl.ListFormat("en").format(grants)}.`,
+        tenant: (name: string) => `all vaults of tenant ${name}`,
+        vault: (name: string) => `vault ${name}`,
+        shared: "any vault that is shared with it",
+      },
     },
     secretDialog: {
       title: (name: string) => `Secret for API key ${name}`,
@@ -151,13 +169,13 @@ export const words = selectTranslation({
       title: (name: string) => `Change the expiry of ${name}`,
       action: "Change expiry",
       done: (name: string) => `Expiry of ${name} updated`,
-      failed: "Could not change the expiry",
     },
     rotate: {
       open: "Rotate key",
       title: (name: string) => `Rotate API key ${name}?`,
       detail:
         "The key gets a new secret and keeps its name and scopes. Switch your clients to the new secret during the grace period, while the old secret still works.",
+      ownKey: "You are signed in with this key. This tab switches to the new secret.",
       grace: "Grace period",
       gracePeriods: {
         "": "Server default (normally 1 day)",

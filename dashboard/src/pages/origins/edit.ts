@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { ApiError, type NewPool, type Pool } from "@wcdn/client";
 import { callApi, type RequestError } from "@/api/calls";
 import { invalidateOperations } from "@/api/queries";
+import { revisionTag } from "@/api/snapshot";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
@@ -54,7 +55,7 @@ async function submitOriginEdit(edit: OriginEdit): Promise<void> {
     if (!body) throw new Error(words.toasts.originRemoved);
     try {
       // Build the ETag from the revision, because compressing proxies alter the ETag header.
-      await callApi("setOrigins", { ifMatch: `"r${pool.revision}"`, body });
+      await callApi("setOrigins", { ifMatch: revisionTag(pool.revision), body });
       return;
     } catch (error) {
       const hasChanged = error instanceof ApiError && error.status === 412;

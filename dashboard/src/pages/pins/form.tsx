@@ -28,7 +28,7 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
       </Button>
       <Button
         kind="primary"
-        disabled={ids.length === 0 || isTooMany || pin.isRunning}
+        disabled={ids.length === 0 || isTooMany}
         onClick={() => void pin.run(ids.map((id) => ({ id, body: { note } }))).then(handleClose)}
       >
         {words.action}
@@ -36,7 +36,14 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
     </>
   );
   return (
-    <Dialog isOpen={isOpen} close={handleClose} title={words.new} actions={actions} wide>
+    <Dialog
+      isOpen={isOpen}
+      close={handleClose}
+      title={words.new}
+      actions={actions}
+      isBusy={pin.isRunning}
+      wide
+    >
       <p>{words.noneDetail}</p>
       <Field
         label={words.ids}

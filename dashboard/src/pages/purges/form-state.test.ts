@@ -19,10 +19,10 @@ describe("the form of a purge", () => {
     expect(toPurgeRequest({ ...values, type: "all" })).toEqual({ all: true });
   });
 
-  it("confirms the filters that are left blank", () => {
+  it("omits blank filters, and confirms nothing in their place", () => {
     const files = { ...EMPTY_FORM, type: "files" as const };
-    expect(toPurgeRequest({ ...files, vault: "a" })).toEqual({ vault: "a", allFiles: true });
-    expect(toPurgeRequest({ ...files, tag: "a" })).toEqual({ tag: "a", allVaults: true });
+    expect(toPurgeRequest({ ...files, vault: "a" })).toEqual({ vault: "a" });
+    expect(toPurgeRequest({ ...files, tag: "a" })).toEqual({ tag: "a" });
   });
 
   it("is not sent while it names nothing", () => {

@@ -39,11 +39,10 @@ export function toPurgeRequest({
   if (type === "all") return { all: true, ...forced };
   if (type === "ids") return { ids: parseIds(ids), ...forced };
   return {
-    ...(vault.trim() ? { vault: vault.trim() } : { allVaults: true }),
+    ...(vault.trim() && { vault: vault.trim() }),
     // The prefix is not trimmed, because names may begin or end with spaces.
     ...(prefix && { prefix }),
     ...(tag.trim() && { tag: tag.trim() }),
-    ...(!prefix && !tag.trim() && { allFiles: true }),
     ...forced,
   };
 }

@@ -75,6 +75,7 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
         isOpen={isOpen && !isConfirming}
         close={handleClose}
         title={form.title}
+        isBusy={purge.isPending}
         wide
         actions={
           <>
@@ -83,7 +84,7 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
             </Button>
             <Button
               kind="primary"
-              disabled={!hasPurgeTarget(values) || purge.isPending}
+              disabled={!hasPurgeTarget(values)}
               onClick={isAll ? () => setMatchCount(0) : count}
             >
               {isAll ? form.next : form.review}

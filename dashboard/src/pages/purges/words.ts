@@ -88,7 +88,7 @@ export const words = selectTranslation({
       idsLabel: "IDs or URLs (one per line)",
       idsHint: "If a file was stored in a batch with other files, the whole batch is purged.",
       vault: "Vault",
-      vaultHint: "Vault name or ID.",
+      vaultHint: "Vault name or ID. Without one, the other filters apply to every vault.",
       tag: "Tag",
       tagHint: "Matches files with this tag, and all files in vaults with this tag.",
       prefix: "Prefix",

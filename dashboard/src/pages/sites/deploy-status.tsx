@@ -2,7 +2,6 @@
 
 import { Link } from "@tanstack/react-router";
 import type { DeployProgress, DeployResult, Site } from "@wcdn/client";
-import { useEffect } from "react";
 import { formatWal } from "@/format/cost";
 import { escapeInvisible } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
@@ -10,6 +9,7 @@ import { VisitSiteLink } from "@/pages/files/site";
 import { useReceipt } from "@/pages/purges/receipt";
 import { receiptStatus } from "@/pages/purges/status";
 import { Button } from "@/ui/button";
+import { useConfirmUnload } from "@/ui/confirm-unload";
 import { CopyableId } from "@/ui/copy";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Dialog } from "@/ui/dialog";
@@ -30,11 +30,7 @@ interface ProgressProps {
 
 export function DeployProgressDialog({ site, progress, cancel }: ProgressProps) {
   const { stage, done, total } = progress ?? { stage: "hashing", done: 0, total: 0 };
-  useEffect(() => {
-    const confirmUnload = (event: Event) => event.preventDefault();
-    window.addEventListener("beforeunload", confirmUnload);
-    return () => window.removeEventListener("beforeunload", confirmUnload);
-  }, []);
+  useConfirmUnload();
   const isPublishing = stage === "publishing";
   const actions = (
     <Button disabled={isPublishing} onClick={cancel}>

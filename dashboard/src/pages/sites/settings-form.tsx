@@ -4,6 +4,7 @@ import type { Site, SiteProtection, SiteUpdate } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { changedFields, hasChanges } from "@/api/snapshot";
 import { MasterKeyNotice, PlainTextNotice } from "@/pages/files/encryption";
 import { Button } from "@/ui/button";
 import { ErrorNotice } from "@/ui/error-notice";
@@ -19,13 +20,18 @@ export function SettingsForm({ site }: { site: Site }) {
   const canEdit = useCanCall("updateSite");
   // Only the edited fields are sent.
   const [edits, setEdits] = useState<SiteUpdate>({});
+  // A field that is set back to the value on display is no longer an edit.
+  const edit = (part: SiteUpdate) =>
+    setEdits(
+      changedFields({ ...edits, ...part }, { ...site, primaryDomain: site.primaryDomain ?? "" }),
+    );
   const [password, setPassword] = useState("");
   const hasPassword = site.protection !== "none";
   const isProtected = (edits.protection ?? site.protection) !== "none";
   const body = isProtected && password ? { ...edits, password } : edits;
   const showChange = useChangeToast();
   const update = useApiMutation("updateSite", { invalidates: INVALIDATED_BY_SITE_CHANGE });
-  const isReady = Object.keys(body).length > 0 && !update.isPending;
+  const isReady = hasChanges(body) && !update.isPending;
   const save = () =>
     update.mutate(
       { site: site.name, body },
@@ -44,7 +50,7 @@ export function SettingsForm({ site }: { site: Site }) {
           <Select
             {...control}
             value={edits.primaryDomain ?? site.primaryDomain ?? ""}
-            onChange={({ target }) => setEdits({ ...edits, primaryDomain: target.value })}
+            onChange={({ target }) => edit({ primaryDomain: target.value })}
             className="max-w-full"
           >
             <option value="">{text.none}</option>
@@ -56,7 +62,7 @@ export function SettingsForm({ site }: { site: Site }) {
       </Field>
       <LabeledCheckbox
         checked={edits.forceHttps ?? site.forceHttps}
-        onCheckedChange={(forceHttps) => setEdits({ ...edits, forceHttps })}
+        onCheckedChange={(forceHttps) => edit({ forceHttps })}
       >
         {text.forceHttps}
       </LabeledCheckbox>
@@ -68,9 +74,7 @@ export function SettingsForm({ site }: { site: Site }) {
           <Select
             {...control}
             value={edits.protection ?? site.protection}
-            onChange={({ target }) =>
-              setEdits({ ...edits, protection: target.value as SiteProtection })
-            }
+            onChange={({ target }) => edit({ protection: target.value as SiteProtection })}
             className="max-w-full"
           >
             {Object.entries(text.protectionLevels).map(([value, label]) => (

@@ -60,10 +60,9 @@ function DeletePanel({ site: { name, protection } }: { site: Site }) {
   const deleteSite = () => {
     // Leaving first stops the polling of the site, which would return 404.
     void navigate({ to: "/sites" });
-    // The callbacks of `mutate` would not run after the unmount. `errorMessage` reports a failure.
-    deletion.mutateAsync({ site: name }).then(
-      ({ change }) => showChange(deleteDialog.done(name), change),
-      () => {},
+    deletion.mutate(
+      { site: name },
+      { onSuccess: ({ change }) => showChange(deleteDialog.done(name), change) },
     );
   };
   return (

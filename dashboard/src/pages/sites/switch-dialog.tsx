@@ -42,7 +42,8 @@ export function SwitchDialog({ deploy, close }: { deploy: Deploy; close: () => v
       title={switchText(deploy).title(site, id)}
       confirmLabel={switchText(deploy).action}
       onConfirm={confirm}
-      isRunning={rollBack.isPending || (isProtected && !makePublic)}
+      isRunning={rollBack.isPending}
+      isReady={!isProtected || makePublic}
       isDestructive={isProtected}
       command={wcdnCommand("promote", [id], { site, "make-public": makePublic })}
     >

@@ -8,7 +8,7 @@ import { fieldErrors } from "@/pages/keys/draft";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
-import { OneTimeSecretDialog } from "@/ui/one-time-secret";
+import { revealSecret } from "@/ui/one-time-secret";
 import { words } from "./words";
 
 const { hooks, secretDialog } = words;
@@ -18,20 +18,20 @@ export function CreatePurgeHookDialog({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const [all, setAll] = useState(false);
   const [force, setForce] = useState(false);
-  const create = useApiMutation("createHook", { invalidates: ["listHooks"] });
-  if (create.data) {
-    const { path, secret } = create.data;
-    const secrets = [[secretDialog.path, path] as const, [secretDialog.secret, secret] as const];
-    return (
-      <OneTimeSecretDialog
-        title={hooks.secretTitle(formatInlineName(name))}
-        secrets={secrets}
-        onAcknowledge={close}
-      >
-        {secretDialog.hookExplanation}
-      </OneTimeSecretDialog>
-    );
-  }
+  const create = useApiMutation("createHook", {
+    invalidates: ["listHooks"],
+    onResult: ({ path, secret }) => {
+      close();
+      revealSecret({
+        title: hooks.secretTitle(formatInlineName(name)),
+        secrets: [
+          [secretDialog.path, path],
+          [secretDialog.secret, secret],
+        ],
+        detail: secretDialog.hookExplanation,
+      });
+    },
+  });
   const submit = () => {
     create.mutate({ body: { name: name.trim(), all, force } });
   };

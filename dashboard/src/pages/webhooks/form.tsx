@@ -1,9 +1,10 @@
 /** Form that creates or edits a webhook: its endpoint and event filters. */
 
-import type { MadeWebhook, Webhook } from "@wcdn/client";
+import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { changedFields, hasChanges } from "@/api/snapshot";
 import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
@@ -13,49 +14,70 @@ import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput } from "@/ui/multi-value-input";
 import { SegmentedControl } from "@/ui/segments";
+import { revealWebhookSecret } from "./rotate";
 import { words } from "./words";
 
 interface Props {
   /** The webhook to edit. Omit it to create a new one. */
   webhook?: Webhook;
   close: () => void;
-  onCreated?: (webhook: MadeWebhook) => void;
+  /** Called with the new webhook's ID. */
+  onCreated?: (id: string | undefined) => void;
 }
 
 const { form } = words;
 
-export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
+export function WebhookForm({ webhook, close, onCreated }: Props) {
+  // The list is polled. Only differences from the values that the form opened with are saved.
+  const [existing] = useState(webhook);
   const [name, setName] = useState(existing?.name ?? "");
   const [url, setUrl] = useState(existing?.url ?? "");
   const [isAll, setAll] = useState(!existing?.events.length);
   const [events, setEvents] = useState(existing?.events ?? []);
   const [vaults, setVaults] = useState(existing?.vaults ?? []);
-  const create = useApiMutation("createWebhook", { invalidates: ["listWebhooks"] });
-  const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
+  const [isAllVaults, setAllVaults] = useState(existing?.vaults.length === 0);
+  const create = useApiMutation("createWebhook", {
+    invalidates: ["listWebhooks"],
+    onResult: ({ secret }) => {
+      close();
+      revealWebhookSecret(name.trim(), secret);
+    },
+  });
   const update = useApiMutation("updateWebhook", {
     invalidates: ["listWebhooks"],
     successMessage: ({ name }) => words.updated(formatInlineName(name)),
   });
   const mutation = existing ? update : create;
   const problems = fieldErrors(mutation.error);
-  const submit = () => {
-    const becomesUnfiltered = vaults.length === 0 && existing?.vaults.length !== 0;
-    const filter = { vaults, ...(becomesUnfiltered && { allVaults: true }) };
-    const body = { name: name.trim(), url: url.trim(), events: isAll ? [] : events, ...filter };
-    if (existing) update.mutate({ id: existing.id, body }, { onSuccess: close });
-    else create.mutate({ body }, { onSuccess: onCreated });
+  const values = {
+    name: name.trim(),
+    url: url.trim(),
+    events: isAll ? [] : events,
+    vaults: isAllVaults ? [] : vaults,
   };
-  const filterOptions = { event: isAll ? [] : events, vault: vaults };
+  const patch = changedFields(values, existing ?? {});
+  const confirmation = isAllVaults && patch.vaults && { allVaults: true };
+  const submit = () => {
+    if (existing) {
+      update.mutate({ id: existing.id, body: { ...patch, ...confirmation } }, { onSuccess: close });
+      return;
+    }
+    const body = { ...values, ...confirmation };
+    create.mutate({ body }, { onSuccess: ({ webhook }) => onCreated?.(webhook?.id) });
+  };
+  const hasVaults = isAllVaults || vaults.length > 0;
+  const filterOptions = { event: patch.events, vault: hasVaults ? patch.vaults : "VAULT" };
   const command = existing
     ? wcdnCommand("webhooks update", [existing.id], {
-        name: name.trim() === existing.name ? undefined : name.trim(),
-        url: url.trim() === existing.url ? undefined : url.trim(),
+        name: patch.name,
+        url: patch.url,
         ...filterOptions,
-        "any-event": isAll,
-        "any-vault": vaults.length === 0,
+        "any-event": isAll && patch.events !== undefined,
+        "any-vault": Boolean(confirmation),
       })
-    : wcdnCommand("webhooks create", [name.trim() || "NAME", url.trim() || "URL"], filterOptions);
-  const isReady = name.trim() !== "" && url.trim() !== "" && (isAll || events.length > 0);
+    : wcdnCommand("webhooks create", [values.name || "NAME", values.url || "URL"], filterOptions);
+  const hasFilters = (isAll || events.length > 0) && hasVaults;
+  const isReady = values.name !== "" && values.url !== "" && hasFilters && hasChanges(patch);
   return (
     <FormDialog
       preventDismiss
@@ -94,15 +116,52 @@ export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
       </Field>
       <EventFilter isAll={isAll} setAll={setAll} events={events} change={setEvents} />
       {problems.events && <p className="text-xs text-destructive">{problems.events}</p>}
-      <MultiValueInput
-        label={form.vaults}
-        hint={form.vaultsHint}
+      <VaultFilter
+        isAll={isAllVaults}
+        setAll={setAllVaults}
+        vaults={vaults}
+        change={setVaults}
         problem={problems.vaults}
-        value={vaults}
-        onChange={setVaults}
-        suggestions={all.data?.items.map((vault) => vault.name) ?? []}
       />
     </FormDialog>
+  );
+}
+
+interface VaultFilterProps {
+  isAll: boolean;
+  setAll: (isAll: boolean) => void;
+  vaults: string[];
+  change: (vaults: string[]) => void;
+  problem: string | undefined;
+}
+
+function VaultFilter({ isAll, setAll, vaults, change, problem }: VaultFilterProps) {
+  const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
+  return (
+    <fieldset className="grid gap-2">
+      <legend className="mb-1 font-medium">{form.source}</legend>
+      <SegmentedControl
+        label={form.source}
+        value={isAll ? "all" : "some"}
+        onChange={(choice) => setAll(choice === "all")}
+        options={[
+          ["all", form.allVaults],
+          ["some", form.someVaults],
+        ]}
+      />
+      {isAll ? (
+        <p className="text-xs text-muted-foreground">{form.allVaultsHint}</p>
+      ) : (
+        <MultiValueInput
+          label={form.vaults}
+          hint={form.vaultsHint}
+          problem={problem}
+          value={vaults}
+          onChange={change}
+          suggestions={all.data?.items.map((vault) => vault.name) ?? []}
+        />
+      )}
+    </fieldset>
   );
 }
 

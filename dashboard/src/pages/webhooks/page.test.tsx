@@ -3,6 +3,7 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
 import { mockCaller } from "@/demo/fixtures";
+import { handlers } from "@/demo/handlers/webhooks";
 import { visitPage } from "@/demo/visit";
 
 const press = async (name: string | RegExp) =>
@@ -29,12 +30,20 @@ describe("the page of webhooks", () => {
     await userEvent.type(url, "https://b.example/");
     await press("Save webhook");
     expect(await screen.findByText("url: nobody is there")).toBeTruthy();
-    expect(dialog).toHaveBeenCalledWith({
-      name: "pager",
-      url: "https://b.example/",
-      events: ["system.*", "key.expiring"],
-      vaults: [],
-    });
+    expect(dialog).toHaveBeenCalledWith({ url: "https://b.example/" });
+  });
+
+  it("subscribes to all vaults only when that is chosen", async () => {
+    const createWebhook = vi.fn(handlers.createWebhook);
+    await visitPage("/webhooks", { createWebhook });
+    await press("Create webhook");
+    await userEvent.type(await screen.findByLabelText("Name"), "shop");
+    await userEvent.type(screen.getByLabelText("Endpoint URL"), "https://shop.example/{Enter}");
+    expect(createWebhook).not.toHaveBeenCalled();
+    await press("All vaults");
+    await press("Create webhook");
+    await screen.findByRole("dialog", { name: "Signing secret for webhook shop" });
+    expect(createWebhook.mock.lastCall?.[0].body).toMatchObject({ vaults: [], allVaults: true });
   });
 
   it("shows what was sent and what came back as text", async () => {

@@ -1,16 +1,13 @@
 /** The Webhooks page: outbound webhooks, their deliveries and inbound purge hooks. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import type { MadeWebhook } from "@wcdn/client";
 import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { formatInlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
-import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
@@ -26,7 +23,6 @@ export function WebhooksPage() {
   const { id, delivery } = useSearch({ from: "/webhooks" });
   const navigate = useNavigate({ from: "/webhooks" });
   const [isCreating, setCreating] = useState(false);
-  const [created, setCreated] = useState<MadeWebhook>();
   const list = useApiQuery("listWebhooks", {}, { pollSeconds: 10 });
   const canListHooks = useCanCall("listHooks");
   const items = list.data?.items;
@@ -96,25 +92,7 @@ export function WebhooksPage() {
         )}
         {canListHooks && <PurgeHooksPanel />}
       </ListDetailLayout>
-      {isCreating && (
-        <WebhookForm
-          close={() => setCreating(false)}
-          onCreated={(webhook) => {
-            setCreating(false);
-            setCreated(webhook);
-            open(webhook.webhook?.id);
-          }}
-        />
-      )}
-      {created && (
-        <OneTimeSecretDialog
-          title={words.secretDialog.title(formatInlineName(created.webhook?.name ?? ""))}
-          secrets={[[words.secretDialog.secret, created.secret]]}
-          onAcknowledge={() => setCreated(undefined)}
-        >
-          {words.secretDialog.explanation}
-        </OneTimeSecretDialog>
-      )}
+      {isCreating && <WebhookForm close={() => setCreating(false)} onCreated={open} />}
     </>
   );
 }

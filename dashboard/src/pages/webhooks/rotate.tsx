@@ -6,7 +6,7 @@ import { useApiMutation } from "@/api/calls";
 import { formatInlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
-import { OneTimeSecretDialog } from "@/ui/one-time-secret";
+import { revealSecret } from "@/ui/one-time-secret";
 import { words } from "./words";
 
 const { rotate, secretDialog } = words;
@@ -19,18 +19,13 @@ export function RotateSecretDialog({
   close: () => void;
 }) {
   const [grace, setGrace] = useState("");
-  const change = useApiMutation("rotateWebhookSecret", { errorMessage: rotate.failed });
-  if (change.data) {
-    return (
-      <OneTimeSecretDialog
-        title={secretDialog.title(formatInlineName(name))}
-        secrets={[[secretDialog.secret, change.data.secret]]}
-        onAcknowledge={close}
-      >
-        {secretDialog.explanation}
-      </OneTimeSecretDialog>
-    );
-  }
+  const change = useApiMutation("rotateWebhookSecret", {
+    errorMessage: rotate.failed,
+    onResult: ({ secret }) => {
+      close();
+      revealWebhookSecret(name, secret);
+    },
+  });
   return (
     <ConfirmDialog
       isOpen
@@ -58,4 +53,12 @@ export function RotateSecretDialog({
       </div>
     </ConfirmDialog>
   );
+}
+
+export function revealWebhookSecret(name: string, secret: string): void {
+  revealSecret({
+    title: secretDialog.title(formatInlineName(name)),
+    secrets: [[secretDialog.secret, secret]],
+    detail: secretDialog.explanation,
+  });
 }

@@ -3,47 +3,59 @@
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
+import { changedFields, hasChanges, type Snapshot } from "@/api/snapshot";
 import { wcdnCommand } from "@/format/shell";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { SnapshotLoader } from "@/ui/snapshot-loader";
 import { words } from "./words";
 
-export function DeliveryDialog({ vault, close }: { vault: Vault; close: () => void }) {
-  const [initial] = useState(vault);
-  const initialInput = initial.allowedReferrers?.join(", ") ?? "";
-  const [resizeImages, setResizeImages] = useState(Boolean(initial.resizeImages));
-  const [strictImages, setStrictImages] = useState(Boolean(initial.strictImages));
-  const [hideOldVersions, setHideOldVersions] = useState(Boolean(initial.hideOldVersions));
-  const [input, setInput] = useState(initialInput);
+export function DeliveryDialog({ id, close }: { id: string; close: () => void }) {
+  return (
+    <SnapshotLoader operation="getVault" id={id} close={close}>
+      {(snapshot) => <DeliveryForm snapshot={snapshot} close={close} />}
+    </SnapshotLoader>
+  );
+}
+
+function DeliveryForm({ snapshot, close }: { snapshot: Snapshot<Vault>; close: () => void }) {
+  const { resource: vault, ifMatch } = snapshot;
+  const before = {
+    resizeImages: Boolean(vault.resizeImages),
+    strictImages: Boolean(vault.strictImages),
+    hideOldVersions: Boolean(vault.hideOldVersions),
+    allowedReferrers: vault.allowedReferrers ?? [],
+  };
+  const [resizeImages, setResizeImages] = useState(before.resizeImages);
+  const [strictImages, setStrictImages] = useState(before.strictImages);
+  const [hideOldVersions, setHideOldVersions] = useState(before.hideOldVersions);
+  const [input, setInput] = useState(before.allowedReferrers.join(", "));
   const allowedReferrers = input.split(/[\s,]+/).filter(Boolean);
   const update = useApiMutation("updateVault", {
     invalidates: ["getVault", "listVaults"],
     successMessage: () => words.saved,
   });
-  // Send only the changed fields, so that concurrent changes to other fields are kept.
-  const body = {
-    ...(resizeImages !== Boolean(initial.resizeImages) && { resizeImages }),
-    ...(strictImages !== Boolean(initial.strictImages) && { strictImages }),
-    ...(hideOldVersions !== Boolean(initial.hideOldVersions) && { hideOldVersions }),
-    ...(input !== initialInput && { allowedReferrers }),
-  };
+  const body = changedFields(
+    { resizeImages, strictImages, hideOldVersions, allowedReferrers },
+    before,
+  );
   const noun = vault.hostedSite ? "sites" : "vaults";
   const command = wcdnCommand(`${noun} update`, [vault.hostedSite ?? vault.name], {
-    [`resize-images=${resizeImages}`]: true,
-    [`strict-images=${strictImages}`]: true,
-    [`hide-old-versions=${hideOldVersions}`]: !vault.hostedSite,
-    "allowed-referrers": allowedReferrers.join(",") || "any",
+    [`resize-images=${resizeImages}`]: "resizeImages" in body,
+    [`strict-images=${strictImages}`]: "strictImages" in body,
+    [`hide-old-versions=${hideOldVersions}`]: "hideOldVersions" in body,
+    "allowed-referrers": body.allowedReferrers && (allowedReferrers.join(",") || "any"),
   });
   return (
     <FormDialog
       title={words.title}
       submitLabel={words.save}
       close={close}
-      onSubmit={() => update.mutate({ id: vault.id, ifMatch: "*", body }, { onSuccess: close })}
+      onSubmit={() => update.mutate({ id: vault.id, ifMatch, body }, { onSuccess: close })}
       mutation={update}
-      isReady={Object.keys(body).length > 0}
-      command={command}
+      isReady={hasChanges(body)}
+      command={hasChanges(body) ? command : undefined}
     >
       <LabeledCheckbox checked={resizeImages} onCheckedChange={setResizeImages}>
         {words.resizing.enable}

@@ -41,7 +41,7 @@ export function DeliveryPanel({ vault }: { vault: Vault }) {
           </div>
         )}
       </PanelBody>
-      {isEditing && <DeliveryDialog vault={vault} close={() => setEditing(false)} />}
+      {isEditing && <DeliveryDialog id={vault.id} close={() => setEditing(false)} />}
     </Panel>
   );
 }

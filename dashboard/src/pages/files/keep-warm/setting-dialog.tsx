@@ -37,8 +37,9 @@ function cliOption(mode: Mode, regions: string[]): string {
 }
 
 export function SettingDialog({ subject: { vaultId, noun, name }, status, close }: Props) {
-  const [mode, setMode] = useState(modeOf(status));
-  const [input, setInput] = useState(status.regions.join(", "));
+  const [before] = useState(status);
+  const [mode, setMode] = useState(modeOf(before));
+  const [input, setInput] = useState(before.regions.join(", "));
   const enabled = mode === "default" ? null : mode !== "off";
   const regions = mode === "chosen" ? input.split(/[\s,]+/).filter(Boolean) : [];
   const update = useApiMutation("setKeepWarm", {
@@ -46,6 +47,8 @@ export function SettingDialog({ subject: { vaultId, noun, name }, status, close 
     successMessage: () => words.saved,
   });
   const body = { enabled, regions };
+  const isChanged =
+    mode !== modeOf(before) || (mode === "chosen" && regions.join() !== before.regions.join());
   return (
     <FormDialog
       title={words.title}
@@ -53,7 +56,7 @@ export function SettingDialog({ subject: { vaultId, noun, name }, status, close 
       close={close}
       onSubmit={() => update.mutate({ id: vaultId, body }, { onSuccess: close })}
       mutation={update}
-      isReady={mode !== "chosen" || regions.length > 0}
+      isReady={isChanged && (mode !== "chosen" || regions.length > 0)}
       command={wcdnCommand(`${noun} update`, [name], { [cliOption(mode, regions)]: true })}
     >
       <Field label={words.setting}>

@@ -1,0 +1,101 @@
+import { act, fireEvent, screen, waitFor } from "@testing-library/react";
+import userEvent from "@testing-library/user-event";
+import { expect, it, vi } from "vitest";
+import { invalidateOperations } from "@/api/queries";
+import { setApiFetch, signIn, signOut, storedKey, useSession } from "@/api/session";
+import { MockApiError, mockControlPlane } from "@/demo/control-plane";
+import { handlers } from "@/demo/handlers/keys";
+import { visitPage } from "@/demo/visit";
+
+const OWN_KEY = "4f8k2m9q1r";
+
+/** Returns a promise, and the function that resolves it. */
+function createGate() {
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return [opened, open] as const;
+}
+
+/** Opens the rotation dialog on a control plane that ends the old secret at once, and responds when told to. */
+async function openRotation(id: string) {
+  const page = await visitPage(`/keys?id=${id}`);
+  const [mayRespond, respond] = createGate();
+  let validSecret = "wcdn_demo";
+  const rotateKey = vi.fn(async (params: { id: string }) => {
+    const rotated = (await handlers.rotateKey?.(params)) as { id: string; key: string };
+    if (id === OWN_KEY) validSecret = rotated.key;
+    await mayRespond;
+    return rotated;
+  });
+  const accept = mockControlPlane({ rotateKey });
+  const rejection = { error: { code: "KEY_INVALID", message: "invalid API key" } };
+  setApiFetch(async (url, request) =>
+    new Headers(request?.headers).get("x-api-key") === validSecret
+      ? accept(url, request)
+      : Response.json(rejection, { status: 401 }),
+  );
+  await act(() => signIn(validSecret));
+  await userEvent.click(await screen.findByRole("button", { name: "Rotate key" }));
+  await userEvent.selectOptions(await screen.findByLabelText("Grace period"), "None");
+  const confirm = screen.getByRole("button", { name: "Rotate key" });
+  return { ...page, confirm, rotateKey, respond };
+}
+
+const findSecret = () => screen.findByText(/^wcdn_.*demo0secret/);
+
+it("stays signed in and shows the secret when the tab rotates its own key", async () => {
+  const { confirm, rotateKey, respond } = await openRotation(OWN_KEY);
+  await userEvent.click(confirm);
+  await waitFor(() => expect(rotateKey).toHaveBeenCalled());
+  const poll = invalidateOperations(["listKeys"]);
+  respond();
+  const secret = await findSecret();
+  await act(() => poll);
+  expect(storedKey()).toBe(secret.textContent);
+  expect(useSession.getState().key?.id).toBe(OWN_KEY);
+});
+
+it("repeats a request that the rotation overtook", async () => {
+  const [hasRotated, resolve] = createGate();
+  const listKeys = vi.fn(handlers.listKeys).mockImplementationOnce(async () => {
+    await hasRotated;
+    throw new MockApiError(401, "KEY_INVALID", "invalid API key");
+  });
+  setApiFetch(mockControlPlane({ listKeys }));
+  await signIn("wcdn_demo");
+  const { client, credential } = useSession.getState();
+  const overtaken = client.call("listKeys");
+  await credential?.rotate({ id: OWN_KEY });
+  resolve();
+  expect((await overtaken).items.length).toBeGreaterThan(0);
+  expect(listKeys).toHaveBeenCalledTimes(2);
+});
+
+it("rotates once on a double click, and cannot be cancelled while it waits", async () => {
+  const { confirm, rotateKey, respond } = await openRotation("80zvfasma4");
+  confirm.click();
+  // A browser runs microtasks between two clicks, but need not run timers.
+  for (let turn = 0; turn < 10; turn += 1) await Promise.resolve();
+  confirm.click();
+  await userEvent.click(screen.getByRole("button", { name: "Cancel" }));
+  await userEvent.keyboard("{Escape}");
+  screen.getByRole("dialog", { name: "Rotate API key ci-deploy?" });
+  respond();
+  await findSecret();
+  expect(rotateKey).toHaveBeenCalledOnce();
+  fireEvent.click(screen.getByRole("button", { name: "I have stored it" }), { detail: 2 });
+  await findSecret();
+});
+
+it("shows a secret that arrives after a navigation, and keeps it through a sign-out", async () => {
+  const { confirm, respond, router } = await openRotation("80zvfasma4");
+  await userEvent.click(confirm);
+  await act(() => router.navigate({ to: "/settings" }));
+  respond();
+  await findSecret();
+  act(signOut);
+  await findSecret();
+  expect(window.dispatchEvent(new Event("beforeunload", { cancelable: true }))).toBe(false);
+});
