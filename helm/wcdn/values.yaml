@@ -103,7 +103,7 @@ edge:
   kind: StatefulSet
   # -- Number of edges.
   replicas: 2
-  # -- Configuration of the edges (`wcdn-node`), such as `{verify: {mode: strict}}`. You can omit listen addresses, TLS, Redis and
+  # -- Configuration of the edges (`wcdn-node`), such as `{verify: {recheck: 0.05}}`. You can omit listen addresses, TLS, Redis and
   # keys, because the chart configures them. Edges use BBR congestion control if their Kubernetes node allows it. To keep the
   # node's default, set `{listen: {congestion_control: system}}`.
   config: {}

@@ -23,9 +23,7 @@ mod cache_budget {
 }
 
 mod cache_entry {
-    use wcdn_node::cache::entry::{
-        Entry, Key, Level, OVERHEAD, Part, Record, SLICE, SLICE_TTL, UNCHECKED_TTL, cost,
-    };
+    use wcdn_node::cache::entry::{Entry, Key, Level, OVERHEAD, Part, Record, SLICE, cost};
 }
 
 mod cache_fill {
@@ -45,7 +43,7 @@ mod cache_indexes {
 }
 
 mod cache_length {
-    use wcdn_node::cache::length::{ask, known, note};
+    use wcdn_node::cache::length::{known, note};
 }
 
 mod cache_memory {
@@ -170,7 +168,7 @@ mod edge_told {
 
 mod edge_validator {
     use wcdn_node::edge::validator::{
-        Match, NONE, etag, if_match_holds, if_none_match, if_range_holds, marked, unchecked_etag,
+        Match, NONE, etag, if_match_holds, if_none_match, if_range_holds, marked,
     };
 }
 
@@ -373,5 +371,5 @@ mod rendezvous {
 }
 
 mod verify {
-    use wcdn_node::verify::{Finding, Verdict, Verifier};
+    use wcdn_node::verify::{Verdict, Verifier};
 }

@@ -6,7 +6,7 @@ edge:
   config:
     cache: {memory: 20 GiB, pinned_memory: 2 GiB, disk: {index_memory: 1 GiB, write_rate: 40 MiB}}
     region_fills: {max_egress: 200 MiB}
-    verify: {mode: strict, recheck: 0.05}
+    verify: {recheck: 0.05}
     cors: {origins: ["https://app.example.com"]}
     tls: {hsts: {max_age: 365d}}
     origin:

@@ -26,7 +26,7 @@ use crate::{
         disk::Object,
         fill::{
             error::FillError,
-            prefetch::{Fetched, Prefetcher, SliceError},
+            prefetch::{Fetched, Prefetcher},
         },
     },
     entry::{Key, Part},
@@ -200,12 +200,7 @@ async fn fetch_slice(prefetcher: &Prefetcher, task: Task, total: u64, index: usi
             },
             Err(error) => error,
         };
-        let is_temporary = match &error {
-            SliceError::Fill(error) => may_pass(error),
-            SliceError::Unverified => true,
-            SliceError::Unverifiable => false,
-        };
-        if tries >= TRIES || !is_temporary {
+        if tries >= TRIES || !may_pass(&error) {
             return task.finish(0, Reason::FetchFailed, error.to_string());
         }
         sleep(BACKOFF.delay(tries - 1)).await;
@@ -227,6 +222,7 @@ fn may_pass(error: &FillError) -> bool {
         | FillError::Throttled { .. }
         | FillError::Exhausted { .. }
         | FillError::Slow { .. }
+        | FillError::Verifying
         | FillError::Overtaken
         | FillError::Abandoned => true,
         FillError::Blocked

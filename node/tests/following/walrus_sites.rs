@@ -138,12 +138,13 @@ async fn large_files_are_checked_before_their_first_byte_from_origins_and_from_d
 }
 
 #[tokio::test]
-async fn a_file_that_can_be_neither_held_nor_verified_in_parts_is_not_served() {
+async fn a_file_too_large_to_hold_is_verified_without_storage_nodes() {
     let (scene, body) = (Scene::new().await, large_body());
     scene.publish(vec![resource("/large", scene.blob(body.clone()), &body)]);
     let node = scene.start(|config| config.verify.max = ByteSize::mib(1));
     node.is_ready().await;
-    assert_error(&get(&node, "/large").await, 502, "UNVERIFIABLE");
+    let reply = get(&node, "/large").await;
+    assert!(reply.status == 200 && reply.body == body, "{}", reply.status);
     node.stop().await;
 }
 

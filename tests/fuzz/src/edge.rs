@@ -153,7 +153,8 @@ pub fn validators(data: &[u8]) {
     if id.is_empty() || !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return;
     }
-    let (etag, unchecked) = (validator::etag(&id), validator::unchecked_etag(&id));
+    let etag = validator::etag(&id);
+    let other = validator::etag(&format_args!("{id}.other"));
     let (headers, _) = cut::head(rest);
     assert_ne!(validator::if_none_match(&headers, None), Match::Listed);
     let if_match = headers.get_all(header::IF_MATCH).iter().cloned();
@@ -164,7 +165,7 @@ pub fn validators(data: &[u8]) {
     if let Some(one) = headers.get(header::IF_RANGE)
         && validator::if_range_holds(&headers, Some(&etag))
     {
-        assert!(!validator::if_range_holds(&headers, Some(&unchecked)), "a lie is not resumed");
+        assert!(!validator::if_range_holds(&headers, Some(&other)), "other bytes are not resumed");
         let strong = HeaderMap::from_iter([(header::IF_MATCH, one.clone())]);
         assert!(validator::if_match_holds(&strong, Some(&etag)));
     }

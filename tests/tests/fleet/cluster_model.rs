@@ -2,6 +2,7 @@
 //!
 //! - No edge contradicts a change that it has confirmed, even after a crash or with a failed volume.
 //! - An edge that is connected to the control plane enforces every change, even if it cannot save it.
+//! - No viewer receives wrong bytes, and one honest aggregator is enough without storage nodes.
 //! - A warm vault is served without Walrus, Redis and the control plane.
 //!
 //! `WCDN_CLUSTER_SEEDS=3..5` selects seeds 3 and 4 for the extended test. A failed test prints its seed and its steps.
@@ -36,6 +37,7 @@ async fn edges_never_undo_a_confirmed_change() {
     if enter_mount_namespace("cluster_model::edges_never_undo_a_confirmed_change") {
         let mut faults = [
             Fault::StaleEdge,
+            Fault::CorruptAggregators,
             Fault::StateVolume(Failure::ReadOnly),
             Fault::CacheVolume(Failure::ReadOnly),
         ];

@@ -44,7 +44,7 @@ async fn a_herd_after_one_blob_costs_one_fetch() {
 }
 
 #[tokio::test]
-async fn a_large_blob_streams_before_it_is_complete_and_its_end_waits_for_the_check() {
+async fn a_large_blob_streams_verified_rows_before_it_is_complete() {
     let fleet = Fleet::single(|_| {}).await;
     let body = bytes(2, 3_000_000);
     let id = fleet.store(body.clone()).await;
@@ -53,9 +53,9 @@ async fn a_large_blob_streams_before_it_is_complete_and_its_end_waits_for_the_ch
     let (status, headers, mut rest) = fleet.client.request(Method::GET, &url).open().await.unwrap();
     assert_eq!(status, StatusCode::OK);
     assert_eq!(headers["content-length"], "3000000");
-    assert_eq!(headers["cache-control"], "public, max-age=60", "not checked yet");
+    assert_eq!(headers["cache-control"], "public, max-age=31536000, immutable");
     let mut came = 0;
-    while came < 1_900_000 {
+    while came < 1_700_000 {
         let frame = rest.frame().await.unwrap().unwrap();
         came += frame.data_ref().unwrap().len();
     }

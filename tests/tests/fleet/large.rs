@@ -29,8 +29,8 @@ async fn they_are_streamed_right_in_bounded_memory() {
         assert_eq!(reply.status, StatusCode::OK);
         assert!(reply.complete && reply.body == body, "{length}");
         assert_eq!(reply.header("content-length"), length.to_string());
-        assert_eq!(reply.header("cache-control"), "public, max-age=60");
-        assert!(reply.header("cache-status").ends_with("detail=origin"), "nothing is claimed");
+        assert_eq!(reply.header("cache-control"), "public, max-age=31536000, immutable");
+        assert!(reply.header("cache-status").ends_with("detail=full"));
         assert!(fleet.metric("wcdn_cache_bytes", "").await <= f64::from(16 << 20));
     }
 }
@@ -49,7 +49,10 @@ async fn a_range_of_one_costs_the_slices_it_lies_in() {
         assert_eq!(reply.body, body.slice(expected));
     }
     let fetched = fleet.metric("wcdn_origin_bytes_total", "").await;
-    assert!(fetched < 3.0 * f64::from(1 << 20), "{fetched} bytes for two small ranges");
+    assert!(
+        fetched < 4.0 * f64::from(1 << 20),
+        "{fetched} bytes for the first slice and two others"
+    );
 }
 
 #[tokio::test]
@@ -64,8 +67,8 @@ async fn viewers_of_the_same_scene_share_its_slices() {
     }
     assert_eq!(
         fleet.fetches(&id).await,
-        5,
-        "two witnesses of its length, its beginning, two slices"
+        6,
+        "two witnesses of its length, its first slice, and three slices of whole rows"
     );
     eventually("they are in files", || async {
         let reply = fleet.client.range(&url, "bytes=2097152-4194303").await;
@@ -116,6 +119,8 @@ async fn one_whose_beginning_is_not_to_be_had_is_of_no_kind_that_browsers_would_
     let origin = ScriptedOrigin::start(answer).await;
     let fleet = Fleet::single(|topology| {
         small_memory(topology);
+        // Otherwise the first bytes are verified together with the length.
+        topology.edge.verify.mode = wcdn_node::config::Mode::Off;
         let spec = OriginSpec::new("broken".parse().unwrap(), origin.url().parse().unwrap());
         topology.origin_ways = vec![vec![spec]];
     })

@@ -137,8 +137,9 @@ async fn an_uncached_head_costs_an_origin_one_byte() {
     fleet.fault_storage_nodes(json!({"refuse": true})).await;
     let id = fleet.store(bytes(7, 900_000)).await;
     let head = fleet.client.head(&fleet.edge(0, &format!("/cdn/{id}"))).await;
-    assert_eq!(head.header("cache-control"), "public, max-age=60", "nobody has checked anything");
-    assert_eq!((head.header("content-length"), head.header("etag")), ("900000", ""));
+    assert!(head.header("cache-status").ends_with("detail=full"), "the whole blob verifies it");
+    assert_eq!(head.header("content-length"), "900000");
+    assert_eq!(head.header("etag"), format!("\"{id}\""));
 }
 
 #[tokio::test]

@@ -10,9 +10,7 @@ use super::not_zero;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
-    /// Always, unless all workers are busy: then served with a label, and checked later.
-    Auto,
-    /// Always; what cannot be checked is not served.
+    /// Only verified bytes are served.
     Strict,
     /// Never.
     Off,
@@ -22,15 +20,15 @@ pub enum Mode {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Verify {
-    /// `auto`, `strict` or `off`.
+    /// `strict` or `off`.
     pub mode: Mode,
     /// Blobs up to this size are checked before their first byte leaves.
     pub hold: ByteSize,
-    /// Larger blobs are not checked, and say so.
+    /// Larger blobs are fetched and verified in slices.
     pub max: ByteSize,
     /// Threads that check; 0 means half of the cores, at least one.
     pub workers: usize,
-    /// How long a checked answer waits for a free worker.
+    /// How long a response waits for a free worker before it gets a 503.
     pub wait: Span,
     /// Checks that may wait; more are not begun.
     pub max_queue: usize,
@@ -41,11 +39,11 @@ pub struct Verify {
 impl Default for Verify {
     fn default() -> Self {
         Self {
-            mode: Mode::Auto,
+            mode: Mode::Strict,
             hold: ByteSize::mib(1),
             max: ByteSize::mib(256),
             workers: 0,
-            wait: Span::secs(1),
+            wait: Span::secs(10),
             max_queue: 256,
             recheck: 0.01,
         }

@@ -15,16 +15,8 @@ pub fn etag(id: &impl Display) -> HeaderValue {
     HeaderValue::from_maybe_shared(text.freeze()).expect("ids are visible ASCII")
 }
 
-/// Placeholder for a missing `ETag`, used for unverified bytes that verification may replace.
+/// Placeholder for a missing `ETag`, used where a later response could differ.
 pub const NONE: HeaderValue = HeaderValue::from_static("");
-
-/// Returns the strong `ETag` for unverified bytes of a content ID.
-///
-/// It must differ from the verified `ETag`. Otherwise a viewer could resume a corrupt download with correct bytes, or
-/// revalidate a corrupt copy as current.
-pub fn unchecked_etag(id: &impl Display) -> HeaderValue {
-    etag(&format_args!("{id}.unchecked"))
-}
 
 /// Appends `mark` to an `ETag`, so that viewers revalidate when mutable metadata of the same bytes changes.
 pub fn with_metadata_suffix(etag: &HeaderValue, mark: u32) -> HeaderValue {

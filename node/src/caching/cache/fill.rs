@@ -12,7 +12,6 @@ mod capacity;
 mod charge;
 mod coalesce;
 mod completion;
-mod cross_check;
 mod demand;
 mod empty;
 pub mod error;
@@ -27,7 +26,9 @@ mod gather;
 mod handover;
 pub(crate) mod hedge;
 mod in_place;
+mod large_blob;
 mod limits;
+mod local_hashes;
 pub mod metrics;
 mod old_names;
 pub(crate) mod origin_request;
@@ -79,8 +80,8 @@ pub use self::{
     state::Head,
 };
 use self::{
-    demand::Demand, limits::Limits, metrics::FillMetrics, reads::Reads, request::FillRequest,
-    state::State,
+    demand::Demand, limits::Limits, local_hashes::LocalHashes, metrics::FillMetrics, reads::Reads,
+    request::FillRequest, state::State,
 };
 pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource, stored::StoredBody};
 use super::{Cache, redis::Redis};
@@ -136,6 +137,7 @@ struct Shared {
     verifier: Verifier,
     /// Allows one recheck at a time to compute a blob ID, so that rechecks cannot fill the verifier's queue.
     local_recheck: Semaphore,
+    local_hashes: LocalHashes,
     limits: Limits,
     /// What blobs that arrive take together, of the cache's budget.
     arriving: Budget,
@@ -226,6 +228,7 @@ impl Fills {
             notes,
             verifier,
             local_recheck: Semaphore::new(1),
+            local_hashes: LocalHashes::new(config),
             limits,
             arriving: Budget::new(limits.arriving),
             unread: Budget::new(limits.unread),

@@ -34,7 +34,6 @@ pub fn known(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
 /// The same as [`Fills::obtain`].
 pub async fn fetch(
     fills: &Fills,
-    cache: &Cache,
     id: BlobId,
     account: &Account,
     timeout: Duration,
@@ -44,24 +43,9 @@ pub async fn fetch(
         Obtained::Filled { ready, .. } => match ready {
             Ready::Entry(entry, _) => Ok((entry.record().total, entry.record().level)),
             Ready::Streaming(head) => Ok((head.total, head.level)),
-            Ready::Large { total, .. } => {
-                let known = cached(cache, id).filter(|(known, _)| *known == total);
-                Ok(known.unwrap_or((total, Level::Origin)))
-            }
+            Ready::Large { total, .. } => Ok((total, fills.level_of_slices())),
         },
     }
-}
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `fetch`")]
-pub async fn ask(
-    fills: &Fills,
-    cache: &Cache,
-    id: BlobId,
-    account: &Account,
-    timeout: Duration,
-) -> Result<(u64, Level), Arc<FillError>> {
-    fetch(fills, cache, id, account, timeout).await
 }
 
 /// Caches the unverified length of a blob for a short time.
@@ -76,7 +60,7 @@ pub fn store(cache: &Cache, id: BlobId, total: u64, token: Position) {
         token,
         inserted: SystemTime::now(),
     };
-    let entry = Entry::new(record, etag::unchecked_etag(&id), Vec::new(), reservation);
+    let entry = Entry::new(record, etag::etag(&id), Vec::new(), reservation);
     cache.admit(length_cache_key(id), Arc::new(entry));
 }
 

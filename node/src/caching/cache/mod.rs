@@ -83,8 +83,6 @@ pub enum Pinning {
     Unwanted,
     /// An event removed it.
     Removed,
-    /// Its bytes are not known to be the blob yet.
-    Unchecked,
     /// Others fill the memory for what is pinned.
     Full,
 }
@@ -144,8 +142,7 @@ impl Cache {
     #[inline]
     pub(crate) fn get_item(&self, key: &ItemKey) -> Option<Arc<Entry>> {
         let entry = self.memory.get_item(key).or_else(|| self.pinned.get(&key.stored()?))?;
-        // Pending and decrypted data is always verified, so it does not expire.
-        if self.checks && key.stored().is_some_and(|key| !entry.is_fresh(&key)) {
+        if self.checks && !entry.is_fresh() {
             return None;
         }
         if !self.log.admits(&key.id, entry.record().token, Tier::Memory) {
@@ -221,9 +218,6 @@ impl Cache {
         // Any part of a blob is a miss for whoever wants the whole.
         if key.part != Part::Whole || !self.pinned.wants(&key.id) {
             return Pinning::Unwanted;
-        }
-        if self.checks && !entry.record().level.is_verified() {
-            return Pinning::Unchecked;
         }
         match self.pinned.offer(&key.id, entry) {
             Offered::Taken => {

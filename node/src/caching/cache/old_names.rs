@@ -6,7 +6,5 @@ pub mod budget {
 }
 
 pub mod entry {
-    pub use crate::entry::{
-        Entry, Key, Level, OVERHEAD, Part, Record, SLICE, SLICE_TTL, UNCHECKED_TTL, cost,
-    };
+    pub use crate::entry::{Entry, Key, Level, OVERHEAD, Part, Record, SLICE, cost};
 }

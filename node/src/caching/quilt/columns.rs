@@ -8,7 +8,6 @@
 use std::{sync::Arc, time::Duration, time::SystemTime};
 
 use bytes::{Bytes, BytesMut};
-use tokio::time::Instant;
 use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
@@ -19,9 +18,9 @@ use super::{
 use crate::{
     cache::{Lookup, fill::error::FillError, length},
     clients::Account,
-    content::ServedFrom,
+    content::{ServedFrom, etag},
     entry::{
-        self, Level, UNCHECKED_TTL,
+        self, Level,
         quilt_index::{CachedQuiltIndex, IndexWithoutReservation, QuiltLayout},
     },
     fetch::trace::Trace,
@@ -36,7 +35,7 @@ const SLIVER_HASHES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A quilt file fetched from an origin.
 enum FetchedFile {
-    /// The file is verified, or cannot be verified.
+    /// The file is verified, unless verification is off.
     File(Patch, Level),
     /// The columns do not match, so the whole quilt must decide. Holds the origin and the digest of its response.
     Mismatched(Arc<Origin>, blake3::Hash),
@@ -63,11 +62,14 @@ impl Quilts {
         drop(charge);
         let length = match &hashes {
             Some(hashes) => hashes.length(),
-            None if !fills.probes() || fills.region_holds(&id).await => return Ok(None),
-            None => match length::fetch(fills, cache, id, account, timeout).await {
+            None if fills.region_holds(&id).await => return Ok(None),
+            None => match length::fetch(fills, id, account, timeout).await {
                 Ok((length, _)) => length,
                 Err(error) => match *error {
-                    FillError::Shed(_) | FillError::Throttled { .. } => return Err(error.into()),
+                    FillError::Shed(_)
+                    | FillError::Throttled { .. }
+                    | FillError::Verifying
+                    | FillError::Unverifiable { .. } => return Err(error.into()),
                     // Fetching the whole quilt gives a better error, or finds it on a peer.
                     _ => return Ok(None),
                 },
@@ -75,6 +77,10 @@ impl Quilts {
         };
         if length <= self.small() {
             length::store(cache, id, length, token);
+            return Ok(None);
+        }
+        // Verifying the whole quilt costs the same download as computing its hashes, and caches all of its files.
+        if hashes.is_none() && fills.checks() && length <= fills.whole() {
             return Ok(None);
         }
         match Shape::of(self.context.encoding, length) {
@@ -85,6 +91,21 @@ impl Quilts {
             }
             Err(_) => Ok(None),
         }
+    }
+
+    /// Returns the layout with the hashes that a read from origins needs. Slices in the region's caches need none.
+    pub(super) async fn with_hashes(
+        &self,
+        layout: QuiltLayout,
+        account: &Account,
+    ) -> Result<QuiltLayout, FillError> {
+        let fills = self.fills();
+        if layout.hashes.is_some() || !fills.checks() {
+            return Ok(layout);
+        }
+        let _charge = fills.charge(account)?;
+        let hashes = Box::pin(fills.required_hashes(layout.id)).await?;
+        Ok(QuiltLayout { hashes: Some(hashes), ..layout })
     }
 
     /// Fetches a quilt's index from an aggregator, verifies it against its columns, and caches it.
@@ -98,10 +119,11 @@ impl Quilts {
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
+        let is_verified = layout.hashes.is_some();
         // An index from the disk or a peer only lacks the layout.
-        let held = self.kept(&id).filter(|held| held.is_verified() && layout.hashes.is_some());
-        let (index, is_verified) = match held {
-            Some(held) => (held.index.clone(), true),
+        let held = self.kept(&id).filter(|_| is_verified);
+        let index = match held {
+            Some(held) => held.index.clone(),
             None => {
                 let mut source = OriginFailover::new(fills.pool(), cache, &layout);
                 let fetched = self.fetch_index(&layout, &mut source).await;
@@ -109,16 +131,11 @@ impl Quilts {
                 fetched?
             }
         };
-        if !is_verified && !fills.probes() {
-            return Err(FillError::Unverifiable { total: layout.length }.into());
-        }
         let unreserved = IndexWithoutReservation::new(index, id);
         let hashes = layout.hashes.as_ref().map_or(0, |hashes| hashes.encoding().n_shards());
         let reservation = cache.reserve(unreserved.weight() + 64 * u64::from(hashes));
         let reservation = reservation.ok_or(QuiltServeError::NoRoom)?;
-        let expires_at = (!is_verified && fills.checks()).then(|| Instant::now() + UNCHECKED_TTL);
-        let indexed =
-            Arc::new(unreserved.with_reservation(token, Some(layout), expires_at, reservation));
+        let indexed = Arc::new(unreserved.with_reservation(token, Some(layout), reservation));
         cache.indexes().insert(id, Arc::clone(&indexed));
         if is_verified {
             self.store_index(id, &indexed);
@@ -126,12 +143,12 @@ impl Quilts {
         Ok(indexed)
     }
 
-    /// Fetches an index, and returns whether it was verified.
+    /// Fetches an index, and verifies it unless verification is off.
     async fn fetch_index(
         &self,
         layout: &QuiltLayout,
         source: &mut OriginFailover,
-    ) -> Result<(QuiltIndex, bool), FillError> {
+    ) -> Result<QuiltIndex, FillError> {
         let encoding = self.context.encoding;
         let id = layout.id;
         let timeouts = &source.timeouts();
@@ -149,7 +166,7 @@ impl Quilts {
             };
             let Some(hashes) = &layout.hashes else {
                 source.record_success(&origin);
-                return Ok((index, false));
+                return Ok(index);
             };
             let (count, bytes) = index.to_columns();
             let is_valid = self.context.verify_columns(hashes, 0..count, vec![bytes.into()]).await;
@@ -157,9 +174,9 @@ impl Quilts {
             if is_valid {
                 source.record_success(&origin);
                 suspects.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
-                return Ok((index, true));
+                return Ok(index);
             }
-            source.skip_origin(&origin, &AttemptError::Lied);
+            source.skip_origin(&origin);
             suspects.get_or_insert((index, origin));
             // The authoritative index is only one storage node request away.
             if let Some(authoritative) = self.context.index_from_storage_nodes(layout).await {
@@ -167,20 +184,16 @@ impl Quilts {
                     .iter()
                     .filter(|(other, _)| *other != authoritative)
                     .for_each(|it| it.1.lied(&id));
-                return Ok((authoritative, true));
+                return Ok(authoritative);
             }
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
         if !is_final
             && let Some(authoritative) = self.context.index_from_storage_nodes(layout).await
         {
-            return Ok((authoritative, true));
+            return Ok(authoritative);
         }
-        match suspects {
-            // A smaller quilt is fetched whole instead.
-            Some((index, _)) if layout.length > self.context.fills.whole() => Ok((index, false)),
-            _ => Err(failure),
-        }
+        Err(failure)
     }
 
     /// Fetches one file by its columns. If the index is not cached, both are requested at the same time.
@@ -255,10 +268,7 @@ impl Quilts {
             }
             Err(error) => return Err(error.into()),
         };
-        if !level.is_verified() && !fills.probes() {
-            return Err(FillError::Unverifiable { total: layout.length }.into());
-        }
-        let etag = file_entry::etag(&id, level.is_verified() || !fills.checks());
+        let etag = etag::etag(&id);
         let origin = file_entry::Provenance { level, token, inserted: SystemTime::now() };
         let entry = Arc::new(file_entry::build_file_entry(patch, origin, etag, reservation));
         cache.admit(key(id), Arc::clone(&entry));
@@ -311,11 +321,7 @@ impl Quilts {
             if layout.length <= context.fills.whole() {
                 return Ok(FetchedFile::Mismatched(origin, digest));
             }
-            // Agreement between origins is the only remaining check.
-            if source.reaches_quorum(&origin, digest) {
-                return Ok(FetchedFile::File(file, Level::Origin));
-            }
-            source.skip_origin(&origin, &AttemptError::Lied);
+            source.skip_origin(&origin);
             suspects.push((origin, digest));
             response = self.download_file(source, &patch.id(quilt), max_bytes).await;
         };

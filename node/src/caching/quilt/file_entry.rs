@@ -9,7 +9,7 @@ use std::{sync::Arc, time::Duration, time::SystemTime};
 
 use crate::{
     content::{
-        OwnerMetadata, etag,
+        OwnerMetadata,
         media_type::{self, MediaType},
         owner_headers::OwnerHeaders,
     },
@@ -84,11 +84,6 @@ fn derive_metadata(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, Own
         media_type::of_file(name, beginning, declared)
     };
     (media, owner_headers)
-}
-
-/// Returns a file's `ETag`. `is_checked` is true if the bytes are verified or verification is disabled.
-pub(super) fn etag(id: &QuiltPatchId, is_checked: bool) -> HeaderValue {
-    if is_checked { etag::etag(id) } else { etag::unchecked_etag(id) }
 }
 
 /// Returns whether a patch occupies the columns that `id` specifies.

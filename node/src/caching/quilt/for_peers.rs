@@ -72,19 +72,18 @@ impl Quilts {
 
     /// Returns a verified index from this edge's memory or disk.
     pub(super) async fn held_index(&self, id: BlobId) -> Option<Arc<CachedQuiltIndex>> {
-        // Without verification, every index counts as verified.
+        // An index does not record whether it was verified.
         if !self.fills().checks() {
             return None;
         }
-        if let Some(index) = self.kept(&id).filter(|index| index.is_verified()) {
+        if let Some(index) = self.kept(&id) {
             return Some(index);
         }
         if let Some(index) = Box::pin(self.stored_index(id, LOOKUP_TIMEOUT)).await {
             return Some(index);
         }
         let quilt = self.held_quilt(id).await?;
-        let index = self.extract_index(id, quilt, LOOKUP_TIMEOUT).await.ok()?;
-        index.is_verified().then_some(index)
+        self.extract_index(id, quilt, LOOKUP_TIMEOUT).await.ok()
     }
 
     /// Returns a verified file from this edge's memory or disk, unless it is too large for memory.

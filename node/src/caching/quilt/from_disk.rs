@@ -142,7 +142,7 @@ impl Quilts {
             return None;
         }
         let _permit = self.single_flight.acquire(Load::Index(id), timeout).await?;
-        if let Some(index) = self.kept(&id).filter(|index| index.is_verified()) {
+        if let Some(index) = self.kept(&id) {
             return Some(index);
         }
         let (index, token) =
@@ -180,7 +180,7 @@ impl Quilts {
         let index = IndexWithoutReservation::new(index, id);
         let hashes = if layout.is_some() { self.context.encoding.n_shards() } else { 0 };
         let memory = self.cache().reserve(index.weight() + 64 * u64::from(hashes))?;
-        let index = Arc::new(index.with_reservation(token, layout, None, memory));
+        let index = Arc::new(index.with_reservation(token, layout, memory));
         self.cache().indexes().insert(id, Arc::clone(&index));
         Some(index)
     }
@@ -299,9 +299,7 @@ impl StoredFile {
             File::Large(file) if is_same(file.level(), file.length()) => {
                 Ok(file.into_shared().stream_range(range))
             }
-            File::Entry(_) | File::Large(_) => {
-                Err(Arc::new(FillError::Unverifiable { total: self.length }))
-            }
+            File::Entry(_) | File::Large(_) => Err(Arc::new(FillError::OTHER_LENGTH)),
         }
     }
 }

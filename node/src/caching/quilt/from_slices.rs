@@ -74,13 +74,13 @@ impl Quilts {
     ) -> Option<(Arc<CachedQuiltIndex>, ServedFrom)> {
         let slices = self.cached_slices(layout, account)?;
         let search = Box::pin(async {
-            if let Some(index) = self.kept(&layout.id).filter(|index| index.is_verified()) {
+            if let Some(index) = self.kept(&layout.id) {
                 return Some(index);
             }
             let quilt = slices.open();
             let read = Box::pin(quilt.read_index(&self.context));
             let (index, token) = timeout(SEARCH_TIMEOUT, read).await.ok()??;
-            // Without hashes, a cached layout would leave later reads from Walrus unverified.
+            // A layout is cached only with its hashes, which later reads from Walrus need.
             let with_hashes = layout.hashes.is_some().then(|| layout.clone());
             self.cache_index_with_layout(layout.id, index, token, with_hashes)
         });

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     cache::{disk::Object, fill::error::FillError, payload::PayloadSource},
     clients::{Account, Charge},
-    content::OwnerMetadata,
+    content::{OwnerMetadata, etag},
     entry::{self, Entry, Level, budget::Reservation, quilt_index::QuiltLayout},
     origin::{
         Origin,
@@ -100,11 +100,7 @@ impl LargeFile {
             _charge: charge,
         };
         let first = reader.read_first_column().await?;
-        if reader.layout.hashes.is_none() && !context.fills.probes() {
-            return Err(FillError::Unverifiable { total: layout.length });
-        }
-        let is_checked = reader.layout.hashes.is_some() || !context.fills.checks();
-        let etag = file_entry::etag(&patch.id(layout.id), is_checked);
+        let etag = etag::etag(&patch.id(layout.id));
         let described = file_entry::streamed_metadata(patch, &first.bytes, etag);
         reader.ready = Some(first);
         Ok(Self { reader, described, token, last_stored: None })
@@ -222,15 +218,10 @@ impl ColumnReader {
             let (n, span) = self.locate_column(0);
             let reservation = self.reserve_memory(&span)?;
             let Some((bytes, is_valid)) = self.read_and_verify(n, &span).await else { continue };
-            if !is_valid {
-                if !self.has_quorum(&bytes) {
-                    self.abandon_download();
-                    continue;
-                }
-                // The quilt has a nonstandard layout, and its columns are unavailable.
-                self.layout.hashes = None;
+            if is_valid {
+                return Ok(ColumnContent { span, bytes, reservation });
             }
-            return Ok(ColumnContent { span, bytes, reservation });
+            self.abandon_download();
         }
     }
 
@@ -257,14 +248,6 @@ impl ColumnReader {
     /// Returns the total size of the file's columns in bytes.
     fn max_length(&self) -> u64 {
         u64::from(self.patch.end - self.patch.start) * self.column_len()
-    }
-
-    /// Returns whether a quorum of origins agrees on the first bytes and the length.
-    fn has_quorum(&mut self, beginning: &Bytes) -> bool {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&self.length.to_le_bytes()).update(beginning);
-        let origin = self.open.as_ref().map(|open| open.download.origin());
-        origin.is_some_and(|origin| self.source.reaches_quorum(origin, hasher.finalize()))
     }
 
     /// Reads the column that holds offset `at`.
@@ -386,7 +369,7 @@ impl ColumnReader {
     /// Abandons the open download, whose bytes failed verification.
     fn abandon_download(&mut self) -> Option<Arc<Origin>> {
         let origin = Arc::clone(self.open.take()?.download.origin());
-        self.source.skip_origin(&origin, &AttemptError::Lied);
+        self.source.skip_origin(&origin);
         Some(origin)
     }
 }

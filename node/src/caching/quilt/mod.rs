@@ -281,7 +281,7 @@ impl Quilts {
         let indexed = self.cache().indexes().get(quilt)?;
         let is_admitted =
             self.cache().log().admits(quilt, indexed.fetch_log_position(), Tier::Index);
-        if is_admitted && indexed.is_fresh() {
+        if is_admitted {
             return Some(indexed);
         }
         self.cache().indexes().remove(quilt);

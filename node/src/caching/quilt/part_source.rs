@@ -17,7 +17,7 @@ use crate::{
     },
     config::Fetch,
     entry::quilt_index::QuiltLayout,
-    origin::{Origin, Permit, Pool, attempt::AttemptError, quorum::Quorum, speed::Speed},
+    origin::{Origin, Permit, Pool, attempt::AttemptError, speed::Speed},
 };
 
 /// The origins to try for one part of a quilt.
@@ -29,8 +29,6 @@ pub(super) struct OriginFailover {
     pool: Pool,
     origins: Failover,
     quilt_length: u64,
-    /// Digests of unverifiable responses, and the origins that returned each.
-    unverified: Vec<(blake3::Hash, Quorum)>,
     /// The origin whose response was accepted.
     served_by: Option<OriginName>,
 }
@@ -39,13 +37,7 @@ impl OriginFailover {
     /// Starts failover for a part of a quilt.
     pub(super) fn new(pool: &Pool, cache: &Cache, layout: &QuiltLayout) -> Self {
         let origins = Failover::for_blob(pool, cache, &layout.id, None);
-        Self {
-            pool: pool.clone(),
-            origins,
-            quilt_length: layout.length,
-            unverified: Vec::new(),
-            served_by: None,
-        }
+        Self { pool: pool.clone(), origins, quilt_length: layout.length, served_by: None }
     }
 
     /// Returns the timeouts for one request.
@@ -88,9 +80,11 @@ impl OriginFailover {
         self.origins.failed(origin, error);
     }
 
-    /// Skips an origin whose response was unusable, which may not be its fault.
-    pub(super) fn skip_origin(&mut self, origin: &Origin, error: &AttemptError) {
-        self.origins.passed(origin, error);
+    /// Skips an origin whose bytes failed verification, which may be due to the quilt's layout. This uses up no try, so that
+    /// one honest origin is enough.
+    pub(super) fn skip_origin(&mut self, origin: &Arc<Origin>) {
+        self.origins.heard_of(origin);
+        self.origins.lied(origin);
     }
 
     /// Makes an origin that has not failed the first choice for the next request.
@@ -111,18 +105,6 @@ impl OriginFailover {
         self.served_by
             .as_ref()
             .map_or_else(|| tried.to_string(), |origin| tried.then_read_from(origin))
-    }
-
-    /// Records an unverifiable response, and returns whether a quorum of independent origins agrees on it.
-    pub(super) fn reaches_quorum(&mut self, origin: &Origin, digest: blake3::Hash) -> bool {
-        let index = self.unverified.iter().position(|(other, _)| *other == digest);
-        let n = index.unwrap_or_else(|| {
-            self.unverified.push((digest, Quorum::default()));
-            self.unverified.len() - 1
-        });
-        let quorum = &mut self.unverified[n].1;
-        quorum.add(origin);
-        quorum.suffice(self.origins.witnesses())
     }
 }
 

@@ -54,6 +54,7 @@ impl Quilts {
                 {
                     return Ok((File::Entry(entry), source));
                 }
+                let layout = self.with_hashes(layout, account).await?;
                 let by_columns =
                     Box::pin(self.fetch_file_by_columns(&layout, id, account, patience, trace));
                 hedged(by_columns, from_whole, self.hedge_time(&layout, started_at)).await
@@ -114,6 +115,7 @@ impl Quilts {
         if let Some(read) = Box::pin(self.index_from_slices(&layout, account)).await {
             return Ok(read);
         }
+        let layout = self.with_hashes(layout, account).await?;
         let by_columns = Box::pin(async {
             match self.index(&layout, account, patience, trace).await? {
                 Some(indexed) => Ok((indexed, ServedFrom::Walrus)),

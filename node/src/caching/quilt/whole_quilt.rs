@@ -17,7 +17,7 @@ use crate::{
         fill::{Obtained, Ready, Want, error::FillError},
     },
     clients::Account,
-    content::ServedFrom,
+    content::{ServedFrom, etag},
     entry::{
         self, Entry,
         quilt_index::{IndexWithoutReservation, QuiltLayout},
@@ -87,8 +87,7 @@ impl Quilts {
         let held =
             self.cache().reserve_by_size(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
         let encoding = self.context.encoding;
-        let is_checked = quilt.record().level.is_verified() || !self.fills().checks();
-        let etag = file_entry::etag(&id, is_checked);
+        let etag = etag::etag(&id);
         let cut = tokio::task::spawn_blocking(move || {
             let entry::Record { level, token, inserted, .. } = *quilt.record();
             let patch = quilt::read_patch(encoding, quilt.slices(), id.start(), id.end())
@@ -135,7 +134,7 @@ impl Quilts {
             read.await.map_err(|_| QuiltServeError::NoRoom)?;
         let read = read.map_err(QuiltServeError::NotAQuilt)?;
         let held = self.cache().reserve(read.weight()).ok_or(QuiltServeError::NoRoom)?;
-        let indexed = Arc::new(read.with_reservation(token, None, None, held));
+        let indexed = Arc::new(read.with_reservation(token, None, held));
         // Kept only where verified: the index of an unverified quilt goes with its quilt.
         if is_verified {
             self.cache().indexes().insert(id, Arc::clone(&indexed));

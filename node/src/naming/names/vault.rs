@@ -18,7 +18,7 @@ pub(crate) struct VaultSettings {
     route_last_modified: Option<LastModified>,
 }
 
-/// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
+/// Maximum cache lifetime of unverified bytes in seconds.
 const UNVERIFIED_MAX_AGE_S: u64 = 60;
 
 impl VaultSettings {

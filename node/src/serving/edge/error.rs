@@ -311,6 +311,7 @@ impl From<&FillError> for ServeError {
             FillError::Exhausted { kind: Exhaustion::Broken, .. } | FillError::Corrupt { .. } => {
                 Self::new(Code::OriginsFailed, message)
             }
+            FillError::Verifying => Self::new(Code::Overloaded, message),
             FillError::Unverifiable { .. } => Self::new(Code::Unverifiable, message),
         }
     }

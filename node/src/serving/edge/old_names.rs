@@ -57,6 +57,6 @@ pub mod told {
 pub mod validator {
     #[allow(deprecated)]
     pub use crate::content::etag::marked;
-    pub use crate::content::etag::{NONE, etag, unchecked_etag};
+    pub use crate::content::etag::{NONE, etag};
     pub use crate::edge::conditions::{Match, if_match_holds, if_none_match, if_range_holds};
 }

@@ -84,7 +84,7 @@ impl Resource {
             ResourceKind::Plain => {}
             ResourceKind::SuiObject(object) => *facts = facts.clone().of_object(object),
             ResourceKind::Repacked(former) => {
-                facts.about = self.under_former_id(former, &facts.about)
+                facts.about = Self::under_former_id(former, &facts.about)
             }
             ResourceKind::Vault(file) => facts.terms = Some(file.headers(&edge.names, facts)),
             ResourceKind::WalrusSite(file) => facts.terms = Some(file.headers()),
@@ -179,15 +179,14 @@ impl Resource {
     }
 
     /// Describes a repacked file without its current ID, which opens a quilt with other files.
-    fn under_former_id(&self, former: &FormerFile, about: &About) -> About {
-        let is_verified = *about.etag() == etag::etag(&self.identity.content);
+    fn under_former_id(former: &FormerFile, about: &About) -> About {
         let owner_headers = match about {
             About::Entry(entry) => entry.owner_headers().cloned().unwrap_or_default(),
             About::Described(described) => Arc::clone(&described.owner_headers),
             About::Arriving { .. } => Arc::default(),
         };
         About::Described(Box::new(OwnerMetadata {
-            etag: if is_verified { etag::etag(former) } else { etag::unchecked_etag(former) },
+            etag: etag::etag(former),
             media: about.media().cloned(),
             owner_headers,
             age: Duration::from_secs(about.age()),

@@ -65,12 +65,8 @@ pub(super) fn needed_bytes<'a>(
     resource: &Resource,
 ) -> ByteSelection<'a> {
     select_bytes(request, resource, || {
-        // It is not known yet whether the bytes can be verified, so either `ETag` may be the right one.
-        let id = &resource.identity.content;
-        let matches = |etag, level| {
-            preconditions::if_range_holds(request, &resource.expected_facts(edge, etag, level))
-        };
-        matches(etag::etag(id), Level::Full) || matches(etag::unchecked_etag(id), Level::Origin)
+        let etag = etag::etag(&resource.identity.content);
+        preconditions::if_range_holds(request, &resource.expected_facts(edge, etag, Level::Full))
     })
 }
 

@@ -153,7 +153,7 @@ impl About {
 /// Verified bytes are the blob for ever.
 const IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
-/// Unverified bytes are looked at again; [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
+/// The lifetime of responses that may change, and of unverified bytes.
 const MINUTE: HeaderValue = HeaderValue::from_static("public, max-age=60");
 
 /// What tells browsers to come by TLS only.

@@ -1,7 +1,7 @@
 //! What other nodes of the region are answered: what is here, and what this node then fetches itself.
 //!
-//! A peer joins the fill of what it asks for, or begins it, as a viewer would: bytes go out as they
-//! arrive, and the end waits for the check. It pays from no budget of misses, for its viewer paid at
+//! A peer joins the fill of what it asks for, or begins it, as a viewer would: bytes go out once they
+//! are verified. It pays from no budget of misses, for its viewer paid at
 //! its own node; instead there is a bound on what one peer, and all of them, may have fetched here.
 
 mod accounts;
@@ -242,7 +242,10 @@ impl Server {
             }
             FillError::Withheld => Refusal::Withheld,
             FillError::Throttled { retry_after } => Refusal::Busy(Some(*retry_after)),
-            FillError::Shed(_) | FillError::Abandoned | FillError::Overtaken => Refusal::Busy(None),
+            FillError::Shed(_)
+            | FillError::Verifying
+            | FillError::Abandoned
+            | FillError::Overtaken => Refusal::Busy(None),
             FillError::Slow { .. } => Refusal::Slow,
             FillError::Exhausted { .. }
             | FillError::Corrupt { .. }

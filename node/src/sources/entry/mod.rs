@@ -81,7 +81,7 @@ impl Part {
 /// How far the bytes were checked against the id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Level {
-    /// Not checked: an origin says so.
+    /// Not verified. Viewers receive such bytes only if verification is off.
     Origin,
     /// Another node of the cluster checked them, and its attestation was checked here.
     Attested,
@@ -147,11 +147,8 @@ pub struct Entry {
     is_memory_only: bool,
 }
 
-/// How long bytes that were not checked are served, here and by caches downstream.
-pub const UNCHECKED_TTL: Duration = Duration::from_secs(60);
-
-/// The same for slices of blobs too large to be checked: a lie in one must end some time.
-pub const SLICE_TTL: Duration = Duration::from_secs(600);
+/// How long an unverified length is used to choose how to fetch a blob.
+const UNVERIFIED_LENGTH_TTL: Duration = Duration::from_secs(60);
 
 /// Bytes of one slice of a body, the last one excepted.
 pub const SLICE: usize = 1 << 20;
@@ -203,11 +200,11 @@ impl Entry {
         self
     }
 
-    /// The same bytes, checked to this level in the meantime, under the validator of checked ones.
-    pub fn verified(&self, level: Level, etag: HeaderValue) -> Self {
+    /// The same bytes, checked to this level in the meantime.
+    pub fn verified(&self, level: Level) -> Self {
         Self {
             record: Record { level, ..self.record.clone() },
-            etag,
+            etag: self.etag.clone(),
             owner_headers: self.owner_headers.clone(),
             slices: self.slices.clone(),
             encoding: self.encoding,
@@ -217,6 +214,11 @@ impl Entry {
             variants: OnceLock::new(),
             is_memory_only: self.is_memory_only,
         }
+    }
+
+    /// The same entry, with another validator.
+    pub(crate) fn with_etag(self, etag: HeaderValue) -> Self {
+        Self { etag, ..self }
     }
 
     /// The same entry, charged to `held` instead, and to nothing else: it never lies in a file.
@@ -257,7 +259,7 @@ impl Entry {
         &self.record
     }
 
-    /// The strong validator of the body, quoted; empty for a whole blob that nobody has checked.
+    /// The strong validator of the body, quoted.
     pub fn etag(&self) -> &HeaderValue {
         &self.etag
     }
@@ -295,16 +297,9 @@ impl Entry {
         &self.slices
     }
 
-    /// Whether it may still be served, when unchecked bytes are to be looked at again.
-    ///
-    /// What was checked is the blob for ever. What was not is fetched again after a while: soon, if
-    /// only no worker was free; later, if nothing better can be had of it.
-    pub fn is_fresh(&self, key: &Key) -> bool {
-        let ttl = match key.part {
-            Part::Slice(_) | Part::Beginning => SLICE_TTL,
-            Part::Whole | Part::Probe | Part::Patch { .. } => UNCHECKED_TTL,
-        };
-        self.record.level.is_verified() || self.age() < ttl
+    /// Returns whether the entry may still be used by an edge that verifies content. Only an unverified length expires.
+    pub fn is_fresh(&self) -> bool {
+        self.record.level.is_verified() || self.age() < UNVERIFIED_LENGTH_TTL
     }
 
     /// How long ago the bytes left their origin. Wall-clock time, since entries travel between

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::time::Instant;
 use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::{
     SliverHashes,
@@ -21,8 +20,6 @@ pub struct CachedQuiltIndex {
     token: Position,
     /// Layout for fetching single files, if the quilt is not fetched whole.
     pub(crate) layout: Option<QuiltLayout>,
-    /// Expiry time of an unverified index.
-    expires_at: Option<Instant>,
     reservation: Reservation,
 }
 
@@ -37,7 +34,7 @@ pub(crate) struct QuiltLayout {
     /// Length of the quilt in bytes.
     pub(crate) length: u64,
     pub(crate) shape: Shape,
-    /// Hashes that verify the columns, if available.
+    /// Hashes that verify the columns. Unless verification is off, no origin is read without them.
     pub(crate) hashes: Option<Arc<SliverHashes>>,
 }
 
@@ -64,11 +61,10 @@ impl IndexWithoutReservation {
         self,
         token: Position,
         layout: Option<QuiltLayout>,
-        expires_at: Option<Instant>,
         reservation: Reservation,
     ) -> CachedQuiltIndex {
         let Self { index, listing } = self;
-        CachedQuiltIndex { index, listing, token, layout, expires_at, reservation }
+        CachedQuiltIndex { index, listing, token, layout, reservation }
     }
 }
 
@@ -81,16 +77,6 @@ impl CachedQuiltIndex {
     /// Returns the event log position at which the index was fetched.
     pub(crate) fn fetch_log_position(&self) -> Position {
         self.token
-    }
-
-    /// Returns whether the index has not expired.
-    pub(crate) fn is_fresh(&self) -> bool {
-        self.expires_at.is_none_or(|expires_at| Instant::now() < expires_at)
-    }
-
-    /// Returns whether the index was verified, or verification is disabled.
-    pub(crate) fn is_verified(&self) -> bool {
-        self.expires_at.is_none()
     }
 
     /// Returns the reserved memory in bytes.

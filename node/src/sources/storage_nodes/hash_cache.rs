@@ -29,9 +29,13 @@ impl HashCache {
     }
 
     pub(super) fn add(&self, id: BlobId, hashes: &Arc<SliverHashes>) {
-        if hashes.length() < MIN_BLOB_BYTES {
-            return;
+        if hashes.length() >= MIN_BLOB_BYTES {
+            self.insert(id, hashes);
         }
+    }
+
+    /// Like [`Self::add`], but for a blob of any length.
+    pub(super) fn insert(&self, id: BlobId, hashes: &Arc<SliverHashes>) {
         let mut entries = self.hashes.lock();
         entries.retain(|(cached_id, _)| *cached_id != id);
         entries.truncate(MAX_ENTRIES - 1);

@@ -12,7 +12,15 @@ mod nodes;
 mod recovery;
 mod slivers;
 
-use std::{future::pending, sync::Arc, time::Duration, vec};
+use std::{
+    future::pending,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+    vec,
+};
 
 use futures_util::future::BoxFuture;
 use tokio::{
@@ -39,12 +47,33 @@ use crate::{
 pub struct StorageNodes {
     nodes: Arc<Nodes>,
     hash_cache: Arc<HashCache>,
+    contact: Arc<Contact>,
     /// Hash requests in flight, which concurrent callers share.
     requests: Arc<SingleFlight<BlobId, HashesResult, HashRequest>>,
     encoding: Encoding,
     metrics: Arc<ProofMetrics>,
     tasks: TaskTracker,
     shutdown: CancellationToken,
+}
+
+/// Whether the edge reaches any node. Behind a firewall, most nodes of a large committee still count as healthy, because
+/// each request tries only a few.
+#[derive(Debug, Default)]
+struct Contact {
+    responses: AtomicU64,
+    /// Set when a wait for hashes has passed without any response, and cleared by the next one.
+    is_lost: AtomicBool,
+}
+
+impl Contact {
+    fn record_response(&self) {
+        self.responses.fetch_add(1, Relaxed);
+        self.is_lost.store(false, Relaxed);
+    }
+
+    fn is_lost(&self) -> bool {
+        self.is_lost.load(Relaxed)
+    }
 }
 
 /// Handle to a request for a blob's hashes.
@@ -84,6 +113,7 @@ impl StorageNodes {
         Self {
             nodes: Arc::new(Nodes::new(nodes)),
             hash_cache: Arc::default(),
+            contact: Arc::default(),
             requests: Arc::new(SingleFlight::new(MAX_CONCURRENT_HASH_REQUESTS)),
             encoding,
             metrics: Arc::clone(metrics),
@@ -99,7 +129,35 @@ impl StorageNodes {
 
     /// Returns whether any storage node is expected to respond.
     pub(crate) fn is_reachable(&self) -> bool {
-        self.nodes.has_healthy_node()
+        !self.contact.is_lost() && self.nodes.has_healthy_node()
+    }
+
+    /// Waits up to `max_wait` for hashes that the caller cannot do without, unless no node is expected to respond.
+    pub(crate) async fn wait_for_hashes(
+        &self,
+        pending: &PendingHashes,
+        max_wait: Duration,
+    ) -> Option<Arc<SliverHashes>> {
+        if self.contact.is_lost() {
+            return pending.now();
+        }
+        let responses = self.contact.responses.load(Relaxed);
+        let was_running = pending.flight.result().is_none();
+        let hashes = pending.within(max_wait).await;
+        if hashes.is_none() && was_running && self.contact.responses.load(Relaxed) == responses {
+            self.contact.is_lost.store(true, Relaxed);
+        }
+        hashes
+    }
+
+    /// Returns a blob's hashes if they are in memory.
+    pub(crate) fn cached_hashes(&self, id: &BlobId) -> Option<Arc<SliverHashes>> {
+        self.hash_cache.get(id)
+    }
+
+    /// Caches hashes that the edge has computed and verified, because no node returned them.
+    pub(crate) fn add_local_hashes(&self, id: BlobId, hashes: &Arc<SliverHashes>) {
+        self.hash_cache.insert(id, hashes);
     }
 
     /// Starts fetching a blob's hashes, or joins a request in flight. Returns `None` if there are no nodes or too many
@@ -174,12 +232,14 @@ impl StorageNodes {
         match timeout(limit, request).await {
             Ok(Ok(response)) => {
                 node.record_success();
+                self.contact.record_response();
                 return Some(response);
             }
             Ok(Err(error))
                 if error.is_about_blob() || matches!(error, StorageNodeError::Elsewhere) =>
             {
                 node.record_success();
+                self.contact.record_response();
                 return None;
             }
             Ok(Err(error)) => {

@@ -37,6 +37,9 @@ impl StorageNodes {
         hashes: &SliverHashes,
         sliver: Sliver,
     ) -> Option<Bytes> {
+        if self.contact.is_lost() {
+            return None;
+        }
         let n = self.encoding.n_shards();
         let (pair, length) = match sliver {
             Sliver::Row(row) => (row, hashes.row_len()),

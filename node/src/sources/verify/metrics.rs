@@ -26,7 +26,7 @@ pub struct VerifyMetrics {
 /// Metric label for the result of a verification.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct VerificationResultLabel {
-    /// `match`, `mismatch`, `late` (served first, verified afterwards) or `skipped`.
+    /// `match`, `mismatch`, `busy` (no thread was free) or `skipped` (verification is off).
     pub result: &'static str,
 }
 

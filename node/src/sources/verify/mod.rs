@@ -15,7 +15,6 @@ use tokio::time::timeout;
 use wcdn_types::{BlobId, Liveness};
 use wcdn_walrus::{Encoding, SliverHashes};
 
-pub use self::queue::Finding;
 use self::{
     body::VerifiableBody,
     metrics::{VerificationResultLabel, VerifyMetrics},
@@ -53,9 +52,7 @@ pub enum Verdict {
     Mismatch,
     /// Nothing was checked: the mode says so.
     Skipped,
-    /// No worker was free in time; the check is queued, and its finding comes here.
-    Late(Finding),
-    /// No worker was free in time, and the mode is strict or the queue full.
+    /// No worker was free in time, or the queue is full.
     Busy,
 }
 
@@ -146,15 +143,12 @@ impl Verifier {
         let is_quick = hashes.is_some();
         let Some((begins, finding)) = self.queue.push(id, VerifiableBody::Whole(entry), hashes)
         else {
-            self.count("skipped");
+            self.count("busy");
             return Verdict::Busy;
         };
         if !is_quick && timeout(self.wait, begins).await.is_err() {
-            if self.mode == Mode::Strict {
-                return Verdict::Busy;
-            }
-            self.count("late");
-            return Verdict::Late(finding);
+            self.count("busy");
+            return Verdict::Busy;
         }
         match finding.await {
             Ok(true) => Verdict::Match,
@@ -184,6 +178,12 @@ impl Verifier {
     pub fn proved(&self) {
         self.metrics.proof.record_verification("proof");
         self.count("match");
+    }
+
+    /// Counts a blob whose ID was computed outside the queue.
+    pub(crate) fn record_computed(&self, is_match: bool) {
+        self.metrics.proof.record_verification("id");
+        self.count(if is_match { "match" } else { "mismatch" });
     }
 
     fn count(&self, result: &'static str) {

@@ -94,8 +94,8 @@ impl Job {
     fn begin(&self, encoding: Encoding) -> &Begun {
         self.begun.get_or_init(|| {
             if let Some(begun) = self.waiting.lock().as_mut().and_then(|it| it.begun.take()) {
-                // Nobody waits for the beginning of a late check any more; its finding is still wanted.
-                let _late = begun.send(()).is_err();
+                // A check with hashes does not wait for its beginning.
+                let _unwanted = begun.send(()).is_err();
             }
             let slices = self.body.slices();
             #[cfg(test)]
@@ -136,7 +136,7 @@ impl Job {
 
 /// What a check will find. Whoever drops it gives the check up.
 #[derive(Debug)]
-pub struct Finding {
+pub(super) struct Finding {
     found: oneshot::Receiver<bool>,
     /// Weak, so that threads free what they computed, and not who waits for them.
     job: Weak<Job>,
@@ -257,7 +257,6 @@ impl Queue {
             let turn = panics::contain(|| job.turn(self.encoding, &mut yielding));
             let turn = turn.unwrap_or_else(|error| {
                 tracing::error!(%error, blob = %job.id, "cannot verify a blob; rejecting its bytes");
-                // Without a result, `auto` mode would serve the bytes unverified.
                 Turn::Done(false)
             });
             match turn {

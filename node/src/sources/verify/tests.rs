@@ -46,7 +46,7 @@ fn stuck(mode: Mode) -> Verifier {
 
 #[tokio::test]
 async fn the_blob_matches_and_one_flipped_bit_does_not() {
-    let (verifier, encoding) = verifier(Mode::Auto, 1);
+    let (verifier, encoding) = verifier(Mode::Strict, 1);
     let body = vec![Bytes::from_static(b"some"), Bytes::from_static(b" bytes")];
     let id = blob_id(encoding, &body).unwrap();
     assert!(matches!(check(&verifier, id, body).await, Verdict::Match));
@@ -59,11 +59,11 @@ fn a_panic_rejects_the_bytes_and_keeps_the_thread() {
     run_with_real_hook("verify::tests::a_panic_rejects_the_bytes_and_keeps_the_thread", || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         runtime.block_on(async {
-            let (verifier, encoding) = verifier(Mode::Auto, 1);
+            let (verifier, encoding) = verifier(Mode::Strict, 1);
             for (bytes, expected) in [(MARKER, false), (b"other bytes", true)] {
                 let body = vec![Bytes::from_static(bytes)];
                 let id = blob_id(encoding, &body).unwrap();
-                assert_eq!(found(check(&verifier, id, body).await).await, Some(expected));
+                assert_eq!(found(check(&verifier, id, body).await), Some(expected));
             }
         });
     });
@@ -78,7 +78,8 @@ async fn nothing_is_checked_when_off() {
 
 #[tokio::test]
 async fn several_threads_find_of_many_blobs_what_one_would() {
-    let config = config::Verify { workers: 3, ..Default::default() };
+    let config =
+        config::Verify { workers: 3, wait: wcdn_types::Span::secs(120), ..Default::default() };
     let metrics = Arc::<VerifyMetrics>::default();
     let verifier = Verifier::start(&config, Encoding::PUBLIC, &metrics).unwrap();
     let checks = (0..12_u8).map(|n| {
@@ -89,17 +90,16 @@ async fn several_threads_find_of_many_blobs_what_one_would() {
         async { tokio::join!(right, wrong) }
     });
     for (right, wrong) in futures_util::future::join_all(checks).await {
-        assert!(matches!(found(right).await, Some(true)));
-        assert!(matches!(found(wrong).await, Some(false)));
+        assert!(matches!(found(right), Some(true)));
+        assert!(matches!(found(wrong), Some(false)));
     }
     assert_eq!(metrics.verify_queue.get(), 0);
 }
 
-async fn found(verdict: Verdict) -> Option<bool> {
+fn found(verdict: Verdict) -> Option<bool> {
     match verdict {
         Verdict::Match => Some(true),
         Verdict::Mismatch => Some(false),
-        Verdict::Late(finding) => finding.await.ok(),
         Verdict::Skipped | Verdict::Busy => None,
     }
 }
@@ -117,20 +117,10 @@ async fn a_check_that_is_given_up_holds_no_bytes_and_no_place() {
     assert_eq!((budget.used(), verifier.metrics.verify_queue.get()), (0, 0), "when it is cut");
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_late_check_keeps_its_place_as_long_as_somebody_waits() {
-    let (verifier, budget) = (stuck(Mode::Auto), Budget::new(1 << 20));
-    let body = vec![Bytes::from_static(b"body")];
-    let id = blob_id(Encoding::PUBLIC, &body).unwrap();
-    let wanted = verifier.check(id, entry(body.clone(), &budget)).await;
-    drop(verifier.check(id, entry(body, &budget)).await);
-    assert_eq!(verifier.metrics.verify_queue.get(), 1);
+#[test]
+fn a_closed_queue_accepts_no_check() {
+    let verifier = stuck(Mode::Strict);
     verifier.queue.close();
-    verifier.queue.work(true);
-    assert_eq!(found(wanted).await, Some(true));
-    assert_eq!(budget.used(), 0);
-    assert!(
-        verifier.queue.push(id, VerifiableBody::Whole(entry(vec![], &budget)), None).is_none(),
-        "it is closed"
-    );
+    let body = VerifiableBody::Whole(entry(vec![], &Budget::new(1 << 20)));
+    assert!(verifier.queue.push(BlobId::from_bytes([0; 32]), body, None).is_none());
 }

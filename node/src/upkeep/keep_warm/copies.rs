@@ -171,7 +171,7 @@ impl Copies {
         let mut missing = self.prefetcher.missing_slices(disk, id, total);
         let Some((number, range)) = missing.next() else { return Ok(Progress::Complete) };
         let fetched = self.prefetcher.fetch_slice(id, total, number).await;
-        let entry = fetched.map_err(|error| Attempt::slice_failed(&error))?;
+        let entry = fetched.map_err(|error| Attempt::failed(&error))?;
         self.write(disk, blob, range.start, &entry).await?;
         self.cache.memory().remove(&Key { id, part: Part::Slice(number) });
         Ok(if missing.next().is_some() { Progress::Partial } else { Progress::Complete })

@@ -9,7 +9,7 @@ use crate::cache::{
     Pinning,
     fill::{
         error::{Exhaustion, FillError},
-        prefetch::{Fetched, SliceError},
+        prefetch::Fetched,
     },
 };
 
@@ -59,21 +59,10 @@ impl Attempt {
             }
             (Ok(Fetched::Whole(..)), Some(Pinning::Held)) => Self::Held,
             (Ok(Fetched::Whole(..)), Some(Pinning::Full)) => Self::OverBudget,
-            (Ok(Fetched::Whole(..)), Some(Pinning::Unchecked)) => {
-                Self::Again("the blob is waiting to be verified")
-            }
             (Ok(Fetched::Whole(..)), _) => {
                 Self::Again("the blob was purged while it was being fetched")
             }
             (Err(error), _) => Self::failed(error),
-        }
-    }
-
-    pub(crate) fn slice_failed(error: &SliceError) -> Self {
-        match error {
-            SliceError::Fill(error) => Self::failed(error),
-            SliceError::Unverified => Self::Failed(error.to_string()),
-            SliceError::Unverifiable => Self::Hopeless(error.to_string()),
         }
     }
 
@@ -88,6 +77,7 @@ impl Attempt {
         let why = error.to_string();
         match error {
             FillError::Shed(_)
+            | FillError::Verifying
             | FillError::Throttled { .. }
             | FillError::Exhausted { kind: Exhaustion::Busy(_), .. } => Self::Busy(why),
             FillError::Unverifiable { .. } => Self::Hopeless(why),

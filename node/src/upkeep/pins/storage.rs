@@ -204,7 +204,7 @@ impl PinStorage {
                     // No verified slice confirms the length, which an origin may have misreported.
                     self.ledger.lock().reset(&id);
                 }
-                return Step::Finished(Attempt::slice_failed(&error));
+                return Step::Finished(Attempt::failed(&error));
             }
         };
         match self.write(disk, id, range.start, &entry).await {

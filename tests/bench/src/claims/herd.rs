@@ -32,7 +32,7 @@ const MOST: f64 = 0.7;
 
 /// Nothing is checked, as others check nothing.
 const UNCHECKED: &str = "[verify]\nmode = \"off\"\n";
-const CHECKED: &str = "[verify]\nmode = \"auto\"\n";
+const CHECKED: &str = "[verify]\nmode = \"strict\"\n";
 
 /// Who is looked at beside each other, in this order.
 const ALL: [Target; 5] =

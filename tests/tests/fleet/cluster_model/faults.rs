@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use rand::{RngExt as _, seq::IteratorRandom as _};
+use serde_json::json;
 use wcdn_proto::BlobId;
 use wcdn_tests::uploader::Uploader;
 
@@ -27,17 +28,20 @@ pub(super) enum Fault {
     Blackout,
     /// A file is purged while Walrus is down, so any later response comes from a copy that the purge missed.
     PurgeWithoutWalrus,
+    /// Storage nodes are unreachable, all aggregators but one are corrupt, and the caches are cold.
+    CorruptAggregators,
     StateVolume(Failure),
     CacheVolume(Failure),
 }
 
-pub(super) const FAULTS: [Fault; 10] = [
+pub(super) const FAULTS: [Fault; 11] = [
     Fault::Crash,
     Fault::Replacement,
     Fault::StaleEdge,
     Fault::Partition,
     Fault::Blackout,
     Fault::PurgeWithoutWalrus,
+    Fault::CorruptAggregators,
     Fault::StateVolume(Failure::Full),
     Fault::StateVolume(Failure::ReadOnly),
     Fault::CacheVolume(Failure::Full),
@@ -67,6 +71,7 @@ impl Model {
             Fault::Partition => self.partition().await,
             Fault::Blackout => self.black_out(edge).await,
             Fault::PurgeWithoutWalrus => self.purge_without_walrus().await,
+            Fault::CorruptAggregators => self.corrupt_aggregators().await,
             Fault::StateVolume(failure) => self.fail_state_volume(edge, failure).await,
             Fault::CacheVolume(failure) => self.fail_cache_volume(edge, failure).await,
         }
@@ -129,6 +134,26 @@ impl Model {
         for (read, outcome) in reads.iter().zip(outcomes) {
             assert_ne!(outcome, Ok(Outcome::Content(file.current)), "a copy survived: {read:?}");
         }
+        self.network.set_walrus_down(false).await;
+    }
+
+    async fn corrupt_aggregators(&mut self) {
+        let honest = self.random.random_range(0..3);
+        let fleet = &self.network.fleet;
+        fleet.fault_storage_nodes(json!({"refuse": true})).await;
+        fleet.fault_all(json!({"corrupt": true})).await;
+        fleet.operator().purge_all().await;
+        // Without an honest aggregator, the edges need not be available.
+        let reads = self.reads(|_| true);
+        for (read, outcome) in
+            reads.iter().zip(join_all(reads.iter().map(|it| self.read(it))).await)
+        {
+            if let Ok(outcome) = outcome {
+                self.assert_allowed(read, outcome);
+            }
+        }
+        fleet.fault(honest, json!({})).await;
+        self.check_all().await;
         self.network.set_walrus_down(false).await;
     }
 

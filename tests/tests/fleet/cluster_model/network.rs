@@ -91,6 +91,10 @@ impl Network {
                 config.listen.peer = Some(stable_address());
                 config.region_fills.listen = Some(fill_addresses[number]);
                 config.region_fills.regions.clone_from(&regions);
+                // The first part of a split file is then read in slices.
+                config.verify.hold = ByteSize::new(PART_BYTES as u64 / 4);
+                config.verify.max = ByteSize::new(PART_BYTES as u64 / 2);
+                config.fetch.slice = ByteSize::new(PART_BYTES as u64);
                 config.limits.misses_per_client = 0;
                 config.redis.timeout = Span::secs(2);
                 match region {

@@ -67,14 +67,9 @@ pub(super) fn representation(case: &Case, resource: &Resource, reply: &Reply) ->
 }
 
 /// Checks that the `ETag` is that of the first response, or of its compressed variant.
-pub(super) fn etag(case: &Case, resource: &Resource, reply: &Reply) -> Result<()> {
+pub(super) fn etag(resource: &Resource, reply: &Reply) -> Result<()> {
     let first = resource.first.header("etag");
     let opaque = first.strip_suffix('"').context("the first response has no ETag")?;
-    // A HEAD miss reads no bytes, and an unverified length gets no validator.
-    let is_unverified = reply.header("cache-status").ends_with("detail=origin");
-    if case.method == Method::HEAD && is_unverified && reply.header("etag").is_empty() {
-        return Ok(());
-    }
     match is_variant(resource, reply) {
         true => header(reply, "etag", &format!("W/{opaque}.gzip\"")),
         false => header(reply, "etag", first),

@@ -284,7 +284,7 @@ impl Failures {
         let reply = case.send(network, resource).await;
         let mut results = vec![expect::representation(case, resource, &reply)];
         if reply.status.is_success() || reply.status == 304 {
-            results.push(expect::etag(case, resource, &reply));
+            results.push(expect::etag(resource, &reply));
             results.push(expect::date(resource, &reply));
         }
         if reply.status.is_success() && case.method == Method::GET {

@@ -188,12 +188,9 @@ async fn nonstandard_quilt_layout_is_not_reported_as_corruption() {
         );
     }
     fleet.fault_storage_nodes(json!({"without_slivers": true})).await;
-    for (name, seed, length) in [("app.css", 1, SMALL), ("film.mp4", 2, LARGE)] {
-        let url = fleet.edge(1, &format!("/cdn/{quilt}/{name}"));
-        let reply = fleet.client.get(&url).await;
-        assert!(reply.complete && reply.body == bytes(seed, length), "{name}");
-        let is_origins = reply.header("cache-status").ends_with("detail=origin");
-        assert!(is_origins, "two agree: {:?}", reply.headers);
+    for name in ["app.css", "film.mp4"] {
+        let reply = fleet.client.get(&fleet.edge(1, &format!("/cdn/{quilt}/{name}"))).await;
+        assert_eq!(reply.status, StatusCode::BAD_GATEWAY, "agreement does not verify {name}");
     }
     for edge in 0..2 {
         let lies = fleet.metric_of(edge, "wcdn_origin_requests_total", "outcome=\"lied\"").await;
@@ -216,7 +213,7 @@ async fn whole_quilt_is_fetched_as_a_fallback_if_it_fits_in_memory() {
 }
 
 #[tokio::test]
-async fn file_is_served_unverified_when_hashes_are_unavailable() {
+async fn file_is_verified_when_storage_nodes_are_unreachable() {
     let fleet = Fleet::single(small_memory).await;
     let (quilt, index) = stored(&fleet).await;
     fleet.fault_storage_nodes(json!({"refuse": true})).await;
@@ -224,27 +221,12 @@ async fn file_is_served_unverified_when_hashes_are_unavailable() {
         let url = fleet.edge(0, &format!("/cdn/{quilt}/{name}"));
         let reply = fleet.client.get(&url).await;
         assert!(reply.complete && reply.body == bytes(seed, length), "{name}");
-        assert!(reply.header("cache-status").ends_with("detail=origin"), "{:?}", reply.headers);
-        assert_eq!(reply.header("cache-control"), "public, max-age=60");
-        let etag = format!("\"{}.unchecked\"", id_of(quilt, &index, name));
+        assert!(is_proved(&reply), "{:?}", reply.headers);
+        let etag = format!("\"{}\"", id_of(quilt, &index, name));
         assert_eq!(reply.header("etag"), etag);
         let part = fleet.client.range(&url, "bytes=1990-").await;
         assert!(part.complete && part.body == bytes(seed, length).slice(1_990..), "{name}");
     }
-}
-
-#[tokio::test]
-async fn strict_edge_rejects_content_that_it_cannot_verify() {
-    let fleet = Fleet::with(|topology| {
-        small_memory(topology);
-        topology.edge.verify.mode = wcdn_node::config::Mode::Strict;
-    })
-    .await;
-    let (quilt, _) = stored(&fleet).await;
-    assert!(is_proved(&fleet.get(&format!("/cdn/{quilt}/app.css")).await));
-    fleet.fault_storage_nodes(json!({"refuse": true})).await;
-    let reply = fleet.client.get(&fleet.edge(1, &format!("/cdn/{quilt}/app.css"))).await;
-    assert_eq!((reply.status, reply.code()), (StatusCode::BAD_GATEWAY, "UNVERIFIABLE".into()));
 }
 
 #[tokio::test]

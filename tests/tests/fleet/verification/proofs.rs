@@ -5,7 +5,6 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::Instant;
-use wcdn_node::config::Mode;
 use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{Fleet, bytes, client::Reply, eventually, timed};
 use wcdn_walrus::Encoding;
@@ -53,8 +52,8 @@ async fn burst_of_new_blobs_is_verified_despite_a_corrupt_origin() {
 }
 
 #[tokio::test]
-async fn without_storage_nodes_two_origins_must_agree_before_a_body_ends() {
-    let fleet = fleet(|edge| edge.verify.wait = Span::millis(1)).await;
+async fn without_storage_nodes_a_burst_waits_for_its_blob_ids() {
+    let fleet = fleet(|_| {}).await;
     let ids = stored(&fleet).await;
     fleet.fault_storage_nodes(json!({"refuse": true})).await;
     fleet.fault(0, json!({"corrupt": true})).await;
@@ -62,12 +61,8 @@ async fn without_storage_nodes_two_origins_must_agree_before_a_body_ends() {
     fleet.fault(1, json!({"refuse": true})).await;
     for (seed, reply) in (0..).zip(burst(&fleet, 0, &ids).await) {
         assert!(reply.body == bytes(seed, 10_000), "{seed}: {} {:?}", reply.status, reply.headers);
+        assert!(reply.header("cache-status").ends_with("detail=full"), "{reply:?}");
     }
-    eventually("every blob is checked in the end", || async {
-        let replies = burst(&fleet, 0, &ids).await;
-        replies.iter().all(|reply| reply.header("cache-status").ends_with("detail=full"))
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -214,14 +209,7 @@ async fn timed_stalled_body_resumes_promptly_from_another_origin() {
 
 #[tokio::test]
 async fn slices_of_a_blob_too_large_to_hold_are_proved() {
-    for mode in [Mode::Auto, Mode::Strict] {
-        slices_are_proved(mode).await;
-    }
-}
-
-async fn slices_are_proved(mode: Mode) {
     let fleet = fleet(|edge| {
-        edge.verify.mode = mode;
         edge.cache.memory = ByteSize::mib(64);
         edge.fetch.slice = ByteSize::mib(1);
     })

@@ -25,8 +25,9 @@ impl DiskTier {
         let Some(object) = source_object(key).filter(|_| !source.is_memory_only()) else { return };
         // A file of a small quilt is stored as part of the quilt.
         if self.is_stored_or_queued(object) || self.is_stored_or_queued(Object::blob(key.id)) {
-            let stored =
-                variant.verified(source.record().level, etag::etag(&source.record().digest));
+            let stored = variant
+                .verified(source.record().level)
+                .with_etag(etag::etag(&source.record().digest));
             let object = object.variant(coding);
             self.store(if is_final { object } else { object.provisional() }, 0, &Arc::new(stored));
         }

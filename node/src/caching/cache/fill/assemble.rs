@@ -100,9 +100,9 @@ impl Task {
         }
         self.charge.spend();
         self.handed_over.lock().take();
-        let permit = match (failover.next(), failover.undisputed_length()) {
+        let permit = match (failover.next(), failover.claimed_length()) {
             (Ok(permit), _) => permit,
-            // The others cannot be asked: whoever is left says that it is large.
+            // The others cannot be asked: the blob's hashes decide whether it is large.
             (Err(FillError::Exhausted { .. }), Some(total)) if !wanted.is_begun => {
                 return Err(Stop::Large { total });
             }

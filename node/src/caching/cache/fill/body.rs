@@ -45,6 +45,8 @@ pub(super) enum Stop {
     Large { total: u64 },
     /// The blob is faster to fetch with parallel range requests. Holds the request that is already in flight, if any.
     Ranges(Arc<SliverHashes>, Option<PendingRequest>),
+    /// Storage nodes did not return the hashes that a slice needs.
+    NoHashes,
     /// The fetch failed.
     Failed(FillError),
 }

@@ -15,7 +15,7 @@ impl Task {
         let reservation =
             cache.reserve(entry::cost(0)).ok_or(FillError::Shed(ShedReason::Memory))?;
         let entry = self.build_unverified_entry(0, blake3::hash(b""), Vec::new(), reservation);
-        let entry = Arc::new(entry.verified(Level::Full, self.etag(Level::Full)));
+        let entry = Arc::new(entry.verified(Level::Full));
         cache.admit(self.fill.key, Arc::clone(&entry));
         Ok(entry)
     }

@@ -7,7 +7,7 @@ use wcdn_types::OriginName;
 use crate::{ipfs::error::IpfsError, overload::ShedReason};
 
 /// Why a fill ended without the bytes.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub enum FillError {
     /// Origins agree that there is no such blob.
     #[error("no origin has the blob")]
@@ -46,11 +46,14 @@ pub enum FillError {
         /// Who had been asked by then.
         tried: Tried,
     },
-    /// The blob is too large to be checked, and nothing is served unchecked.
-    #[error("the blob is too large to verify ({total} bytes)")]
+    /// The viewer's wait has ended, and the edge is still working to verify the blob without storage nodes.
+    #[error("the edge is still downloading this content to verify it; try again later")]
+    Verifying,
+    /// The edge has no way to verify the content.
+    #[error("cannot verify the content: {reason}")]
     Unverifiable {
-        /// Bytes of the blob.
-        total: u64,
+        /// What prevents it.
+        reason: &'static str,
     },
     /// An event removed the bytes while they were fetched, again and again.
     #[error("the blob was purged while it was being fetched")]
@@ -61,6 +64,12 @@ pub enum FillError {
     /// Nobody reads it any more, or the node stops.
     #[error("the cache fill was cancelled")]
     Abandoned,
+}
+
+impl FillError {
+    /// The error for a response whose headers have a length that the verified content does not have.
+    pub(crate) const OTHER_LENGTH: Self =
+        Self::Unverifiable { reason: "its length differs from the one reported earlier" };
 }
 
 impl From<IpfsError> for FillError {

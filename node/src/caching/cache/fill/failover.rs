@@ -226,7 +226,7 @@ impl Failover {
     }
 
     /// Notes that what an origin gave is of no use, which may not be its fault.
-    pub(crate) fn passed(&mut self, origin: &Origin, why: &AttemptError) {
+    pub(crate) fn passed(&mut self, origin: &Origin, why: &FillError) {
         self.tries = self.tries.saturating_sub(1);
         self.failures += 1;
         self.tried.push(origin.name().clone(), why);
@@ -255,7 +255,7 @@ impl Failover {
     }
 
     /// Notes that an origin says the blob is too large to hold; `true` once that is believed. One
-    /// that lies could otherwise keep a small blob from ever being checked.
+    /// that lies could otherwise make the edge download gigabytes to compute the hashes of a small blob.
     pub(crate) fn claims_large(&mut self, origin: &Origin, total: u64) -> bool {
         let known = self.large.iter().position(|(claimed, _)| *claimed == total);
         let n = known.unwrap_or_else(|| {
@@ -267,12 +267,9 @@ impl Failover {
         claim.suffice(self.witnesses)
     }
 
-    /// The large length that somebody says and nobody contradicts.
-    pub(crate) fn undisputed_length(&self) -> Option<u64> {
-        match self.large[..] {
-            [(total, _)] => Some(total),
-            _ => None,
-        }
+    /// Returns the first length that an origin reported as too large to hold.
+    pub(crate) fn claimed_length(&self) -> Option<u64> {
+        self.large.first().map(|(total, _)| *total)
     }
 
     /// Whether the body must come from one origin.

@@ -91,7 +91,7 @@ impl Task {
     async fn load_length(&self, disk: &DiskTier) -> Option<Entry> {
         let object = Object::blob(self.fill.key.id);
         let stored = disk.describe(object).await?;
-        let can_verify = self.shared.limits.proves_rows || self.is_verified_by_cid();
+        let can_verify = self.shared.limits.checks || self.is_verified_by_cid();
         if !can_verify && !disk.contains(object, 0..stored.record.total) {
             return None;
         }

@@ -10,7 +10,6 @@ use bytes::{Bytes, BytesMut};
 use super::{
     body::{Assembly, Stop, Trouble},
     error::{FillError, Tried},
-    failover::Failover,
     receive::PartialBody,
     request::FillSource,
     task::Task,
@@ -74,6 +73,9 @@ impl Task {
     /// Converts a failure into the final outcome, since there is no other source to try.
     fn stop_reason(&self, failure: Trouble) -> Stop {
         match failure {
+            Trouble::Stop(Stop::NoHashes) => {
+                FillError::Unverifiable { reason: "storage nodes did not return its hashes" }.into()
+            }
             Trouble::Stop(stop) => stop,
             Trouble::Large { total } if self.is_verified_by_cid() => Stop::Large { total },
             // The copy does not match the blob, or cannot be verified.
@@ -88,30 +90,21 @@ impl Task {
     ) -> Result<(Arc<Entry>, Source), Stop> {
         let digest = partial.end_part();
         let PartialBody { sources, held, total, rows, .. } = partial;
-        let (entry, pending_verification) = if self.is_verified_by_cid() {
+        let entry = if self.is_verified_by_cid() {
             let slices = self.fill.state.borrow().slices.clone();
-            let entry = self.build_unverified_entry(total, digest, slices, held);
-            (Arc::new(entry.verified(Level::Full, self.etag(Level::Full))), None)
+            Arc::new(self.build_unverified_entry(total, digest, slices, held).verified(Level::Full))
         } else {
-            let (attested, is_proved) = (None, rows.is_some());
-            let assembly = Assembly { sources, digest, held, total, attested, is_proved };
-            // There is no other source to fail over to.
-            let mut failover = Failover::new(self.shared.pool.clone(), Vec::new());
-            match self.verify_body(assembly, &mut failover).await? {
-                BodyVerdict::Accepted(entry, sources, pending_verification) => (
-                    entry,
-                    pending_verification
-                        .map(|pending_verification| (pending_verification, sources)),
-                ),
+            let is_proved = rows.is_some();
+            let assembly = Assembly { sources, digest, held, total, attested: None, is_proved };
+            match self.verify_body(assembly).await? {
+                BodyVerdict::Accepted(entry, _) => entry,
+                // There is no other source to fail over to.
                 BodyVerdict::Corrupt(_) => {
                     return Err(FillError::Corrupt { tried: Tried::default() }.into());
                 }
             }
         };
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
-        if let Some((pending_verification, sources)) = pending_verification {
-            self.await_late_verification(pending_verification, Arc::clone(&entry), sources);
-        }
         Ok((entry, Source::Ipfs))
     }
 

@@ -40,14 +40,22 @@ impl Task {
     /// [`Stop::Large`] if the blob is too large to hold in one entry, or a failure if there is no memory for it.
     pub(super) async fn load_from_peers(&self, source: Source) -> Result<Option<Arc<Entry>>, Stop> {
         let Some(peers) = &self.shared.peers else { return Ok(None) };
-        let key = self.fill.key;
-        let mut waited = Duration::ZERO;
-        let mut holders = peers.possible_keepers(&key.id);
+        let mut holders = peers.possible_keepers(&self.fill.key.id);
         if source == Source::Neighbors {
             // An ejected peer is worth a timeout only if it is expected to have a copy.
             holders.retain(|peer| peer.is_well(Instant::now()));
             holders.truncate(MAX_NEIGHBORS);
         }
+        self.load_from_holders(holders).await
+    }
+
+    /// Like [`Self::load_from_peers`], but queries these peers.
+    pub(super) async fn load_from_holders(
+        &self,
+        holders: Vec<Arc<Peer>>,
+    ) -> Result<Option<Arc<Entry>>, Stop> {
+        let key = self.fill.key;
+        let mut waited = Duration::ZERO;
         for peer in holders {
             if waited >= SEARCH_TIMEOUT {
                 break;
@@ -72,7 +80,7 @@ impl Task {
                         && let Some(entry) = self.receive_copy(beginning, download).await?
                     {
                         self.adopted.get_or_init(|| entry.record().token);
-                        self.remember_length(total, true);
+                        self.remember_length(total);
                         return Err(Stop::Large { total });
                     }
                 }
@@ -149,7 +157,7 @@ impl Task {
             token,
             inserted: now.checked_sub(found.age).unwrap_or(now),
         };
-        let entry = Entry::new(record, self.etag(Level::Attested), slices, reservation);
+        let entry = Entry::new(record, self.etag(), slices, reservation);
         let entry = Arc::new(entry.with_checked_charset());
         self.shared.cache.admit(key, Arc::clone(&entry));
         Some(entry)

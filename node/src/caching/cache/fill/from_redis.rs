@@ -98,7 +98,7 @@ impl Task {
             }
         }
         let slices = self.fill.state.borrow().slices.iter().cloned().chain(last).collect();
-        let entry = Arc::new(Entry::new(record.clone(), self.etag(record.level), slices, held));
+        let entry = Arc::new(Entry::new(record.clone(), self.etag(), slices, held));
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
         if rest.is_some() {
             self.shared.offer_to_redis(self.fill.key, &entry);
@@ -212,8 +212,7 @@ impl Task {
         Head {
             total: record.length,
             media: record.media.clone(),
-            etag: self.etag(record.level),
-            holds_tail: false,
+            etag: self.etag(),
             source: Source::Redis,
             level: record.level,
             token: record.token,

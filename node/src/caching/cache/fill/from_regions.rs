@@ -216,7 +216,7 @@ impl Task {
         let limits = &self.shared.limits;
         let is_verifiable = match self.fill.key.part {
             Part::Whole | Part::Probe => true,
-            Part::Slice(_) => limits.proves_rows,
+            Part::Slice(_) => limits.has_short_rows,
             Part::Beginning | Part::Patch { .. } => false,
         };
         (is_verifiable || !limits.checks)

@@ -19,6 +19,7 @@ impl Task {
     /// Assembles and verifies the body from the peers of `route`, aggregators and storage nodes.
     pub(super) async fn gather(&self, mut route: Route) -> Result<(Arc<Entry>, Source), Stop> {
         let id = self.fill.key.id;
+        self.check_verifiable()?;
         let pool = &self.shared.pool;
         let mut failover = Failover::for_blob(pool, &self.shared.cache, &id, self.total);
         if self.slice().is_some() {
@@ -38,8 +39,8 @@ impl Task {
                 assembly = pin_in_place(|| self.assemble(&mut route, &mut failover)) => assembly?,
                 never = seeks => match never {},
             };
-            match self.verify_body(assembly, &mut failover).await? {
-                BodyVerdict::Accepted(entry, sources, finding) => {
+            match self.verify_body(assembly).await? {
+                BodyVerdict::Accepted(entry, sources) => {
                     acquit_or_accuse(&id, &entry, suspects);
                     // The others broke off, which is not forgiven because one went on.
                     if let Some(last) = sources.last() {
@@ -50,9 +51,6 @@ impl Task {
                         failover.is_served();
                     }
                     self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
-                    if let Some(finding) = finding {
-                        self.await_late_verification(finding, Arc::clone(&entry), sources.clone());
-                    }
                     return Ok((entry, source_of(&sources)));
                 }
                 BodyVerdict::Corrupt(sources) => {

@@ -1,11 +1,10 @@
 //! Passing the first request for a blob that turns out to be too large to hold to the fill of its first slice.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use tokio::time::sleep;
 
 use super::{
-    Fills,
     origin_request::{Handover, PendingRequest},
     request::FillRequest,
     task::Task,
@@ -23,7 +22,7 @@ impl Task {
         if !self.shared.peers_for(key).is_empty() {
             return;
         }
-        let fills = Fills { shared: Arc::clone(&self.shared), way: self.way.clone() };
+        let fills = self.fills();
         let slice = FillRequest {
             min_position: self.least,
             priority: self.fill.priority(),

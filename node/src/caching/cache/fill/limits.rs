@@ -11,7 +11,7 @@ use crate::config::{Config, Mode};
 /// Offset from which a read of a smaller blob is worth its own request.
 pub(super) const MIN_SEEK_BYTES: u64 = 1 << 20;
 
-/// How long a fill waits for the hashes of a blob that is served in slices.
+/// How long a fill waits for storage nodes to return the hashes of a blob that is served in slices.
 pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy)]
@@ -31,12 +31,10 @@ pub(super) struct Limits {
     pub(super) encoding: Encoding,
     /// The ID of the empty blob, which needs no origin.
     pub(super) empty_blob: BlobId,
-    /// Whether the end of a response waits for the check.
+    /// Whether bytes are verified before readers receive them.
     pub(super) checks: bool,
-    /// Whether rows of a blob are proved one by one.
-    pub(super) proves_rows: bool,
-    /// Whether what cannot be checked is refused.
-    pub(super) strict: bool,
+    /// Whether rows are verified, and are short enough that fetching them out of order is worthwhile.
+    pub(super) has_short_rows: bool,
     /// The share of blobs attested by others that are checked again.
     pub(super) recheck: f64,
     /// How long a received body waits for its hashes before its blob ID is computed instead.
@@ -81,8 +79,7 @@ impl Limits {
             encoding,
             empty_blob: wcdn_walrus::empty_blob_id(encoding),
             checks,
-            proves_rows: checks && encoding.rows() >= MANY_ROWS,
-            strict: config.verify.mode == Mode::Strict,
+            has_short_rows: checks && encoding.rows() >= MANY_ROWS,
             recheck: if checks { config.verify.recheck } else { 0.0 },
             hash_wait: config.liveness.scale(HASH_WAIT),
             fills: config.fetch.max_fills,
@@ -92,7 +89,7 @@ impl Limits {
     /// Bytes of a slice of a blob of `total` bytes: whole rows, which can be proved.
     pub(super) fn slice_of(&self, total: Option<u64>) -> u64 {
         let symbol = total.and_then(|total| self.encoding.symbol_size(total).ok());
-        match symbol.filter(|_| self.encoding.rows() >= MANY_ROWS) {
+        match symbol {
             Some(symbol) => {
                 self.slice.next_multiple_of(u64::from(self.encoding.columns()) * symbol as u64)
             }

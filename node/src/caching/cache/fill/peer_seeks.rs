@@ -29,7 +29,7 @@ impl Task {
     pub(super) async fn serve_seeks_from(&self, peer: Arc<Peer>) -> Infallible {
         let has_rows = matches!(self.fill.key.part, Part::Whole | Part::Slice(_));
         let seeks = async {
-            if has_rows && self.shared.limits.proves_rows {
+            if has_rows && self.shared.limits.has_short_rows {
                 tokio::join!(self.follow_seeks(&peer), self.request_hashes_early());
             }
         };

@@ -37,21 +37,6 @@ pub enum Fetched {
     },
 }
 
-/// Why a slice cannot be stored on disk.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum SliceError {
-    #[error(transparent)]
-    Fill(Arc<FillError>),
-    #[error(
-        "a slice of the blob could not be verified, because no storage node returned its hashes in time"
-    )]
-    Unverified,
-    #[error(
-        "the blob is too large to verify whole, and this network has too few shards to verify its slices"
-    )]
-    Unverifiable,
-}
-
 /// Longer than any fill takes that is not given up for standing still.
 const PATIENCE: Duration = Duration::from_secs(60 * 60);
 
@@ -126,18 +111,10 @@ impl Prefetcher {
         id: BlobId,
         total: u64,
         number: u32,
-    ) -> Result<Arc<Entry>, SliceError> {
-        if !self.fills.proves_slices() {
-            return Err(SliceError::Unverifiable);
-        }
-        let key = Key { id, part: Part::Slice(number) };
-        match self.fetch_part(key, Some(total)).await.map_err(SliceError::Fill)? {
-            Fetched::Whole(entry, _) if entry.record().level.is_verified() => Ok(entry),
-            Fetched::Whole(..) | Fetched::Large { .. } => {
-                // Otherwise a retry would find the same unverified entry.
-                self.fills.shared.cache.remove(&key);
-                Err(SliceError::Unverified)
-            }
+    ) -> Result<Arc<Entry>, Arc<FillError>> {
+        match self.fetch_part(Key { id, part: Part::Slice(number) }, Some(total)).await? {
+            Fetched::Whole(entry, _) => Ok(entry),
+            Fetched::Large { .. } => Err(Arc::new(FillError::OTHER_LENGTH)),
         }
     }
 

@@ -79,7 +79,7 @@ impl Task {
             Part::Slice(_) => true,
             Part::Probe | Part::Beginning | Part::Patch { .. } => false,
         };
-        limits.proves_rows && is_worthwhile
+        limits.has_short_rows && is_worthwhile
     }
 
     /// Returns the blob's hashes if the body should be fetched in parallel. Otherwise never completes.
@@ -116,7 +116,7 @@ impl Task {
                     return Err(stop);
                 }
                 // The slice was requested on the basis of a length reported earlier.
-                Err(_) => return Err(FillError::Unverifiable { total }.into()),
+                Err(_) => return Err(FillError::OTHER_LENGTH.into()),
             },
         };
         self.charge.spend();

@@ -9,7 +9,7 @@ use crate::{
     clients::Account,
     content::Source,
     entry::{Key, Level, Part},
-    storage_nodes::{PendingHashes, StorageNodes},
+    storage_nodes::PendingHashes,
 };
 
 impl Fills {
@@ -38,8 +38,8 @@ impl Fills {
     /// Returns whether storage nodes are expected to supply a blob's length and row hashes.
     pub(crate) fn expects_hashes(&self) -> bool {
         matches!(self.way, FillSource::Walrus)
-            && self.shared.limits.proves_rows
-            && self.shared.verifier.storage_nodes().is_some_and(StorageNodes::is_reachable)
+            && self.shared.limits.has_short_rows
+            && self.reaches_storage_nodes()
     }
 
     /// Requests a blob's hashes from storage nodes.
@@ -89,10 +89,16 @@ impl Fills {
         if has_keeper { Source::Peer } else { self.source() }
     }
 
-    /// Whether a slice of any blob can be had by itself, and proved.
+    /// Returns the level at which the length and the slices of a large blob are served.
+    pub(crate) fn level_of_slices(&self) -> Level {
+        let is_verified = self.checks() || matches!(self.way, FillSource::Ipfs(_));
+        if is_verified { Level::Full } else { Level::Origin }
+    }
+
+    /// Returns whether a verified slice is cheap enough to fetch instead of a blob that fits in memory.
     pub(crate) fn proves_slices(&self) -> bool {
         match &self.way {
-            FillSource::Walrus => self.shared.limits.proves_rows,
+            FillSource::Walrus => self.shared.limits.has_short_rows,
             FillSource::Ipfs(_) => true,
             FillSource::Copy(_) => false,
         }
@@ -106,10 +112,10 @@ impl Fills {
         }
     }
 
-    /// Whether a length may be asked for by itself: of a blob it is taken from an origin's word, as slices of large ones need it.
+    /// Whether a length may be asked for by itself.
     pub fn probes(&self) -> bool {
         match &self.way {
-            FillSource::Walrus => !self.shared.limits.strict,
+            FillSource::Walrus => true,
             FillSource::Ipfs(body) => body.may_span_blocks(),
             FillSource::Copy(_) => false,
         }

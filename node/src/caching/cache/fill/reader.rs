@@ -105,6 +105,9 @@ impl Reader {
                 (None, None) => unreachable!("waited for an outcome or a head"),
             },
             Ok(Err(_gone)) => Err(Arc::new(FillError::Abandoned)),
+            Err(_elapsed) if self.fill.state.borrow().lacks_hashes => {
+                Err(Arc::new(FillError::Verifying))
+            }
             Err(_elapsed) => {
                 let tried = self.fill.state.borrow().tried.clone();
                 Err(Arc::new(FillError::Slow { waited: patience, tried }))

@@ -240,6 +240,14 @@ impl Task {
         }
         let held = self.wait_for_room(&self.share, entry::cost(length)).await?;
         self.has_length(length);
+        let may_stream = match self.fill.key.part {
+            Part::Probe => false,
+            Part::Whole | Part::Patch { .. } => length > limits.hold,
+            Part::Beginning | Part::Slice(_) => true,
+        };
+        // Clients act on a partial body, so it is not enough to abort a response that turns out to be wrong.
+        let must_wait = limits.checks && hashes.is_none() && !self.is_verified_by_cid();
+        self.set_lacks_hashes(may_stream && must_wait);
         Ok(PartialBody {
             base,
             length,
@@ -250,11 +258,7 @@ impl Task {
             attested: None,
             rows: hashes.map(|hashes| RowVerifier::new(hashes, base..base + length)),
             takes_whole: false,
-            streams: match self.fill.key.part {
-                Part::Probe => false,
-                Part::Whole | Part::Patch { .. } => length > limits.hold,
-                Part::Beginning | Part::Slice(_) => true,
-            },
+            streams: may_stream && !must_wait,
             unseen: Slicer::new(0..length),
             hasher: Box::default(),
             part: None,
@@ -372,11 +376,9 @@ impl Task {
         if self.fill.state.borrow().head.is_some() {
             return;
         }
-        let limits = &self.shared.limits;
-        let is_slice = self.slice().is_some();
         let is_proved = partial.rows.is_some() || self.is_verified_by_cid();
         let level = if is_proved { Level::Full } else { Level::Origin };
-        let etag = self.etag(level);
+        let etag = self.etag();
         if self.fill.key.part == Part::Slice(0) && partial.rows.is_some() {
             self.remember_beginning(partial.total);
         }
@@ -388,7 +390,6 @@ impl Task {
                 // Bytes that have not arrived could contradict a charset.
                 media: media_type::sniff(state.beginning(), None).without_charset(),
                 etag,
-                holds_tail: limits.checks && !is_slice && level == Level::Origin,
                 source,
                 level,
                 token: self.token(),

@@ -32,7 +32,7 @@ const MAX_COPIED_BYTES: u64 = 32 << 20;
 impl Task {
     /// Starts a recheck of a whole blob, with the probability `verify.recheck`.
     pub(super) fn recheck_sometimes(&self, entry: &Arc<Entry>, upstream: Option<Upstream>) {
-        let fills = Fills { shared: Arc::clone(&self.shared), way: self.way.clone() };
+        let fills = self.fills();
         // The key of IPFS content is not its blob ID.
         if !self.is_verified_by_cid() && fills.should_recheck() {
             fills.spawn(fills.clone().recheck(self.fill.key, Arc::clone(entry), upstream));
@@ -65,7 +65,7 @@ impl Fills {
         if !self.matches_id(id, &copy, None).await? {
             return None;
         }
-        let verified = Arc::new(copy.verified(Level::Full, etag::etag(&id)));
+        let verified = Arc::new(copy.verified(Level::Full));
         self.shared.cache.admit(key, Arc::clone(&verified));
         Some(verified)
     }
@@ -108,14 +108,16 @@ impl Fills {
             token,
             inserted: SystemTime::now(),
         };
-        Some(Arc::new(Entry::new(record, etag::NONE, slices, memory).with_checked_charset()))
+        Some(Arc::new(
+            Entry::new(record, etag::etag(&key.id), slices, memory).with_checked_charset(),
+        ))
     }
 
     async fn recheck(self, key: Key, entry: Arc<Entry>, upstream: Option<Upstream>) {
         let shared = &self.shared;
         let Some(is_intact) = self.is_intact(key.id, &entry).await else { return };
         if is_intact {
-            shared.cache.admit(key, Arc::new(entry.verified(Level::Full, entry.etag().clone())));
+            shared.cache.admit(key, Arc::new(entry.verified(Level::Full)));
             return;
         }
         tracing::error!(blob = %key.id, "a node in this cluster attested data that does not match the blob ID");
@@ -153,7 +155,6 @@ impl Fills {
         match self.shared.verifier.prove(id, Arc::clone(entry), hashes).await {
             Verdict::Match => Some(true),
             Verdict::Mismatch => Some(false),
-            Verdict::Late(finding) => finding.await.ok(),
             Verdict::Skipped | Verdict::Busy => None,
         }
     }

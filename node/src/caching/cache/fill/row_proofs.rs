@@ -11,14 +11,12 @@ use wcdn_walrus::{BodyError, SliverHashes};
 use super::{
     body::{Stop, Trouble},
     error::FillError,
-    limits::LONG_PROOF_PATIENCE,
     slicing::Slicer,
     task::Task,
     upstream::Download,
 };
 use crate::{
-    cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason,
-    peer::wire::Priority,
+    entry::Part, origin::attempt::AttemptError, overload::ShedReason, storage_nodes::PendingHashes,
 };
 
 /// Hashes that verify a body, and the block that is being received from one source.
@@ -142,8 +140,8 @@ impl BlockReader {
 }
 
 impl Task {
-    /// Returns the hashes for streaming verification of a blob of `total` bytes, if the body is served before it is
-    /// complete and the hashes arrive in time.
+    /// Returns the hashes for streaming verification of a blob of `total` bytes. A slice waits for them. A whole blob is
+    /// verified at its end instead if they are late, or if it is small.
     ///
     /// # Errors
     /// [`Trouble::Lied`] if `total` is not the blob's length.
@@ -152,29 +150,25 @@ impl Task {
         total: u64,
     ) -> Result<Option<Arc<SliverHashes>>, Trouble> {
         let limits = &self.shared.limits;
-        let is_streamed = match self.fill.key.part {
-            Part::Whole => total > limits.hold,
-            Part::Slice(_) => true,
-            Part::Probe | Part::Beginning | Part::Patch { .. } => false,
+        let pending = self.coming();
+        let hashes = match (self.fill.key.part, pending) {
+            (Part::Slice(_), _) if limits.checks => {
+                Some(self.hashes_for_slices().await.ok_or(Trouble::Stop(Stop::NoHashes))?)
+            }
+            (Part::Whole, Some(pending)) if total > limits.hold => {
+                pending.wait_until_overdue(limits.hash_wait).await
+            }
+            (Part::Probe, _) if total > limits.whole => pending.and_then(PendingHashes::now),
+            _ => None,
         };
-        let Some(pending_hashes) = self.coming().filter(|_| is_streamed && limits.proves_rows)
-        else {
-            return Ok(None);
-        };
-        // Readers of a verified blob expect every slice to be verified, and background fetches discard others.
-        let must_verify = matches!(self.fill.key.part, Part::Slice(_))
-            && (self.fill.priority() == Priority::Background
-                || length::cached(&self.shared.cache, self.fill.key.id)
-                    .is_some_and(|(_, level)| level.is_verified()));
-        let timeout = if must_verify { LONG_PROOF_PATIENCE } else { limits.hash_wait };
-        match pending_hashes.wait_until_overdue(timeout).await {
-            // `/byte-range` does not state the length, so a slice's wrong length came from another origin.
+        match hashes {
+            // `/byte-range` does not state the length, so a slice's wrong length came from its requester.
             Some(hashes)
                 if hashes.length() != total
                     && self.slice().is_some()
                     && self.total == Some(total) =>
             {
-                Err(Trouble::Stop(Stop::Failed(FillError::Unverifiable { total })))
+                Err(FillError::OTHER_LENGTH.into())
             }
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
             hashes => Ok(hashes),

@@ -144,7 +144,10 @@ impl Task {
     ) -> Result<(Arc<Entry>, content::Source), Stop> {
         let key = self.fill.key;
         let (entry, source) = match &self.way {
-            FillSource::Walrus => self.gather(route).await?,
+            FillSource::Walrus => match self.gather(route).await {
+                Err(Stop::NoHashes) => Box::pin(self.gather_without_storage_nodes()).await?,
+                gathered => gathered?,
+            },
             FillSource::Ipfs(body) | FillSource::Copy(body) => {
                 Box::pin(self.fetch_ipfs_body(body)).await?
             }

@@ -31,6 +31,8 @@ pub(super) struct State {
     pub(super) is_sequential: bool,
     /// Whether the body starts with bytes from another region.
     pub(super) is_from_region: bool,
+    /// Whether readers wait for a whole download, because storage nodes returned no hashes.
+    pub(super) lacks_hashes: bool,
     pub(super) tried: Tried,
     pub(super) outcome: Option<Outcome>,
 }
@@ -42,10 +44,8 @@ pub struct Head {
     pub total: u64,
     /// What the bytes seem to be.
     pub media: MediaType,
-    /// Their validator until they are checked: that of this very fill.
+    /// Their validator.
     pub etag: HeaderValue,
-    /// Whether the end of every response waits for the check.
-    pub holds_tail: bool,
     /// Where the bytes come from.
     pub source: Source,
     /// How far they are checked as they come.
@@ -65,21 +65,14 @@ pub(super) enum Outcome {
     Failed(Arc<FillError>),
 }
 
-/// Bytes at the end of a response that wait for the check of a body that streams: without them no
-/// client takes the response for complete.
-const TAIL: u64 = 64 << 10;
-
 impl State {
     /// The piece of `range` that a reader may have now; `None` when it must wait.
     pub(super) fn piece(&self, range: &Range<u64>) -> Option<Bytes> {
-        let head = self.head.as_ref()?;
-        let kept_back = if head.holds_tail { TAIL } else { 0 };
-        let end = self.got.min(range.end.saturating_sub(kept_back));
+        self.head.as_ref()?;
         if range.start >= self.got {
-            // The reader may already have unverified bytes, so verified ones must not complete its response.
-            return self.piece_ahead(range).filter(|_| !head.holds_tail);
+            return self.piece_ahead(range);
         }
-        let range = range.start..end.max(range.start);
+        let range = range.start..self.got.min(range.end).max(range.start);
         entry::piece(&self.slices, &range).or_else(|| self.growing_piece(&range))
     }
 
@@ -150,7 +143,7 @@ mod tests {
 
     use super::*;
 
-    fn state(slices: usize, pieces: &[usize], holds_tail: bool) -> (State, Vec<u8>) {
+    fn state(slices: usize, pieces: &[usize]) -> (State, Vec<u8>) {
         let partial: usize = pieces.iter().sum();
         let body: Vec<u8> = (0..=250).cycle().take(slices * SLICE + partial).collect();
         let mut state = State { got: body.len() as u64, ..State::default() };
@@ -164,7 +157,6 @@ mod tests {
             total,
             media,
             etag,
-            holds_tail,
             source: Source::Walrus,
             level: Level::Origin,
             token: Position::ORIGIN,
@@ -181,7 +173,7 @@ mod tests {
             start in 0u64..1_100_000,
             len in 0u64..1_200_000,
         ) {
-            let (state, body) = state(slices, &pieces, false);
+            let (state, body) = state(slices, &pieces);
             let mut range = start..start + len;
             let mut read = Vec::new();
             while let Some(piece) = state.piece(&range) {
@@ -196,7 +188,7 @@ mod tests {
 
     #[test]
     fn blocks_ahead_are_readable_until_the_body_reaches_them() {
-        let (mut state, _) = state(0, &[100], false);
+        let (mut state, _) = state(0, &[100]);
         state.length = Some(1_000);
         state.insert_ahead(200, vec![Bytes::from_static(b"abc"), Bytes::from_static(b"de")]);
         let read = |state: &State, range| state.piece(&range).unwrap_or_default();
@@ -205,23 +197,5 @@ mod tests {
         assert_eq!(state.missing_bytes(), Some(895));
         state.advance_to(203);
         assert_eq!((state.ahead.len(), state.missing_bytes()), (1, Some(795)));
-    }
-
-    #[test]
-    fn verified_blocks_do_not_complete_a_response_that_began_unverified() {
-        let (mut state, _) = state(1, &[], true);
-        state.insert_ahead(SLICE as u64, vec![vec![0; 100_000].into()]);
-        assert_eq!(state.piece(&(SLICE as u64..SLICE as u64 + 100_000)), None);
-    }
-
-    #[test]
-    fn the_end_of_every_range_is_held_until_the_check() {
-        let (state, _) = state(1, &[5_000], true);
-        let mut range = 0..SLICE as u64;
-        while let Some(piece) = state.piece(&range) {
-            range.start += piece.len() as u64;
-        }
-        assert_eq!(range.start, SLICE as u64 - TAIL);
-        assert_eq!(state.piece(&(0..TAIL)), None, "a short range is all end");
     }
 }

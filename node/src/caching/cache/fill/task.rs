@@ -12,9 +12,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_types::{ContentId, Position};
+use wcdn_walrus::SliverHashes;
 
 use super::{
-    Fill, Shared,
+    Fill, Fills, Shared,
     body::Stop,
     charge::FillCharge,
     error::FillError,
@@ -55,6 +56,8 @@ pub(super) struct Task {
     pub(super) charge: FillCharge,
     /// What the blob is proved by; asked for with the first origin.
     pub(super) proof: OnceLock<Option<PendingHashes>>,
+    /// The hashes that the edge has computed, because `proof` gave none.
+    pub(super) computed_hashes: OnceLock<Arc<SliverHashes>>,
     /// How often a body stood still.
     pub(super) stalls: AtomicU32,
     /// Its part of what blobs that arrive may take together, until it ends.
@@ -112,6 +115,7 @@ impl Task {
             left_origin: OnceLock::new(),
             charge,
             proof: OnceLock::new(),
+            computed_hashes: OnceLock::new(),
             stalls: AtomicU32::new(0),
             share: Mutex::default(),
             handed_over: Mutex::new(handover.map(|it| it.request)),
@@ -130,31 +134,21 @@ impl Task {
     /// Runs the fill, leaves the table, and tells its readers the outcome.
     pub(super) async fn run(self) {
         let outcome = tokio::select! {
-            outcome = self.fetch() => outcome,
+            outcome = self.fetch_and_verify_length() => outcome,
             () = self.abandoned() => Err(Stop::Failed(FillError::Abandoned)),
             () = self.shared.shutdown.cancelled() => Err(Stop::Failed(FillError::Abandoned)),
         };
-        let proves_slices = match outcome {
-            Err(Stop::Large { total }) => self.proves_slices(total).await,
-            _ => false,
-        };
-        let outcome = outcome.map_err(|stop| match stop {
-            Stop::Large { total } if self.shared.limits.strict && !proves_slices => {
-                FillError::Unverifiable { total }.into()
-            }
-            stop => stop,
-        });
         let (outcome, result) = match outcome {
             Ok((entry, source @ Source::Memory)) => (Outcome::Done(entry, source), "disk"),
             Ok((entry, source @ Source::Redis)) => (Outcome::Done(entry, source), "redis"),
             Ok((entry, source @ Source::Peer)) => (Outcome::Done(entry, source), "peer"),
             Ok((entry, source)) => (Outcome::Done(entry, source), "filled"),
             Err(Stop::Large { total }) => {
-                self.remember_length(total, proves_slices);
+                self.remember_length(total);
                 (Outcome::Large { total, token: self.token() }, "large")
             }
-            Err(Stop::Ranges(..)) => {
-                unreachable!("a body that is better had by ranges is had by them")
+            Err(Stop::Ranges(..) | Stop::NoHashes) => {
+                unreachable!("the read from the network handles these")
             }
             Err(Stop::Failed(error)) => {
                 let result = self.note(&error);
@@ -179,9 +173,23 @@ impl Task {
         });
     }
 
+    async fn fetch_and_verify_length(&self) -> Result<(Arc<Entry>, Source), Stop> {
+        match self.fetch().await {
+            Err(Stop::Large { total }) => {
+                Err(Stop::Large { total: Box::pin(self.verified_length(total)).await? })
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Returns a handle to the fills, for the same source as this one.
+    pub(super) fn fills(&self) -> Fills {
+        Fills { shared: Arc::clone(&self.shared), way: self.way.clone() }
+    }
+
     /// Remembers how long a large blob is, so that the next viewer's request goes to its slices.
-    pub(super) fn remember_length(&self, total: u64, is_proved: bool) {
-        let level = if is_proved { Level::Full } else { Level::Origin };
+    pub(super) fn remember_length(&self, total: u64) {
+        let level = self.fills().level_of_slices();
         self.remember(Part::Probe, Bytes::new(), MediaType::OCTET_STREAM, total, level);
     }
 
@@ -192,7 +200,7 @@ impl Task {
         let bytes = state.beginning().iter().copied().take(SNIFFED).collect();
         drop(state);
         self.remember(Part::Beginning, bytes, media, total, Level::Full);
-        self.remember_length(total, true);
+        self.remember_length(total);
     }
 
     fn remember(&self, part: Part, bytes: Bytes, media: MediaType, total: u64, level: Level) {
@@ -201,7 +209,7 @@ impl Task {
         let (token, inserted) = (self.token(), SystemTime::now());
         let record = Record { length, total, media, level, digest, token, inserted };
         let slices = if bytes.is_empty() { Vec::new() } else { vec![bytes] };
-        let entry = Entry::new(record, self.etag(level), slices, held);
+        let entry = Entry::new(record, self.etag(), slices, held);
         self.shared.cache.admit(Key { part, ..self.fill.key }, Arc::new(entry));
     }
 
@@ -246,7 +254,9 @@ impl Task {
             // A length not known yet is waited for: otherwise a slow origin and an impatient
             // viewer who tries again and again would never meet.
             let much_left = fill.state.borrow().missing_bytes().is_some_and(|it| it > LITTLE);
-            much_left && shared.remove_if_idle(fill, is_idle)
+            // The same holds for a body that no viewer receives before its end.
+            let lacks_hashes = fill.state.borrow().lacks_hashes;
+            much_left && !lacks_hashes && shared.remove_if_idle(fill, is_idle)
         };
         fill.demand.abandoned(reserve, remove).await;
     }

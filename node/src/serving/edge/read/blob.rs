@@ -4,7 +4,6 @@
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
-use http::HeaderValue;
 use tokio::time::sleep;
 use wcdn_types::{BlobId, ContentId};
 
@@ -163,8 +162,7 @@ impl BlobMiss<'_> {
                 Ok(Content { id, facts, length: head.total, source: ByteSource::stream(reader) })
             }
             Ready::Large { total, .. } => {
-                let cached = length::cached(&self.read.edge.cache, self.id);
-                let level = cached.map_or(Level::Origin, |(_, level)| level);
+                let level = self.fills.level_of_slices();
                 Ok(Box::pin(self.open_slices(total, cache_result(level, self.fills.source())))
                     .await)
             }
@@ -201,7 +199,7 @@ impl BlobMiss<'_> {
 
     async fn length_from_origins(&self) -> Result<(u64, Level), Arc<FillError>> {
         let ReadRequest { edge, account, .. } = *self.read;
-        length::fetch(self.fills, &edge.cache, self.id, account, edge.patience).await
+        length::fetch(self.fills, self.id, account, edge.patience).await
     }
 
     /// Looks up the length. HEAD needs nothing else, and the length decides how a range is fetched.
@@ -223,10 +221,11 @@ impl BlobMiss<'_> {
             let content = self.open_slices(total, CacheResult::Miss(level)).await;
             return Ok(Probed::Opened(Box::new(content)));
         }
-        if !self.read.bytes.is_metadata() {
+        // An unverified length only guides the fill, which also provides the length for HEAD.
+        if !self.read.bytes.is_metadata() || self.fills.checks() && !level.is_verified() {
             return Ok(Probed::Length(total));
         }
-        let about = About::Arriving { etag: self.etag(total, level), media: None };
+        let about = About::Arriving { etag: etag::etag(&self.id), media: None };
         let facts = match cached {
             Some(_) => Facts::of_id(about, CacheResult::Hit(level), Source::Memory),
             None => {
@@ -250,15 +249,14 @@ impl BlobMiss<'_> {
     }
 
     async fn open_slices(&self, total: u64, result: CacheResult) -> Content {
-        let is_verified = self.fills.checks() && result.level().is_verified();
-        let layout = SliceLayout { id: self.id, total, is_verified, is_sliced: true };
+        let layout = SliceLayout { id: self.id, total, is_sliced: true };
         let mut reader = SliceReader::new(self.read, self.fills, layout);
         reader.start(self.read.bytes.first_range(total).unwrap_or_default());
         let (media, first_source) = self.detect_media_type(layout).await.unzip();
         // Without the first bytes, a later response may have another type, so this one must not be cached for long.
         let is_final = media.is_some();
         let about = About::Arriving {
-            etag: if is_final { self.etag(total, result.level()) } else { etag::NONE },
+            etag: if is_final { etag::etag(&self.id) } else { etag::NONE },
             // Browsers would guess a missing type.
             media: Some(media.unwrap_or(MediaType::OCTET_STREAM)),
         };
@@ -275,15 +273,14 @@ impl BlobMiss<'_> {
         Content { id, facts, length: total, source: ByteSource::stream(reader) }
     }
 
-    /// Returns the type of a sliced blob from its first bytes, and their source. They must be verified if the other slices are.
+    /// Returns the type of a sliced blob from its first bytes, and their source.
     async fn detect_media_type(&self, layout: SliceLayout) -> Option<(MediaType, ServedFrom)> {
-        let SliceLayout { id, total, is_verified, .. } = layout;
+        let SliceLayout { id, total, .. } = layout;
         let ReadRequest { edge, account, .. } = *self.read;
-        let part = if is_verified { Part::Slice(0) } else { Part::Beginning };
+        // Only whole rows can be verified.
+        let part = if self.fills.checks() { Part::Slice(0) } else { Part::Beginning };
         for part in [part, Part::Beginning] {
-            if let Lookup::Hit(entry) = edge.cache.lookup(&Key { id, part })
-                && (!is_verified || entry.record().level.is_verified())
-            {
+            if let Lookup::Hit(entry) = edge.cache.lookup(&Key { id, part }) {
                 return Some(cached_media_type(&entry));
             }
         }
@@ -299,15 +296,6 @@ impl BlobMiss<'_> {
             Obtained::Filled { ready: Ready::Large { .. }, .. } => None,
         }
     }
-
-    /// Returns the `ETag` of bytes that have not been fetched yet.
-    fn etag(&self, total: u64, level: Level) -> HeaderValue {
-        if level.is_verified() || !self.fills.checks() {
-            return etag::etag(&self.id);
-        }
-        // Unverified slices are never verified later. A whole blob is, and gets its `ETag` then.
-        if total > self.fills.whole() { etag::unchecked_etag(&self.id) } else { etag::NONE }
-    }
 }
 
 /// Returns the type and the source of a sliced blob's first bytes that are in memory. Only peers attest a part of a blob.
@@ -322,6 +310,11 @@ fn cached_media_type(entry: &Entry) -> (MediaType, ServedFrom) {
 fn is_final(error: &FillError) -> bool {
     matches!(
         error,
-        FillError::NotFound | FillError::Blocked | FillError::Shed(_) | FillError::Throttled { .. }
+        FillError::NotFound
+            | FillError::Blocked
+            | FillError::Shed(_)
+            | FillError::Throttled { .. }
+            | FillError::Verifying
+            | FillError::Unverifiable { .. }
     )
 }

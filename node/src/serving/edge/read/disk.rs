@@ -75,7 +75,7 @@ pub(super) async fn open_blob(
         _ => ServedFrom::Disk,
     };
     let about = About::Arriving { etag: etag::etag(&id), media: Some(media) };
-    let layout = SliceLayout { id, total, is_verified: true, is_sliced };
+    let layout = SliceLayout { id, total, is_sliced };
     Some(Content {
         id: ContentId::Blob(id),
         facts: Facts::of_id(about, CacheResult::Hit(level), source),

@@ -32,8 +32,6 @@ const RETRY_JITTER: Range<Duration> = Duration::from_millis(20)..Duration::from_
 pub(super) struct SliceLayout {
     pub(super) id: BlobId,
     pub(super) total: u64,
-    /// Whether the response promised verified bytes. An unverified slice then ends it.
-    pub(super) is_verified: bool,
     /// If false, the blob is on disk, and is fetched whole if a read fails.
     pub(super) is_sliced: bool,
 }
@@ -66,10 +64,6 @@ impl RangeReader for SliceReader {
         PayloadSource::from_payload_stream(stream::try_unfold(reader, |mut reader| async move {
             Ok(reader.next().await?.map(|slice| (slice, reader)))
         }))
-    }
-
-    fn is_verified(&self) -> bool {
-        self.blob.is_verified
     }
 }
 
@@ -126,17 +120,12 @@ impl SliceReader {
         let deadline = Instant::now() + self.timeout;
         loop {
             let mut reader = match joined {
-                Joined::Hit(entry)
-                    if self.blob.is_verified && !entry.record().level.is_verified() =>
-                {
-                    return Err(Arc::new(FillError::Unverifiable { total: self.blob.total }));
-                }
                 Joined::Hit(entry) => return Ok(Some(PayloadSource::Entry(entry, within))),
                 Joined::Reader { reader, .. } => reader,
             };
             reader.set_range(within.clone());
-            let error = match self.ready(&mut reader).await {
-                Ok(ready) => return self.slice(ready, reader, within),
+            let error = match reader.ready(self.timeout).await {
+                Ok(ready) => return payload_of(ready, reader, within),
                 Err(error) => error,
             };
             match *error {
@@ -236,16 +225,6 @@ impl SliceReader {
         if self.blob.is_sliced { self.fills.slice_of(self.blob.total) } else { self.blob.total }
     }
 
-    /// Waits for a fill. A whole blob can be unverified until its end, but the response promised verified bytes.
-    async fn ready(&self, reader: &mut Reader) -> Result<Ready, Arc<FillError>> {
-        match reader.ready(self.timeout).await? {
-            Ready::Streaming(head) if !self.blob.is_sliced && !head.level.is_verified() => {
-                Ok(Ready::Entry(reader.done().await?, head.source))
-            }
-            ready => Ok(ready),
-        }
-    }
-
     /// Reads a slice from a new fill, after a purge has detached the previous one.
     async fn refetch(
         &self,
@@ -253,25 +232,19 @@ impl SliceReader {
         within: Range<u64>,
     ) -> Result<Option<PayloadSource>, Arc<FillError>> {
         let key = self.key(n);
-        let want = if self.blob.is_sliced { Want::Beginning } else { Want::Whole };
         match self
             .fills
             .obtain(
                 key,
                 self.blob.is_sliced.then_some(self.blob.total),
                 &self.account,
-                want,
+                Want::Beginning,
                 self.timeout,
             )
             .await?
         {
-            Obtained::Hit(entry)
-                if self.blob.is_verified && !entry.record().level.is_verified() =>
-            {
-                Err(Arc::new(FillError::Unverifiable { total: self.blob.total }))
-            }
             Obtained::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
-            Obtained::Filled { ready, reader, .. } => self.slice(ready, reader, within),
+            Obtained::Filled { ready, reader, .. } => payload_of(ready, reader, within),
         }
     }
 
@@ -306,36 +279,24 @@ impl SliceReader {
 
     fn join(&self, n: u32, read: Option<Range<u64>>) -> Result<Joined, Arc<FillError>> {
         let key = self.key(n);
-        match self.cache.lookup(&key) {
-            // The slice was cached while no hashes were available.
-            Lookup::Hit(entry) if self.blob.is_verified && !entry.record().level.is_verified() => {
-                self.cache.remove(&key);
-            }
-            Lookup::Hit(entry) => return Ok(Joined::Hit(entry)),
-            Lookup::Refused(_) | Lookup::Miss => {}
+        if let Lookup::Hit(entry) = self.cache.lookup(&key) {
+            return Ok(Joined::Hit(entry));
         }
         self.fills
             .join_to_read(key, self.blob.is_sliced.then_some(self.blob.total), &self.account, read)
             .map_err(Arc::new)
     }
+}
 
-    /// Returns the bytes of a fill that are in `within`.
-    fn slice(
-        &self,
-        ready: Ready,
-        reader: Reader,
-        within: Range<u64>,
-    ) -> Result<Option<PayloadSource>, Arc<FillError>> {
-        let (level, content) = match ready {
-            Ready::Entry(entry, _) => (entry.record().level, PayloadSource::Entry(entry, within)),
-            Ready::Streaming(head) => {
-                (head.level, PayloadSource::from_byte_stream(reader.stream(within)))
-            }
-            Ready::Large { .. } => return Err(Arc::new(FillError::Abandoned)),
-        };
-        if self.blob.is_verified && !level.is_verified() {
-            return Err(Arc::new(FillError::Unverifiable { total: self.blob.total }));
-        }
-        Ok(Some(content))
+/// Returns the bytes of a fill that are in `within`.
+fn payload_of(
+    ready: Ready,
+    reader: Reader,
+    within: Range<u64>,
+) -> Result<Option<PayloadSource>, Arc<FillError>> {
+    match ready {
+        Ready::Entry(entry, _) => Ok(Some(PayloadSource::Entry(entry, within))),
+        Ready::Streaming(_) => Ok(Some(PayloadSource::from_byte_stream(reader.stream(within)))),
+        Ready::Large { .. } => Err(Arc::new(FillError::Abandoned)),
     }
 }

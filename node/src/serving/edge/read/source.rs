@@ -96,18 +96,7 @@ impl Content {
 
     /// Returns whether every byte is verified against the content's ID before it is returned.
     pub(in crate::edge) fn is_verified(&self) -> bool {
-        self.facts.result.level().is_verified() && self.source.is_verified()
-    }
-
-    /// Returns the content once it is verified, or `None` if it cannot be.
-    pub(super) async fn into_verified(self) -> Option<Self> {
-        if self.is_verified() {
-            return Some(self);
-        }
-        // Without hashes from storage nodes, a blob is verified when its fill ends.
-        let mut fill = self.source.cache_fill()?;
-        let entry = fill.done().await.ok()?;
-        Some(Self::hit(self.id, entry)).filter(Self::is_verified)
+        self.facts.result.level().is_verified()
     }
 }
 
@@ -127,11 +116,6 @@ async fn wait_for_bytes(
 pub(in crate::edge) trait RangeReader: Send {
     /// Returns the bytes in `range`, which lies within the content. The caller finishes a payload before it requests another.
     fn read(&mut self, range: Range<u64>) -> PayloadSource;
-
-    /// Returns false if later bytes may be unverified although the first ones were verified.
-    fn is_verified(&self) -> bool {
-        true
-    }
 
     /// Returns the running cache fill, if one will hold all of the content.
     fn cache_fill(&self) -> Option<Reader> {
@@ -167,13 +151,6 @@ impl RangeReader for ByteSource {
         }
     }
 
-    fn is_verified(&self) -> bool {
-        match self {
-            Self::Memory(_) => true,
-            Self::Stream(reader) => reader.is_verified(),
-        }
-    }
-
     fn cache_fill(&self) -> Option<Reader> {
         match self {
             Self::Memory(_) => None,
@@ -203,10 +180,6 @@ impl RangeReader for Started {
     fn read(&mut self, range: Range<u64>) -> PayloadSource {
         let started = self.payload.take().filter(|_| range == self.range);
         started.unwrap_or_else(|| self.source.read(range))
-    }
-
-    fn is_verified(&self) -> bool {
-        self.source.is_verified()
     }
 }
 

@@ -10,7 +10,6 @@ use std::{
 };
 
 use futures_util::stream;
-use http::HeaderValue;
 use rand::RngExt as _;
 use tokio::{
     sync::oneshot,
@@ -37,7 +36,6 @@ use crate::{
         response::{About, Facts},
         selection::ByteSelection,
     },
-    entry::UNCHECKED_TTL,
     names::{FileVersion, PartRange, SplitFile},
 };
 
@@ -73,10 +71,9 @@ async fn open(
 
     // The first bytes of a part say nothing about the file's type.
     let media = first.facts.about.media().is_some().then_some(MediaType::OCTET_STREAM);
-    let about = About::Arriving { etag: file_etag(&id, &first), media };
+    let about = About::Arriving { etag: etag::etag(&id), media };
     let facts = Facts::of_id(about, first.facts.result, first.facts.served_from());
-    let mut reader = SplitReader::verified(read, parts);
-    reader.opener.is_verified = first.is_verified();
+    let mut reader = SplitReader::new(read, parts);
     reader.first = selected.zip(Some(first.source));
     Ok(Content { id, facts, length, source: ByteSource::stream(reader) })
 }
@@ -90,13 +87,9 @@ pub(super) struct SplitReader {
 }
 
 impl SplitReader {
-    /// Creates a reader that returns only verified bytes.
-    pub(super) fn verified(read: &ReadRequest<'_>, parts: &Arc<SplitFile>) -> Self {
-        let opener = PartOpener {
-            edge: Weak::clone(&read.edge.this),
-            account: read.account.clone(),
-            is_verified: true,
-        };
+    pub(super) fn new(read: &ReadRequest<'_>, parts: &Arc<SplitFile>) -> Self {
+        let opener =
+            PartOpener { edge: Weak::clone(&read.edge.this), account: read.account.clone() };
         Self { opener, parts: Arc::clone(parts), first: None }
     }
 }
@@ -122,10 +115,6 @@ impl RangeReader for SplitReader {
             transfer,
             |mut transfer| async move { Ok(transfer.next().await?.map(|bytes| (bytes, transfer))) },
         ))
-    }
-
-    fn is_verified(&self) -> bool {
-        self.opener.is_verified
     }
 }
 
@@ -201,8 +190,6 @@ impl Transfer {
 struct PartOpener {
     edge: Weak<Edge>,
     account: Account,
-    /// Whether the response promised verified bytes. A part that cannot be verified then ends it.
-    is_verified: bool,
 }
 
 impl PartOpener {
@@ -213,23 +200,10 @@ impl PartOpener {
             bytes: selection_of(part),
             index_read: None,
         };
-        let content = open_part(&read, part).await?;
-        if !self.is_verified {
-            return Ok(content.source);
-        }
-        // A failed fill returns its own error. As `Unverifiable`, it would be downloaded again on every retry.
-        if !content.is_verified()
-            && let Some(mut fill) = content.source.cache_fill()
-        {
-            fill.done().await?;
-        }
-        match content.into_verified().await {
-            Some(content) => Ok(content.source),
-            None => Err(ServeError::from(&FillError::Unverifiable { total: part.size })),
-        }
+        Ok(open_part(&read, part).await?.source)
     }
 
-    /// Waits for a miss budget, the edge's capacity or a late verification, so that a download is slowed down rather than cut.
+    /// Waits for a miss budget, the edge's capacity or a part's hashes, so that a download is slowed down rather than cut.
     async fn open_with_retry(
         &self,
         edge: &Edge,
@@ -241,7 +215,8 @@ impl PartOpener {
                 Ok(source) => return Ok(source),
                 Err(error) => error.code(),
             };
-            if started.elapsed() >= retry_period(code, edge.patience) {
+            let is_temporary = matches!(code, Code::RateLimited | Code::Overloaded);
+            if !is_temporary || started.elapsed() >= edge.patience {
                 return Err(body_error(code));
             }
             let delay = rand::rng().random_range(RETRY_JITTER);
@@ -279,16 +254,6 @@ impl PartOpener {
     }
 }
 
-/// Returns how long a part that fails with `code` is retried.
-fn retry_period(code: Code, timeout: Duration) -> Duration {
-    match code {
-        Code::RateLimited | Code::Overloaded => timeout,
-        // A late verification replaces the cached part. If the verifier's queue was full, the part must expire first.
-        Code::Unverifiable => UNCHECKED_TTL.saturating_add(timeout),
-        _ => Duration::ZERO,
-    }
-}
-
 async fn open_part(read: &ReadRequest<'_>, part: &PartRange) -> Result<Content, ServeError> {
     if let Lookup::Refused(reason) = read.edge.cache.lookup(&blob_key(part.id)) {
         return Err(reason.into());
@@ -309,15 +274,6 @@ fn selection_of(part: &PartRange) -> ByteSelection<'static> {
     }
 }
 
-/// Returns the file's `ETag` of the same kind as a part's: verified, unverified or none.
-fn file_etag(id: &ContentId, part: &Content) -> HeaderValue {
-    match part.facts.about.validator() {
-        Some(validator) if *validator == etag::etag(&part.id) => etag::etag(id),
-        Some(_) => etag::unchecked_etag(id),
-        None => etag::NONE,
-    }
-}
-
 /// Returns the error that ends a body whose next part cannot be opened.
 fn body_error(code: Code) -> FillError {
     let kind = match code {
@@ -330,18 +286,4 @@ fn body_error(code: Code) -> FillError {
         _ => Exhaustion::Broken,
     };
     FillError::Exhausted { tried: Tried::default(), kind }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unverified_part_is_retried_until_after_its_cached_copy_expires() {
-        let timeout = Duration::from_secs(1);
-        let code = ServeError::from(&FillError::Unverifiable { total: 1 }).code();
-        assert!(retry_period(code, timeout) > UNCHECKED_TTL);
-        assert_eq!(retry_period(Code::Overloaded, timeout), timeout);
-        assert_eq!(retry_period(Code::OriginsFailed, timeout), Duration::ZERO);
-    }
 }

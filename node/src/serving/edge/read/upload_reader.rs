@@ -110,9 +110,9 @@ impl UploadReader {
             bytes: ByteSelection::Exact(range.clone()),
         };
         if let Some(parts) = self.file.split() {
-            return Some(SplitReader::verified(&read, parts).read(range));
+            return Some(SplitReader::new(&read, parts).read(range));
         }
-        let content = walrus::open(&read, id).await.ok()?.into_verified().await?;
+        let content = walrus::open(&read, id).await.ok()?;
         let is_same = content.length == self.chunks.upload.size;
         is_same.then(|| content.source.into_payload(range))
     }

@@ -13,18 +13,11 @@ const STYLE: &str = "assets/index-DgxCpBHj.css";
 const IMMUTABLE: &str = "max-age=31536000, immutable";
 const DEFAULT: &str = "public, max-age=0, must-revalidate";
 
-/// Returns the `Cache-Control` of a verified response, because others never get it from a rule.
 async fn cache_control(fleet: &Fleet, path: &str) -> String {
-    let send = async || {
-        let request = sites::request(fleet, 0, "app.localhost", &format!("/{path}"));
-        // The login is `me:secret`.
-        request.header("authorization", "Basic bWU6c2VjcmV0").send().await
-    };
-    eventually("the file is verified", async || {
-        !send().await.header("cache-status").contains("detail=origin")
-    })
-    .await;
-    send().await.header("cache-control").to_owned()
+    let request = sites::request(fleet, 0, "app.localhost", &format!("/{path}"));
+    // The login is `me:secret`.
+    let reply = request.header("authorization", "Basic bWU6c2VjcmV0").send().await;
+    reply.header("cache-control").to_owned()
 }
 
 #[tokio::test]
