@@ -14,7 +14,7 @@ pub(crate) fn run(
     let Some(source_format) = SourceFormat::detect(&source) else {
         return Ok(Outcome::PassThrough);
     };
-    let Some(decoded) = decode::still_image(source_format, &source, request, max_pixels)? else {
+    let Some(decoded) = decode::first_frame(source_format, &source, request, max_pixels)? else {
         return Ok(Outcome::PassThrough);
     };
     drop(source);
@@ -36,13 +36,15 @@ pub(crate) fn run(
 }
 
 fn output_format(target: Target, source: SourceFormat, channels: Channels) -> Format {
+    let jpeg_or_png = if channels == Channels::Transparent { Format::Png } else { Format::Jpeg };
     match target {
-        Target::JpegOrPng if channels == Channels::Transparent => Format::Png,
-        Target::Jpeg | Target::JpegOrPng => Format::Jpeg,
+        Target::JpegOrPng => jpeg_or_png,
+        Target::Jpeg => Format::Jpeg,
         Target::Png => Format::Png,
         Target::Webp => Format::Webp,
         Target::Source => match source {
             SourceFormat::Jpeg => Format::Jpeg,
+            SourceFormat::Tiff => jpeg_or_png,
             SourceFormat::Png | SourceFormat::Gif | SourceFormat::Bmp | SourceFormat::Ico => {
                 Format::Png
             }

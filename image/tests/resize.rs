@@ -8,6 +8,8 @@ mod appearance;
 mod avif_and_jxl;
 #[path = "resize/large.rs"]
 mod large;
+#[path = "resize/tiff.rs"]
+mod tiff;
 
 use std::{fs, io::Cursor, path::Path, time::Duration};
 
@@ -255,11 +257,17 @@ async fn small_images_lose_their_metadata_and_are_not_enlarged() {
 }
 
 #[tokio::test]
-async fn animations_and_other_formats_pass_through() {
+async fn an_animation_gives_its_first_frame() {
     let pool = pool(Limits::default());
-    let animations =
-        ["animated.gif", "animated.png", "animated.webp", "avif/animated.avif", "jxl/animated.jxl"]
-            .map(image);
+    for name in ["animated.gif", "animated.png", "animated.webp"] {
+        let (_, png) = resize(&pool, THUMBNAIL, image(name)).await;
+        assert_looks_like(&png, [48, 18], [RED, GREEN, RED, GREEN]);
+    }
+}
+
+#[tokio::test]
+async fn other_formats_pass_through() {
+    let pool = pool(Limits::default());
     let others = [
         "<svg/>",
         "BMW,Audi,Mercedes-Benz,Opel",
@@ -268,7 +276,7 @@ async fn animations_and_other_formats_pass_through() {
         "",
     ]
     .map(Bytes::from);
-    for source in animations.into_iter().chain(others) {
+    for source in others.into_iter().chain([image("tiff/palette.tif")]) {
         assert_eq!(pool.resize(THUMBNAIL, &[source]).await, Ok(Outcome::PassThrough));
     }
 }

@@ -60,10 +60,9 @@ pub(super) async fn print_for_site(
     let response = client.call(LABEL, GetVaultRequest { vault }, rpc).await;
     let vault = response.ok().and_then(|response| response.vault).unwrap_or_default();
     match (vault.resize_images, vault.strict_images) {
-        (true, true) => output.line("resizing   yes (strict)")?,
-        (true, false) => output.line("resizing   yes")?,
-        (false, true) => output.line("resizing   no (strict)")?,
-        (false, false) => {}
+        (true, true) => output.line("resizing   yes")?,
+        (true, false) => output.line("resizing   yes, or the original if that fails")?,
+        (false, _) => {}
     }
     if !vault.allowed_referrers.is_empty() {
         output.line(&text::plain(&format!("referrers  {}", vault.allowed_referrers.join(", "))))?;

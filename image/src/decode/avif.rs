@@ -1,4 +1,6 @@
-//! AVIF sources with one frame. `gamut-avif` reads the container and joins tiles, and `rav1d` decodes them.
+//! AVIF sources. `gamut-avif` reads the container and joins tiles, and `rav1d` decodes them.
+//!
+//! An animation gives its primary image, for which encoders use the first frame.
 
 mod av1;
 mod pixels;
@@ -20,11 +22,8 @@ const BT_709: u8 = 1;
 const SRGB: u8 = 13;
 const UNSPECIFIED: u8 = 2;
 
-pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
+pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Decoded, ResizeError> {
     let container = AvifContainer::parse(source).map_err(codec_error)?;
-    if container.has_image_sequence() {
-        return Ok(None);
-    }
     let image = container.image();
     let item = image.primary_item();
     let declared = item.dimensions().ok_or_else(|| damaged("it has no dimensions"))?;
@@ -47,12 +46,12 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
         let is_full_range = coded_signal(image, &alpha)?.full_range;
         raster = pixels::with_alpha(raster, &planes(alpha.id())?, is_full_range, is_premultiplied)?;
     }
-    Ok(Some(Decoded {
+    Ok(Decoded {
         raster,
         stored_size: if is_scaled { declared } else { size },
         orientation: Orientation::from_heif(item.rotation().unwrap_or(0), item.mirror()),
         color_space: color_space(&item, signal).unwrap_or_default(),
-    }))
+    })
 }
 
 /// Returns the code points that describe the samples. The container's take precedence over the coded ones.

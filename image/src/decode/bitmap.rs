@@ -24,7 +24,7 @@ pub(super) fn decode_bmp(source: &[u8], max_pixels: u64) -> Result<Decoded, Resi
 }
 
 /// Decodes the largest image of an icon, which is the one that browsers show.
-pub(super) fn decode_icon(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
+pub(super) fn decode_icon(source: &[u8], max_pixels: u64) -> Result<Decoded, ResizeError> {
     let entry = largest_entry(source).ok_or_else(|| damaged("its icon directory is truncated"))?;
     let [.., a, b, c, d] = *entry;
     let image = source.get(u32::from_le_bytes([a, b, c, d]) as usize..).unwrap_or_default();
@@ -36,7 +36,7 @@ pub(super) fn decode_icon(source: &[u8], max_pixels: u64) -> Result<Option<Decod
     let mut icon = source.to_vec();
     icon[4..ICON_HEADER_BYTES].copy_from_slice(&1_u16.to_le_bytes());
     icon[ICON_HEADER_BYTES..][..entry.len()].copy_from_slice(entry);
-    read(IcoDecoder::new(Cursor::new(&icon[..])).map_err(damaged)?, max_pixels).map(Some)
+    read(IcoDecoder::new(Cursor::new(&icon[..])).map_err(damaged)?, max_pixels)
 }
 
 fn largest_entry(icon: &[u8]) -> Option<&IconEntry> {

@@ -1,4 +1,4 @@
-//! GIF sources with one frame.
+//! GIF sources.
 
 use std::io::Read as _;
 
@@ -8,7 +8,7 @@ use wcdn_resize::ResizeError;
 use super::decoded::{Decoded, checked_size, codec_error, damaged};
 use crate::{color::ColorSpace, orientation::Orientation, raster::Raster};
 
-pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
+pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Decoded, ResizeError> {
     let mut options = DecodeOptions::new();
     options.set_color_output(ColorOutput::RGBA);
     options.allow_unknown_blocks(true);
@@ -29,19 +29,16 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
 
     let mut frame_bytes = vec![0; decoder.buffer_size()];
     decoder.read_into_buffer(&mut frame_bytes).map_err(codec_error)?;
-    if matches!(decoder.next_frame_info(), Ok(Some(_))) {
-        return Ok(None);
-    }
     let mut canvas = vec![0; size.pixels() * 4];
     for (index, row) in frame_bytes.chunks_exact(frame_size.width as usize * 4).enumerate() {
         let start = ((top + index) * width + left) * 4;
         canvas[start..start + row.len()].copy_from_slice(row);
     }
-    Ok(Some(Decoded {
+    Ok(Decoded {
         raster: Raster::from_rgba(size, canvas),
         stored_size: size,
         orientation: Orientation::default(),
         // Chromium ignores a GIF's profile.
         color_space: ColorSpace::Srgb,
-    }))
+    })
 }

@@ -1,4 +1,4 @@
-//! JPEG XL sources with one frame.
+//! JPEG XL sources.
 
 use ::jxl::{
     api::{
@@ -16,7 +16,7 @@ use crate::{
     raster::{Channels, Raster},
 };
 
-pub(super) fn decode(mut source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
+pub(super) fn decode(mut source: &[u8], max_pixels: u64) -> Result<Decoded, ResizeError> {
     let mut options = JxlDecoderOptions::default();
     options.alpha_mode = AlphaMode::Unpremultiplied;
     options.max_profile_level = ProfileLevel::Main10;
@@ -39,12 +39,11 @@ pub(super) fn decode(mut source: &[u8], max_pixels: u64) -> Result<Option<Decode
     loop {
         match decoder.process(&mut source, Some(&mut buffers), None).map_err(classify)? {
             Event::BasicInfo | Event::FrameHeader => {}
-            Event::FrameComplete { has_more_frames: true } => return Ok(None),
-            Event::FrameComplete { has_more_frames: false } => break,
+            Event::FrameComplete { .. } => break,
             Event::NeedMoreInput { .. } | Event::Complete => return Err(truncated()),
         }
     }
-    Ok(Some(Decoded {
+    Ok(Decoded {
         raster: match is_cmyk {
             true => Raster { size, channels: Channels::InvertedCmyk, bytes },
             false => Raster::from_rgba(size, bytes),
@@ -53,7 +52,7 @@ pub(super) fn decode(mut source: &[u8], max_pixels: u64) -> Result<Option<Decode
         // The decoder has applied it.
         orientation: Orientation::default(),
         color_space: color_space(&decoder).unwrap_or_default(),
-    }))
+    })
 }
 
 fn color_space(decoder: &JxlDecoder) -> Option<ColorSpace> {

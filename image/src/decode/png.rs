@@ -1,4 +1,4 @@
-//! PNG sources.
+//! PNG sources. An animation gives its default image, which is normally its first frame.
 
 use std::io::Cursor;
 
@@ -18,7 +18,7 @@ use crate::{
 /// The chunks `cLLI` and `mDCV` count luminance in this many steps per nit.
 const STEPS_PER_NIT: f32 = 10_000.0;
 
-pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, ResizeError> {
+pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Decoded, ResizeError> {
     let mut decoder = Decoder::new(Cursor::new(source));
     decoder.set_ignore_text_chunk(true);
     // Chromium shows a file with wrong checksums.
@@ -26,9 +26,6 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
     decoder.set_transformations(Transformations::normalize_to_color8());
     let mut reader = decoder.read_info().map_err(classify)?;
     let info = reader.info();
-    if is_animated(info) {
-        return Ok(None);
-    }
     let size = checked_size(info.width as usize, info.height as usize, max_pixels)?;
     let orientation = Orientation::from_exif(info.exif_metadata.as_deref());
     let color_space = color_space(info).unwrap_or_default();
@@ -38,13 +35,7 @@ pub(super) fn decode(source: &[u8], max_pixels: u64) -> Result<Option<Decoded>, 
         ColorType::GrayscaleAlpha | ColorType::Rgba => Raster::from_rgba(size, bytes),
         _ => Raster { size, channels: Channels::Opaque, bytes },
     };
-    Ok(Some(Decoded { raster, stored_size: size, orientation, color_space }))
-}
-
-/// Returns whether a browser shows anything but the default image. That image is a frame only if it has frame control data.
-fn is_animated(info: &Info<'_>) -> bool {
-    let animation = info.animation_control;
-    animation.is_some_and(|animation| animation.num_frames > 1 || info.frame_control.is_none())
+    Ok(Decoded { raster, stored_size: size, orientation, color_space })
 }
 
 /// Reads rows as RGBA until every pixel is known. The rest of the file may be missing or damaged.

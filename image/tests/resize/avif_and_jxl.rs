@@ -30,6 +30,8 @@ async fn every_sample_format_and_color_space_looks_as_in_chromium() {
         ("avif/odd-size.avif", TONES),
         ("avif/gray.avif", [[128; 3], [100; 3], [116; 3], [30; 3]]),
         ("avif/profile.avif", SWAPPED),
+        ("avif/animated.avif", TONES),
+        ("jxl/animated.jxl", TONES),
         ("jxl/lossy.jxl", TONES),
         ("jxl/bt709.jxl", TONES),
         ("jxl/gray.jxl", [[188; 3], [168; 3], [229; 3], [96; 3]]),

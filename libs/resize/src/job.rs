@@ -8,7 +8,7 @@ use bytes::Bytes;
 pub const PIPELINE_VERSION: u8 = 1;
 
 /// Version of the set of files that the worker can resize. An edge does not rely on the rejection of a peer with a lower one.
-pub const DECODER_VERSION: u32 = 1;
+pub const DECODER_VERSION: u32 = 2;
 
 /// Maximum width and height of an output, which is WebP's limit.
 pub const MAX_DIMENSION: u32 = 16_383;
@@ -57,6 +57,8 @@ pub enum SourceFormat {
     Avif,
     /// JPEG XL.
     JpegXl,
+    /// TIFF, except BigTIFF.
+    Tiff,
 }
 
 impl SourceFormat {
@@ -74,6 +76,7 @@ impl SourceFormat {
                 brands.any(|brand| brand == b"avif").then_some(Self::Avif)
             }
             [0xff, 0x0a, ..] | [0, 0, 0, 12, b'J', b'X', b'L', b' ', ..] => Some(Self::JpegXl),
+            [b'I', b'I', 42, 0, ..] | [b'M', b'M', 0, 42, ..] => Some(Self::Tiff),
             // These signatures are short, so the next fields must be plausible too.
             [b'B', b'M', rest @ ..] => {
                 let header_size = u32::from_le_bytes(*rest.get(12..)?.first_chunk()?);
@@ -99,7 +102,7 @@ pub enum Target {
     Png = 1,
     /// WebP.
     Webp = 2,
-    /// The source's format. A GIF, BMP or ICO gives PNG, and an AVIF or JPEG XL gives WebP.
+    /// The source's format. A GIF, BMP or ICO gives PNG, an AVIF or JPEG XL gives WebP, and a TIFF follows [`Self::JpegOrPng`].
     Source = 3,
     /// PNG if any pixel is transparent, otherwise JPEG.
     JpegOrPng = 4,
@@ -158,7 +161,7 @@ pub enum Outcome {
         /// The encoded image.
         bytes: Bytes,
     },
-    /// The source is animated or has an unsupported format, so the caller serves the original.
+    /// The source has a format that the worker does not decode.
     PassThrough,
 }
 

@@ -74,7 +74,7 @@ pub(crate) struct ImageResponse {
 /// A reason for having no variant that a retry would not change. Messages are for viewers.
 #[derive(Clone, Oneof)]
 pub(crate) enum Rejection {
-    /// The file is animated or has an unsupported format, and is served unchanged.
+    /// The file has a format that the worker does not decode.
     #[prost(message, tag = "4")]
     PassThrough(()),
     #[prost(string, tag = "5")]

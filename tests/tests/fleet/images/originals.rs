@@ -14,6 +14,7 @@ use crate::support::{
 const EDGE: &str = "http://127.0.0.1";
 
 const ANIMATED: &[u8] = include_bytes!("../../../../image/tests/images/animated.webp");
+const TIFF: &[u8] = include_bytes!("../../../../image/tests/images/tiff/lzw.tif");
 const HEIC: &[u8] = b"\0\0\0\x18ftypheic\0\0\0\0mif1heic and a GPS position";
 const GZIP: &[u8] = b"\x1f\x8b\x08\0 and a compressed photo";
 
@@ -22,11 +23,9 @@ const JPEG: (&str, &str) = ("content-type", "image/jpeg");
 /// A file's name, content and stored header, and the reason that it has no variants.
 type Unresizable = (&'static str, &'static [u8], (&'static str, &'static str), &'static str);
 
-const UNRESIZABLE: [Unresizable; 6] = [
-    ("moving.webp", ANIMATED, ("content-type", "image/webp"), "unsupported"),
+const UNRESIZABLE: [Unresizable; 4] = [
     ("phone.heic", HEIC, ("content-type", "image/heic"), "unsupported"),
     ("phone.jpg", HEIC, JPEG, "unsupported"),
-    ("mistyped.pdf", PHOTO, ("content-type", "application/pdf"), "media-type"),
     ("exact.jpg", PHOTO, ("cache-control", "no-transform"), "no-transform"),
     ("packed.jpg", GZIP, ("content-encoding", "gzip"), "content-encoding"),
 ];
@@ -65,38 +64,52 @@ fn assert_not_resizable(reply: &Reply) {
 }
 
 #[tokio::test]
-async fn an_original_comes_with_a_warning_and_never_from_a_strict_vault() {
+async fn a_raster_image_gives_a_thumbnail_or_an_error_unless_its_vault_allows_originals() {
     let network = Box::pin(start("public")).await;
-    let get = async |path: &str| network.fleet.get(&format!("/cdn/n/media/{path}")).await;
-    for (name, content, _, reason) in UNRESIZABLE.repeat(2) {
-        let reply = get(&format!("{name}?width=64")).await;
-        assert_eq!(reply.body, content, "{name}");
-        assert_eq!(reply.header("x-image-warning"), format!("original; reason={reason}"), "{name}");
+    let Network { fleet, operator, .. } = &network;
+    let get = async |path: &str| fleet.get(&format!("/cdn/n/media/{path}")).await;
+    for (name, content, media_type, height) in [
+        ("moving.webp", ANIMATED, "image/webp", 24),
+        ("scan.tif", TIFF, "image/tiff", 48),
+        ("jpeg.heic", PHOTO, "image/heic", 48),
+        ("mistyped.pdf", PHOTO, "application/pdf", 48),
+    ] {
+        put(operator, name, content, ("content-type", media_type)).await;
+        fleet.operator().barrier().await;
+        assert_eq!(png_size(&get(&format!("{name}?width=64&format=png")).await), [64, height]);
     }
-    assert_eq!(get("phone.heic?width=wide").await.body, HEIC);
-    let lenient = get("a.jpg?width=64&height=undefined&format=png").await;
-    assert_eq!(png_size(&lenient), [64, 48]);
-    assert_eq!(lenient.header("x-image-warning"), "ignored; option=height");
-    put(&network.operator, "jpeg.heic", PHOTO, ("content-type", "image/heic")).await;
-    // The edge has not examined this one when the vault becomes strict.
-    put(&network.operator, "new.heic", b"\0\0\0\x18ftypheic new", JPEG).await;
-
-    network.operator.run("vaults update media --strict-images --wait").await;
-    assert_eq!(png_size(&get("jpeg.heic?width=64&format=png").await), [64, 48]);
-    assert_not_resizable(&get("new.heic?height=64").await);
-    for (name, content, ..) in UNRESIZABLE {
+    for (name, content, ..) in UNRESIZABLE.repeat(2) {
         assert_not_resizable(&get(&format!("{name}?v=1&amp;width=64")).await);
         let original = get(name).await;
         assert_eq!(original.body, content, "{name}");
         assert_eq!(original.header("x-image-warning"), "");
     }
-    assert_eq!(get("a.jpg?width=64&height=undefined").await.code(), "INVALID_IMAGE_OPTIONS");
+    let lenient = get("a.jpg?width=64&height=undefined&format=png").await;
+    assert_eq!(png_size(&lenient), [64, 48]);
+    assert_eq!(lenient.header("x-image-warning"), "ignored; option=height");
 
-    network.operator.run("vaults update media --resize-images=false --wait").await;
-    assert_not_resizable(&get("a.jpg?width=64").await);
-    network.operator.run("vaults update media --strict-images=false --wait").await;
+    // Pages pass such parameters to files that are not raster images.
+    for (name, content, media_type) in
+        [("logo.svg", "<svg/>", "image/svg+xml"), ("widget.js", "start()", "text/javascript")]
+    {
+        put(operator, name, content.as_bytes(), ("content-type", media_type)).await;
+        fleet.operator().barrier().await;
+        for query in ["width=64", "format=json", "width=64&format=json"] {
+            assert_eq!(get(&format!("{name}?{query}")).await.body, content, "{name}?{query}");
+        }
+    }
+
+    operator.run("vaults update media --resize-images=false --wait").await;
     let original = get("a.jpg?width=64").await;
     assert_eq!(original.header("x-image-warning"), "original; reason=resizing-off");
+
+    operator.run("vaults update media --resize-images --strict-images=false --wait").await;
+    for (name, content, _, reason) in UNRESIZABLE {
+        let reply = get(&format!("{name}?width=64")).await;
+        assert_eq!(reply.body, content, "{name}");
+        assert_eq!(reply.header("x-image-warning"), format!("original; reason={reason}"), "{name}");
+    }
+    assert_eq!(get("phone.heic?width=wide").await.body, HEIC);
 }
 
 #[tokio::test]
@@ -107,6 +120,9 @@ async fn a_damaged_avif_gives_its_original_only_where_that_is_allowed() {
     put(operator, "cut.avif", cut, ("content-type", "image/avif")).await;
     fleet.operator().barrier().await;
     let path = "/cdn/n/media/cut.avif?width=64";
+    assert_eq!(fleet.get(path).await.code(), "IMAGE_DAMAGED");
+
+    operator.run("vaults update media --strict-images=false --wait").await;
     let signed = sign(operator, "media", "f~i_w64", "cut.avif").await + "/cut.avif";
     for _ in 0..2 {
         let reply = fleet.get(path).await;
@@ -114,8 +130,6 @@ async fn a_damaged_avif_gives_its_original_only_where_that_is_allowed() {
         assert_eq!(reply.header("x-image-warning"), "original; reason=failed");
         assert_eq!(fleet.get(&signed).await.code(), "IMAGE_DAMAGED");
     }
-    operator.run("vaults update media --strict-images --wait").await;
-    assert_eq!(fleet.get(path).await.code(), "IMAGE_DAMAGED");
 }
 
 #[tokio::test]
@@ -155,7 +169,7 @@ async fn redirects_and_error_pages_lead_to_no_original() {
     let rules = b"/old.jpg /a.jpg?v=2 301\n/gone.jpg /a.jpg 404";
     put(operator, "_redirects", rules, ("content-type", "text/plain")).await;
     put(operator, "index.html", b"home", ("content-type", "text/html")).await;
-    operator.run("vaults update media --website --strict-images --wait").await;
+    operator.run("vaults update media --website --wait").await;
 
     let moved = fleet.get("/cdn/n/media/old.jpg?width=64").await;
     assert_eq!(moved.header("location"), "/cdn/n/media/a.jpg?v=2&width=64");
@@ -190,10 +204,10 @@ async fn explain_names_the_image_as_the_cause_even_while_it_is_pending() {
     check("cut.jpg?width=0", "INVALID_IMAGE_OPTIONS", "a positive number").await;
     check("a.jpg?width=300&height=200&fit=cover", "SERVED", "cropped to at most 512 by 341").await;
     check("a.jpg?fit=fill", "SERVED", "ignores the invalid fit").await;
-    check("phone.heic?width=64", "SERVED", "sends the original with its metadata").await;
+    check("phone.heic?width=64", "IMAGE_NOT_RESIZABLE", "unsupported format").await;
 
-    operator.run("vaults update media --resize-images=false --strict-images --wait").await;
-    let off = check("a.jpg?width=64", "IMAGE_NOT_RESIZABLE", "resizing is off").await;
+    operator.run("vaults update media --resize-images=false --wait").await;
+    let off = check("a.jpg?width=64", "SERVED", "resizing is off").await;
     operator.run(text(&off["fixes"][0]["command"]).trim_start_matches("wcdn ")).await;
     check("a.jpg?width=64", "SERVED", "at most 64 pixels wide").await;
 }

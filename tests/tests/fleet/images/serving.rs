@@ -11,7 +11,6 @@ use wcdn_tests::{
 use super::{AVIF, JOBS, PHOTO, create_vaults, png_size, store};
 
 const ROTATED: &[u8] = include_bytes!("../../../../image/tests/images/rotated.jpg");
-const ANIMATED: &[u8] = include_bytes!("../../../../image/tests/images/animated.gif");
 const JPEG_XL: &[u8] = include_bytes!("../../../../image/tests/images/jxl/lossy.jxl");
 const HUGE: &[u8] = include_bytes!("../../../../image/tests/images/huge.png");
 
@@ -153,20 +152,17 @@ async fn files_without_variants_get_a_clear_result_and_are_examined_once() {
     create_vaults(&fleet).await;
     let long = PHOTO.repeat((1 << 20) / PHOTO.len() + 1);
     for (name, content, code) in [
-        ("cut.jpg", &PHOTO[..40], Some("IMAGE_DAMAGED")),
-        ("huge.png", HUGE, Some("IMAGE_TOO_LARGE")),
-        ("long.jpg", &long[..], Some("IMAGE_TOO_LARGE")),
-        ("moving.gif", ANIMATED, None),
-        ("cut.avif", &AVIF[..AVIF.len() - 20], None),
-        ("long.avif", &AVIF.repeat((1 << 20) / AVIF.len() + 1), None),
+        ("cut.jpg", &PHOTO[..40], "IMAGE_DAMAGED"),
+        ("huge.png", HUGE, "IMAGE_TOO_LARGE"),
+        ("long.jpg", &long[..], "IMAGE_TOO_LARGE"),
+        ("phone.heic", b"\0\0\0\x18ftypheic\0\0\0\0mif1heic", "IMAGE_NOT_RESIZABLE"),
+        ("cut.avif", &AVIF[..AVIF.len() - 20], "IMAGE_DAMAGED"),
+        ("long.avif", &AVIF.repeat((1 << 20) / AVIF.len() + 1), "IMAGE_TOO_LARGE"),
     ] {
         store(&fleet, "plain", name, content).await;
         for _ in 0..2 {
             let reply = fleet.get(&format!("/cdn/n/plain/{name}?width=64")).await;
-            match code {
-                Some(code) => assert_eq!(reply.code(), code, "{name}"),
-                None => assert_eq!(reply.body, content),
-            }
+            assert_eq!(reply.code(), code, "{name}");
         }
     }
     assert_eq!(fleet.metric(JOBS, "").await, 6.0);

@@ -60,7 +60,9 @@ async fn without_verification_the_error_names_the_setting() {
     assert_eq!(png_size(&fleet.get(ENCRYPTED).await), [64, 48]);
 
     store(&fleet, "plain", "a.avif", AVIF).await;
-    let original = fleet.get("/cdn/n/plain/a.avif?width=64").await;
+    assert_eq!(fleet.get("/cdn/n/plain/a.avif?width=64").await.code(), "IMAGE_UNVERIFIED");
+    store(&fleet, "plain", "widget.js", b"start()").await;
+    let original = fleet.get("/cdn/n/plain/widget.js?width=64").await;
     assert_eq!(original.header("x-image-warning"), "original; reason=unverified");
     fleet.stop().await;
 }

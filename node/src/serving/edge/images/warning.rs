@@ -22,7 +22,7 @@ pub(in crate::edge) enum Obstacle {
     MediaType,
     ContentEncoding,
     NoTransform,
-    /// The bytes are an animation, or have a format that the worker does not decode.
+    /// The bytes have a format that the worker does not decode.
     Unsupported,
     /// The file is damaged or too large, and has a type whose original is sent instead of an error.
     Failed,
@@ -52,7 +52,7 @@ impl ImageWarning {
         match self {
             Self::Original(obstacle) => format!(
                 "The edge ignores the image options and sends the original with its metadata, \
-                 because {}. With --strict-images, it returns an error instead.",
+                 because {}.",
                 obstacle.cause_and_remedy()
             ),
             Self::Ignored(parameter) => format!(
@@ -69,8 +69,7 @@ impl Obstacle {
         match self {
             Self::ResizingOff => "resizing is off; the owner can enable it with --resize-images",
             Self::MediaType => {
-                "the file is not stored as a raster image; if it is one, upload it with its \
-                 media type"
+                "the file is not a raster image; if it is one, upload it with its media type"
             }
             Self::ContentEncoding => "the file has a Content-Encoding; upload it without one",
             Self::NoTransform => "the file's Cache-Control has no-transform; remove that directive",
@@ -79,8 +78,8 @@ impl Obstacle {
             }
             Self::Unverified => "the edge's verify.mode is off; the operator can enable it",
             Self::Unsupported => {
-                "the file is animated or has an unsupported format, such as HEIC; upload a still \
-                 JPEG, PNG, WebP or AVIF image"
+                "the file has an unsupported format, such as HEIC; upload a JPEG, PNG, WebP or \
+                 AVIF image"
             }
         }
     }

@@ -29,9 +29,11 @@ const RESIZABLE_TYPES: [&str; 4] = ["image/jpeg", "image/png", "image/webp", "im
 enum StoredType {
     /// One of [`RESIZABLE_TYPES`], or a type that says nothing about the content.
     Resizable,
-    /// Another raster image. Its bytes decide whether it has variants. Pages rely on getting its original instead of an error.
+    /// Another raster image. Its bytes decide whether it has variants.
     OtherImage,
     Html,
+    Svg,
+    /// Not an image type. The file is resized only if its bytes are an image all the same.
     Other,
 }
 
@@ -62,13 +64,17 @@ impl VaultFile {
         }
         let query = request.path_and_query().query().and_then(ImageQuery::parse);
         let Some(query) = query.filter(|_| !self.is_page()) else { return Ok(()) };
-        let rule = self.vault.has_strict_images().then_some(VariantOnly::StrictVault);
-        let invalid = match rule {
-            _ if self.obstacle(edge, rule).is_some() => None,
-            Some(_) => query.invalid(),
-            None => query.fatal().filter(|_| self.stored_type() == StoredType::Resizable),
-        };
-        if let Some(error) = invalid {
+        let stored_type = self.stored_type();
+        // A URL such as `feed.xml?format=rss` asks for no thumbnail.
+        if stored_type == StoredType::Other && query.options == ImageOptions::default() {
+            return Ok(());
+        }
+        let is_raster = matches!(stored_type, StoredType::Resizable | StoredType::OtherImage);
+        let is_strict = is_raster && self.vault.resizes_images() && self.vault.has_strict_images();
+        let rule = is_strict.then_some(VariantOnly::StrictVault);
+        let is_resized =
+            stored_type == StoredType::Resizable && self.obstacle(edge, rule).is_none();
+        if let Some(error) = query.fatal().filter(|_| is_resized) {
             return Err(ServeError::new(Code::InvalidImageOptions, error.to_string()));
         }
         self.image_warning = query.invalid().map(|error| ImageWarning::Ignored(error.parameter));
@@ -104,12 +110,14 @@ impl VaultFile {
             return Some(Obstacle::ResizingOff);
         }
         match self.stored_type() {
-            StoredType::Html | StoredType::Other => return Some(Obstacle::MediaType),
+            StoredType::Html | StoredType::Svg => return Some(Obstacle::MediaType),
             // Without verification, examining the bytes would fail a request that the original can answer.
-            StoredType::OtherImage if rule.is_none() && !edge.fills.checks() => {
+            StoredType::OtherImage | StoredType::Other
+                if rule.is_none() && !edge.fills.checks() =>
+            {
                 return Some(Obstacle::Unverified);
             }
-            StoredType::OtherImage | StoredType::Resizable => {}
+            StoredType::OtherImage | StoredType::Other | StoredType::Resizable => {}
         }
         let overrides = self.overrides.as_deref().filter(|it| !it.allow_compression())?;
         match overrides.headers.contains_key(CONTENT_ENCODING) {
@@ -126,10 +134,13 @@ impl VaultFile {
         rule: Option<VariantOnly>,
     ) -> Option<Obstacle> {
         let store = &edge.images.store;
+        let stored_type = self.stored_type();
         if store.passes_through(&self.file) {
-            return Some(Obstacle::Unsupported);
+            let is_image = stored_type != StoredType::Other;
+            return Some(if is_image { Obstacle::Unsupported } else { Obstacle::MediaType });
         }
-        let has_fallback = rule.is_none() && self.stored_type() == StoredType::OtherImage;
+        let is_lenient = rule.is_none() && !self.vault.has_strict_images();
+        let has_fallback = is_lenient && stored_type != StoredType::Resizable;
         (has_fallback && store.rejection(&self.file, variant).is_some()).then_some(Obstacle::Failed)
     }
 
@@ -150,15 +161,15 @@ fn fixed_variant(token: &str) -> Option<ImageOptions> {
     token.contains("~i").then(|| LinkToken::unverified(token)?.image).flatten()
 }
 
-/// Returns whether a stored type names an image format that the worker may not decode.
-pub(in crate::edge) fn is_unsupported_type(media: &MediaType) -> bool {
-    classify(media) == StoredType::OtherImage
+/// Returns whether a stored type leaves it to the file's first bytes whether the worker decodes it.
+pub(in crate::edge) fn may_be_undecodable(media: &MediaType) -> bool {
+    classify(media) != StoredType::Resizable
 }
 
 fn classify(media: &MediaType) -> StoredType {
     match canonical(media.essence()) {
         "text/html" => StoredType::Html,
-        "image/svg+xml" => StoredType::Other,
+        "image/svg+xml" => StoredType::Svg,
         name if RESIZABLE_TYPES.contains(&name) || media.is_generic() => StoredType::Resizable,
         name if name.starts_with("image/") => StoredType::OtherImage,
         _ => StoredType::Other,
@@ -199,7 +210,8 @@ mod tests {
             ("application/octet-stream", StoredType::Resizable),
             ("image/x-icon", StoredType::OtherImage),
             ("image/heic", StoredType::OtherImage),
-            ("image/svg+xml; charset=utf-8", StoredType::Other),
+            ("image/svg+xml; charset=utf-8", StoredType::Svg),
+            ("application/pdf", StoredType::Other),
             ("text/html", StoredType::Html),
         ] {
             assert_eq!(classify(&MediaType::declared(stored).unwrap()), expected, "{stored}");

@@ -16,7 +16,7 @@ use crate::{
             open_vault_file,
             source::{ByteSource, Content, ReadRequest},
         },
-        resource::image::is_unsupported_type,
+        resource::image::may_be_undecodable,
         selection::ByteSelection,
     },
     peer::images::Rejection,
@@ -87,7 +87,7 @@ async fn load_verified(
     let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
     let mut delays = RETRY_DELAYS.into_iter();
     // A file that the worker cannot decode must not wait for memory or for its verification.
-    let mut needs_format_check = image.file.media.as_ref().is_some_and(is_unsupported_type);
+    let mut needs_format_check = image.file.media.as_ref().is_some_and(may_be_undecodable);
     loop {
         let opening =
             Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));

@@ -153,8 +153,9 @@ impl AuthorizedRequest<'_> {
         };
         let mut location = format!("{base}{to}");
         // A rule whose target has its own query drops the viewer's, and the target would be the original.
-        let reads_options = self.vault.resizes_images() || self.vault.has_strict_images();
-        if reads_options && let Some(query) = self.named_request.query_string() {
+        if self.vault.resizes_images()
+            && let Some(query) = self.named_request.query_string()
+        {
             ImageQuery::carry_over(query, &mut location);
         }
         let to =
