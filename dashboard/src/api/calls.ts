@@ -16,8 +16,6 @@ import {
   type Unreachable,
 } from "@wcdn/client";
 import { useMemo } from "react";
-import { escapeInvisible } from "@/format/escape";
-import { formatSentence } from "@/format/words";
 import { toast } from "@/ui/toast";
 import { useLiveStatus } from "./live";
 import { rejectionCode } from "./permissions";
@@ -96,7 +94,7 @@ export function useApiList<Name extends ListOperation>(
 
 interface MutationOptions<Name extends Operation> {
   /** Operations whose cached responses the mutation invalidates. */
-  invalidates?: Operation[];
+  invalidates?: readonly Operation[];
   /** Builds the success toast's message. */
   successMessage?: (response: ResponseOf<Name>, params: ParamsOf<Name>) => string;
   /** Message of the error toast, which appends the cause. */
@@ -135,24 +133,7 @@ export function useApiMutation<Name extends Operation>(
   return { ...mutation, mutate };
 }
 
-/**
- * Operations that create an unknown tenant, and then return a `warning` in case its name was a typo. The form for a new
- * vault names no tenant.
- */
-const OPERATIONS_WITH_WARNING: readonly Operation[] = [
-  "createKey",
-  "createSite",
-  "createTrustRule",
-  "resume",
-  "setLimits",
-  "suspend",
-  "updateKey",
-];
-
-/**
- * Calls the API, and shows the response's warning as a toast. Throws a 403 error without sending the request if the key
- * may not make the call.
- */
+/** Calls the API. Throws a 403 error without sending the request if the key may not make the call. */
 export async function callApi<Name extends Operation>(
   name: Name,
   params?: ParamsOf<Name>,
@@ -173,10 +154,6 @@ export async function callApi<Name extends Operation>(
   }
   // `params` is optional only for some operations, which TypeScript cannot infer from a type parameter.
   const response = await client.call(name, ...([params, { signal }] as unknown as CallArgs<Name>));
-  if (OPERATIONS_WITH_WARNING.includes(name)) {
-    const { warning } = response as { warning?: string };
-    if (warning) toast.warning(formatSentence(escapeInvisible(warning)));
-  }
   if (name === "listVaults") {
     // Vault pickers read one page, and its size limit must not hide vaults from them.
     const { items, next } = response as Page<unknown>;

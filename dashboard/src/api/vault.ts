@@ -8,9 +8,12 @@ export function findVault(vaults: readonly Vault[] | undefined, nameOrId: string
   return vaults?.find(({ id, name }) => id === nameOrId || name === nameOrId);
 }
 
-/** Finds a vault among the first 1,000 that the key can list. All callers share one request. */
+/** Returns the first 1,000 vaults that the key can list. All callers share one request. */
+export function useListedVaults(isNeeded = true): readonly Vault[] | undefined {
+  const enabled = useCanCall("listVaults") && isNeeded;
+  return useApiQuery("listVaults", { limit: 1_000 }, { enabled }).data?.items;
+}
+
 export function useListedVault(nameOrId: string | undefined): Vault | undefined {
-  const enabled = useCanCall("listVaults") && nameOrId !== undefined;
-  const { data } = useApiQuery("listVaults", { limit: 1_000 }, { enabled });
-  return findVault(data?.items, nameOrId);
+  return findVault(useListedVaults(nameOrId !== undefined), nameOrId);
 }

@@ -75,7 +75,11 @@ export const VAULTS: Vault[] = [
   vault("docs", 907, 2.4e9, { site: true, access: "public" }),
   vault("maps", 64_002, 1.9e11, { batch: true, tags: ["tiles"] }),
   vault("releases", 18, 2.61e10, { maxBytes: 2.8e10, renew: false }),
-  vault("talks", 38, 7.7e10, { access: "key" }),
+  vault("talks", 38, 7.7e10, {
+    access: "key",
+    serverSideEncryption: true,
+    automaticEncryption: true,
+  }),
   vault(`<b onclick="alert('1')">O'Neill & "Söhne"</b> \u202etxt.exe ${"x".repeat(32)}`, 1, 310),
 ];
 

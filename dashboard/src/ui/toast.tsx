@@ -23,10 +23,6 @@ export const toast = {
   success(title: string, action?: ToastAction): void {
     enqueueToast({ title, type: "done", timeout: action ? 10_000 : 4_000, action });
   },
-  /** Shows a warning that stays until it is closed. */
-  warning(title: string): void {
-    enqueueToast({ title, type: "warning", timeout: 0 });
-  },
   /** Shows an error toast that stays until it is closed. */
   error(title: string, error?: unknown, action?: ToastAction): void {
     const reason = error instanceof Error ? error.message : undefined;

@@ -21,17 +21,20 @@ await withBrowser(modules, async (browser) => {
   await staysWhileControlPlaneIsKilled(await Tab.open(browser, url));
 });
 
-/** Makes a vault, and uploads a file into it while the publisher is busy; where the page says that each region has it. */
+/** Makes a public vault, and uploads a file into it while the publisher is busy; where the page says that each region has it. */
 async function bringsFile(tab) {
   const { page } = tab;
   await tab.goTo("Files");
   await page.getByRole("button", { name: "Create vault" }).first().click();
   const dialog = page.getByRole("dialog", { name: "Create a vault" });
   await dialog.getByLabel("Name", { exact: true }).fill("photos");
+  await dialog.getByLabel("Access", { exact: true }).selectOption("public");
+  await dialog.getByText("Anyone can download the files of a public vault.").waitFor();
+  await dialog.getByLabel("Store small files in batches").uncheck();
   await dialog.getByRole("button", { name: "Create vault" }).click();
   await dialog.waitFor({ state: "detached" });
   await tab.goTo("Uploads");
-  await page.getByLabel("Vault", { exact: true }).selectOption("photos");
+  await page.getByLabel("Vault", { exact: true }).selectOption("photos (public)");
   const cat = { name: "cat.txt", mimeType: "text/plain", buffer: Buffer.from("a cat") };
   await page.locator("input[data-choose=files]").setInputFiles(cat);
   await page.getByText(/^Estimated cost: [\d.]+ WAL$/).waitFor();

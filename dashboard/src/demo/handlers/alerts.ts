@@ -1,7 +1,8 @@
 /** Mock alerts, rules, channels and silences. User-supplied fields contain injection attempts. */
 
 import type { Alert, AlertChannel, AlertRule, Silence } from "@wcdn/client";
-import { MockApiError, type MockHandlers } from "../control-plane";
+import { revisionTag } from "@/api/snapshot";
+import { MockApiError, type MockHandlers, mockRevision } from "../control-plane";
 import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS, NODE_LOST_AT, ORIGIN_EJECTED_AT } from "../scenario";
 
@@ -178,6 +179,22 @@ const mockMetric = (name: string, unit: string, by: string[], note: string) => (
   note,
 });
 
+const withRevision = <Item>(item: Item) => ({ ...item, revision: mockRevision(item) });
+
+/** Replaces the item with the same name, if `ifMatch` is its version. */
+function replaceItem<Item extends { name: string }>(
+  store: { value: Item[] },
+  item: Item,
+  ifMatch: string,
+) {
+  const current = store.value.find(({ name }) => name === item.name);
+  if (!current || ifMatch !== revisionTag(mockRevision(current))) {
+    throw new MockApiError(412, "CHANGED", "the ETag is outdated");
+  }
+  store.value = store.value.map((other) => (other === current ? item : other));
+  return item;
+}
+
 export const handlers: MockHandlers = {
   // Query parameters arrive as strings.
   listAlerts: ({ ended }) => ({
@@ -185,7 +202,7 @@ export const handlers: MockHandlers = {
   }),
   acknowledgeExpiry: () => ({ losses: [] }),
   listRules: () => ({
-    items: mockRuleStore.value,
+    items: mockRuleStore.value.map(withRevision),
     figures: [
       mockMetric(
         "requests",
@@ -210,7 +227,7 @@ export const handlers: MockHandlers = {
       mockMetric("certificate_days", "d", [], "Days until the control plane's certificate expires"),
     ],
   }),
-  setRule: ({ body }) => {
+  createRule: ({ body }) => {
     if (!/^[a-z0-9-]+$/.test(body.name)) {
       throw new MockApiError(
         400,
@@ -218,13 +235,18 @@ export const handlers: MockHandlers = {
         "rule.name: use lowercase letters, digits and hyphens",
       );
     }
-    const set = { ...body, builtIn: false };
-    const isLoaded = mockRuleStore.value.some(({ name }) => name === body.name);
-    mockRuleStore.value = isLoaded
-      ? mockRuleStore.value.map((rule) => (rule.name === body.name ? set : rule))
-      : [...mockRuleStore.value, set];
-    return set;
+    if (mockRuleStore.value.some(({ name }) => name === body.name)) {
+      throw new MockApiError(
+        409,
+        "ALERT_RULE_NAME_TAKEN",
+        `the rule "${body.name}" already exists`,
+      );
+    }
+    mockRuleStore.value = [...mockRuleStore.value, body];
+    return body;
   },
+  updateRule: ({ ifMatch, body }) =>
+    replaceItem(mockRuleStore, { ...body, builtIn: false }, ifMatch),
   deleteRule: ({ id }) => {
     const builtIn = BUILT_IN_RULES.find(({ name }) => name === id);
     mockRuleStore.value = mockRuleStore.value.flatMap((rule) =>
@@ -232,14 +254,19 @@ export const handlers: MockHandlers = {
     );
     return undefined;
   },
-  listChannels: () => ({ items: mockChannelStore.value }),
-  setChannel: ({ body }) => {
-    mockChannelStore.value = [
-      ...mockChannelStore.value.filter(({ name }) => name !== body.name),
-      body,
-    ];
+  listChannels: () => ({ items: mockChannelStore.value.map(withRevision) }),
+  createChannel: ({ body }) => {
+    if (mockChannelStore.value.some(({ name }) => name === body.name)) {
+      throw new MockApiError(
+        409,
+        "ALERT_CHANNEL_NAME_TAKEN",
+        `the channel "${body.name}" already exists`,
+      );
+    }
+    mockChannelStore.value = [...mockChannelStore.value, body];
     return body;
   },
+  updateChannel: ({ ifMatch, body }) => replaceItem(mockChannelStore, body, ifMatch),
   deleteChannel: ({ id }) => {
     mockChannelStore.value = mockChannelStore.value.filter(({ name }) => name !== id);
     return undefined;

@@ -84,6 +84,12 @@ const updateFiles = (ids: readonly string[], change: (file: File) => File | unde
   return ids.map((id) => ({ file: id, id }));
 };
 
+const encryptionFor = (access: string, isRequested: boolean) => ({
+  access,
+  serverSideEncryption: isRequested || access !== "public",
+  automaticEncryption: !isRequested && access !== "public",
+});
+
 const samplePurge = {
   id: "chg_06h1m438dp3rqpac6ztgkdt5",
   by: "ops-oncall",
@@ -112,17 +118,28 @@ export const handlers: MockHandlers = {
       );
     }
     const created = vault(body.name, 0, 0, {
-      access: body.access ?? "public",
-      serverSideEncryption: body.serverSideEncryption ?? false,
+      ...encryptionFor(body.access ?? "private", body.serverSideEncryption ?? false),
+      renew: body.renew ?? true,
+      batch: body.batch ?? true,
+      hideOldVersions: true,
+      strictImages: true,
       site: body.site ?? false,
       compress: body.compress ?? false,
-      repack: body.repack ?? body.serverSideEncryption ?? false,
+      repack: body.repack ?? (body.serverSideEncryption || body.access !== "public"),
       epochs: body.epochs ?? null,
     });
     mockVaultStore.value.push(created);
     return created;
   },
-  updateVault: ({ id, body }) => Object.assign(findVault(id), body),
+  updateVault: ({ id, body }) => {
+    const found = findVault(id);
+    const wasRequested = Boolean(found.serverSideEncryption && !found.automaticEncryption);
+    const encryption = encryptionFor(
+      body.access ?? found.access,
+      body.serverSideEncryption ?? wasRequested,
+    );
+    return Object.assign(found, body, !found.encrypted && !found.hostedSite && encryption);
+  },
   deleteVault: ({ id }) => {
     const { name, files: count } = findVault(id);
     mockVaultStore.value = mockVaultStore.value.filter((vault) => vault.name !== name);
@@ -188,9 +205,11 @@ export const handlers: MockHandlers = {
   }),
   createLink: ({ body: { vault, path = "" } }) => {
     const link = `/cdn/l/1798761600~1~f~2C5q0n3vQbM/${vault}/${encodeURI(path)}`;
+    const isPublic = findVault(vault).access === "public";
     return {
       path: link,
-      until: new Date(NOW + DAY).toISOString(),
+      public: isPublic,
+      until: isPublic ? null : new Date(NOW + DAY).toISOString(),
       urls: Object.fromEntries(
         REGIONS.map(({ name }) => [name, `https://${name}.cdn.example.com${link}`]),
       ),

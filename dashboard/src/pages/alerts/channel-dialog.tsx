@@ -3,6 +3,7 @@
 import type { AlertChannel } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
+import { revisionTag } from "@/api/snapshot";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
@@ -33,19 +34,25 @@ interface Props {
 
 export function ChannelDialog({ channel, close }: Props) {
   const [kind, setKind] = useState(channel?.kind ?? "slack");
-  const saveMutation = useApiMutation("setChannel", {
-    invalidates: ["listChannels"],
-    successMessage: ({ name }) => words.toasts.channelSaved(name),
-  });
-  const submit = (fields: FormData) =>
-    saveMutation.mutate({ body: channelFromForm(fields, channel?.name) }, { onSuccess: close });
+  const options = {
+    invalidates: ["listChannels"] as const,
+    successMessage: ({ name }: AlertChannel) => words.toasts.channelSaved(name),
+  };
+  const create = useApiMutation("createChannel", options);
+  const update = useApiMutation("updateChannel", options);
+  const submit = (fields: FormData) => {
+    const body = channelFromForm(fields, channel?.name);
+    if (!channel) return create.mutate({ body }, { onSuccess: close });
+    const ifMatch = revisionTag(channel.revision ?? 0);
+    update.mutate({ id: channel.name, ifMatch, body }, { onSuccess: close });
+  };
   return (
     <FormDialog
       title={channel ? words.editChannel(channel.name) : form.channelTitle}
       submitLabel={form.saveChannel}
       close={close}
       onSubmit={submit}
-      mutation={saveMutation}
+      mutation={channel ? update : create}
       command={(fields) => channelCliCommand(channelFromForm(fields, channel?.name), channel)}
     >
       {!channel && (

@@ -9,24 +9,21 @@ import { Badge, Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Menu, MenuItem } from "@/ui/menu";
+import { Notice } from "@/ui/notice";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { ChannelDialog } from "./channel-dialog";
+import { ruleLabel } from "./labels";
 import { words } from "./words";
 
 export function ChannelsPanel() {
   const channels = useApiQuery("listChannels", {}, { pollSeconds: 30 });
-  const canEdit = useCanCall("setChannel");
+  const canEdit = useCanCall("updateChannel");
   /** The channel being edited, or "new" while creating one. */
   const [editing, setEditing] = useState<AlertChannel | "new">();
   const [deletingName, remove] = useState<string>();
-  const deleteMutation = useApiMutation("deleteChannel", {
-    invalidates: ["listChannels"],
-    successMessage: (_, { id }) => words.toasts.channelDeleted(id),
-    errorMessage: words.toasts.channelDeleteFailed,
-  });
   const createButton = canEdit && (
     <Button onClick={() => setEditing("new")}>
       <Plus /> {words.newChannel}
@@ -59,21 +56,39 @@ export function ChannelsPanel() {
           close={() => setEditing(undefined)}
         />
       )}
-      <ConfirmDialog
-        isOpen={deletingName !== undefined}
-        close={() => remove(undefined)}
-        title={words.confirm.deleteTitle(deletingName ?? "")}
-        confirmLabel={words.confirm.deleteAction}
-        isDestructive
-        command={`wcdn alerts channels delete ${deletingName}`}
-        isRunning={deleteMutation.isPending}
-        onConfirm={() =>
-          deleteMutation.mutate({ id: deletingName ?? "" }, { onSettled: () => remove(undefined) })
-        }
-      >
-        {words.confirm.delete}
-      </ConfirmDialog>
+      {deletingName && <DeleteChannelDialog name={deletingName} close={() => remove(undefined)} />}
     </Panel>
+  );
+}
+
+function DeleteChannelDialog({ name, close }: { name: string; close: () => void }) {
+  const rules = useApiQuery("listRules").data?.items ?? [];
+  const dependents = rules.filter(({ channels }) => channels?.includes(name));
+  const deletion = useApiMutation("deleteChannel", {
+    invalidates: ["listChannels", "listRules"],
+    successMessage: () => words.toasts.channelDeleted(name),
+    errorMessage: words.toasts.channelDeleteFailed,
+  });
+  return (
+    <ConfirmDialog
+      isOpen
+      close={close}
+      title={words.confirm.deleteTitle(name)}
+      confirmLabel={words.confirm.deleteAction}
+      isDestructive
+      command={`wcdn alerts channels delete ${name}`}
+      isRunning={deletion.isPending}
+      isReady={dependents.length === 0}
+      onConfirm={() => deletion.mutate({ id: name }, { onSuccess: close })}
+    >
+      {dependents.length > 0 ? (
+        <Notice tone="warn">
+          {words.confirm.channelInUse(dependents.map((rule) => ruleLabel(rule.name)))}
+        </Notice>
+      ) : (
+        words.confirm.delete
+      )}
+    </ConfirmDialog>
   );
 }
 
@@ -86,7 +101,7 @@ interface ChannelProps {
 function ChannelItem({ channel, edit: setEditing, remove }: ChannelProps) {
   const { name, kind, least: minSeverity, problem, enabled = true } = channel;
   const canTest = useCanCall("testChannel");
-  const canEdit = useCanCall("setChannel");
+  const canEdit = useCanCall("updateChannel");
   const test = useApiMutation("testChannel", {
     invalidates: ["listChannels"],
     errorMessage: words.toasts.testFailed(name),

@@ -1,6 +1,8 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
+import type { AlertRule } from "@wcdn/client";
 import { describe, expect, it, vi } from "vitest";
+import { callApi } from "@/api/calls";
 import { handlers } from "@/demo/handlers/alerts";
 import { visitPage } from "@/demo/visit";
 
@@ -82,9 +84,9 @@ describe("the page of alerts", () => {
   it("describes a rule in words, and saves it with the API's names", async () => {
     const saved: unknown[] = [];
     await visitPage("/alerts", {
-      setRule: ({ body }) => {
-        saved.push(body);
-        return body;
+      updateRule: (params) => {
+        saved.push(params.body);
+        return handlers.updateRule?.(params) ?? params.body;
       },
     });
     await screen.findByText("Disk is filling up");
@@ -94,4 +96,42 @@ describe("the page of alerts", () => {
     await screen.findByText("Rule disk-full-soon saved");
     expect(saved).toMatchObject([{ figure: "disk", by: "node", for: "6h" }]);
   });
+});
+
+const press = async (name: string) => userEvent.click(await screen.findByRole("button", { name }));
+
+it.each([
+  ["Create rule", "slow-eu", "Threshold", "5"],
+  ["Add channel", "ops", "URL", "https://a.example"],
+])("%s reports a name that is taken", async (open, name, field, value) => {
+  await visitPage("/alerts");
+  await screen.findByRole("button", { name: "More actions for ops" });
+  await press(open);
+  await userEvent.type(await screen.findByLabelText("Name"), name);
+  await userEvent.type(screen.getByLabelText(field), value);
+  await userEvent.click(screen.getByRole("button", { name: /^Save/ }));
+  await screen.findByText(new RegExp(`"${name}" already exists`));
+});
+
+it("does not save a rule that changed after its form opened", async () => {
+  await visitPage("/alerts");
+  await press("Edit rule slow-eu");
+  const rule = (await callApi("listRules")).items.find(
+    ({ name }) => name === "slow-eu",
+  ) as AlertRule;
+  const ifMatch = `"r${rule.revision}"`;
+  await callApi("updateRule", { id: rule.name, ifMatch, body: { ...rule, bound: 1 } });
+  await press("Save rule");
+  await screen.findByText(/^Nothing was saved/);
+});
+
+it("names the rules that keep a channel from being deleted", async () => {
+  const rule = { name: "slow", kind: "threshold", figure: "p95", bound: 1, channels: ["ops"] };
+  await visitPage("/alerts", { listRules: () => ({ items: [rule], figures: [] }) });
+  await press("More actions for ops");
+  await userEvent.click(await screen.findByRole("menuitem", { name: "Delete" }));
+  await screen.findByText(/First choose another channel for: slow\./);
+  expect(screen.getByRole<HTMLButtonElement>("button", { name: "Delete channel" }).disabled).toBe(
+    true,
+  );
 });

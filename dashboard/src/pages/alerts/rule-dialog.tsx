@@ -3,6 +3,7 @@
 import type { AlertRule, Figure } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
+import { revisionTag } from "@/api/snapshot";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
@@ -22,14 +23,22 @@ interface Props {
 const { form } = words;
 
 export function RuleDialog({ rule, metrics, close }: Props) {
-  const channels = useApiQuery("listChannels").data?.items ?? [];
+  const listed = useApiQuery("listChannels").data?.items.map(({ name }) => name) ?? [];
+  // The rule keeps its channels even if the list has not loaded.
+  const channels = [...new Set([...listed, ...(rule?.channels ?? [])])];
   const [kind, setKind] = useState(rule?.kind ?? "threshold");
-  const saveMutation = useApiMutation("setRule", {
-    invalidates: ["listRules", "listAlerts"],
-    successMessage: ({ name }) => words.toasts.ruleSaved(name),
-  });
-  const submit = (fields: FormData) =>
-    saveMutation.mutate({ body: ruleFromForm(fields, rule) }, { onSuccess: close });
+  const options = {
+    invalidates: ["listRules", "listAlerts"] as const,
+    successMessage: ({ name }: AlertRule) => words.toasts.ruleSaved(name),
+  };
+  const create = useApiMutation("createRule", options);
+  const update = useApiMutation("updateRule", options);
+  const submit = (fields: FormData) => {
+    const body = ruleFromForm(fields, rule);
+    if (!rule) return create.mutate({ body }, { onSuccess: close });
+    const ifMatch = revisionTag(rule.revision ?? 0);
+    update.mutate({ id: rule.name, ifMatch, body }, { onSuccess: close });
+  };
   const labels = form.kinds[kind as keyof typeof form.kinds] ?? form.kinds.threshold;
   return (
     <FormDialog
@@ -37,7 +46,7 @@ export function RuleDialog({ rule, metrics, close }: Props) {
       submitLabel={form.save}
       close={close}
       onSubmit={submit}
-      mutation={saveMutation}
+      mutation={rule ? update : create}
       command={(fields) => ruleCliCommand(ruleFromForm(fields, rule), rule)}
       wide
     >
@@ -110,7 +119,7 @@ export function RuleDialog({ rule, metrics, close }: Props) {
         <fieldset>
           <legend className="font-medium">{form.notify}</legend>
           <div className="flex flex-wrap gap-x-4 gap-y-1 py-1">
-            {channels.map(({ name }) => (
+            {channels.map((name) => (
               <LabeledCheckbox
                 key={name}
                 name="channels"

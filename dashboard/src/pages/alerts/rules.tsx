@@ -21,7 +21,7 @@ import { words } from "./words";
 
 export function RulesPanel() {
   const rules = useApiQuery("listRules");
-  const canEdit = useCanCall("setRule");
+  const canEdit = useCanCall("updateRule");
   /** The rule being edited, or "new" while creating one. */
   const [editing, setEditing] = useState<AlertRule | "new">();
   return (

@@ -209,6 +209,8 @@ export const words = selectTranslation({
       restoreAction: "Reset or delete rule",
       deleteTitle: (name: string) => `Delete channel ${name}?`,
       delete: "The channel stops receiving alerts, and its saved secrets are deleted.",
+      channelInUse: (rules: string[]) =>
+        `This channel cannot be deleted while rules notify it. First choose another channel for: ${rules.join(", ")}.`,
       deleteAction: "Delete channel",
     },
     toasts: {

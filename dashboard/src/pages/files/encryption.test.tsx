@@ -1,4 +1,4 @@
-import { screen, waitFor, within } from "@testing-library/react";
+import { screen } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
@@ -11,39 +11,37 @@ const checkbox = () => screen.getByLabelText<HTMLInputElement>(/^Server-side enc
 const file = mockFile(1, "a.webm", 1, { vault: "talks", serverSideEncryption: true });
 const handlers = { listFiles: () => ({ items: [file] }), getFile: () => file };
 
-it("preselects encryption for a private vault, and explains a missing master key", async () => {
+it("creates a private vault by default, and explains a missing master key", async () => {
   const createVault = vi.fn((_: { body: object }) => {
     throw new MockApiError(503, "MASTER_KEY_UNAVAILABLE", "no master key");
   });
   await visitPage("/files", { createVault });
   await press("Create vault");
   await userEvent.type(await screen.findByLabelText("Name"), "notes");
-  expect(checkbox().checked).toBe(false);
-  await userEvent.selectOptions(screen.getByLabelText("Access"), "private");
-  await userEvent.click(
-    within(await screen.findByRole("dialog")).getByRole("button", { name: "Create vault" }),
-  );
+  screen.getByText(/New files are encrypted before they are stored/);
+  await press("Create vault");
   await screen.findByText(/^Encryption needs a master key/);
-  expect(createVault.mock.lastCall?.[0].body).toMatchObject({ serverSideEncryption: true });
+  const body = createVault.mock.lastCall?.[0].body;
+  expect(body).toMatchObject({ access: "private", renew: true, batch: true });
+  // A request would keep the vault encrypted after it becomes public.
+  expect(body).not.toHaveProperty("serverSideEncryption");
 
+  await userEvent.selectOptions(screen.getByLabelText("Access"), "public");
+  expect(checkbox().checked).toBe(false);
   await userEvent.click(checkbox());
-  await userEvent.selectOptions(screen.getByLabelText("Access"), "key");
-  await userEvent.click(
-    within(await screen.findByRole("dialog")).getByRole("button", { name: "Create vault" }),
-  );
-  await waitFor(() =>
-    expect(createVault.mock.lastCall?.[0].body).not.toHaveProperty("serverSideEncryption"),
-  );
+  screen.getByText("wcdn vaults create notes --access public --server-side-encryption");
 });
 
 it("enables encryption permanently, and counts the files that remain in plain text", async () => {
-  await visitPage("/files?vault=talks");
+  await visitPage("/files?vault=releases");
   await press("Edit vault");
+  await screen.findByLabelText("Access");
   await userEvent.click(checkbox());
-  screen.getByText("wcdn vaults update talks --server-side-encryption");
+  screen.getByText("wcdn vaults update releases --server-side-encryption");
   await press("Save changes");
-  await screen.findByText(/^38 files have a version in plain text/);
+  await screen.findByText(/^18 files have a version in plain text/);
   await press("Edit vault");
+  await screen.findByLabelText("Access");
   expect(checkbox().disabled).toBe(true);
 });
 

@@ -7,8 +7,21 @@ import { words } from "./words";
 
 const { encryption: text } = words;
 
-export function describeEncryption({ encrypted, serverSideEncryption }: Vault): string {
+/** What decides whether a vault's new files are encrypted. Only "optional" leaves the choice to the user. */
+type EncryptionRule = "endToEnd" | "requested" | "automatic" | "optional";
+
+/** Returns the rule that applies to a vault, or to a new one, with this access mode. */
+export function encryptionRule(vault: Vault | undefined, access: string): EncryptionRule {
+  if (vault?.encrypted) return "endToEnd";
+  if (vault?.serverSideEncryption && !vault.automaticEncryption) return "requested";
+  // A site's password decides whether its files are secret, and not the access mode.
+  return access === "public" || vault?.hostedSite ? "optional" : "automatic";
+}
+
+export function describeEncryption(vault: Vault): string {
+  const { encrypted, serverSideEncryption, automaticEncryption } = vault;
   if (encrypted) return text.endToEnd;
+  if (automaticEncryption) return text.whileNotPublic;
   return serverSideEncryption ? text.serverSide : text.none;
 }
 

@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import type { File, LinkCoverage } from "@wcdn/client";
 import { useState } from "react";
 import { callApi, type RequestError, type ResponseOf } from "@/api/calls";
+import { findVault, useListedVaults } from "@/api/vault";
 import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
@@ -15,6 +16,7 @@ import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { Notice } from "@/ui/notice";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
@@ -49,19 +51,26 @@ export function SignedUrlDialog({
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
   const [isVaultConfirmed, setVaultConfirmed] = useState(false);
-  const coversVault = targets.some(({ covers }) => covers === "vault");
+  const vaults = useListedVaults();
+  const restricted = targets.filter(({ vault }) => findVault(vaults, vault)?.access !== "public");
+  const coversVault = restricted.some(({ covers }) => covers === "vault");
+  const limits = restricted.length > 0 ? { expiresIn, network: network.trim() || undefined } : {};
   const { region } = useViewFilter();
   const create = useMutation<ResponseOf<"createLink">[], RequestError>({
     mutationFn: async () => {
       const links = [];
       for (const target of targets) {
-        const body = { ...target, expiresIn, network: network.trim() || null };
+        const body = { ...target, ...limits };
         links.push(await callApi("createLink", { body }));
       }
       return links;
     },
   });
   const link = create.data?.[0];
+  const until = create.data?.find((signed) => signed.until)?.until;
+  // The response decides, because the list of vaults can be outdated or incomplete.
+  const hasPublic =
+    create.data?.some((signed) => signed.public) ?? restricted.length < targets.length;
   const urls = create.data?.map((signed) => preferredUrl(signed, region) ?? signed.path) ?? [];
   const globalUrl = link && publicUrl(link);
   const [first] = targets;
@@ -98,13 +107,10 @@ export function SignedUrlDialog({
         </p>
       </div>
       {create.error && <ErrorNotice error={create.error} />}
+      {hasPublic && <Notice tone="warn">{words.linkPublic}</Notice>}
       {link ? (
         <>
-          <p>
-            {words.linkUntil(
-              link.until ? appendTimeZone(formatTimestamp(new Date(link.until))) : "",
-            )}
-          </p>
+          {until && <p>{words.linkUntil(appendTimeZone(formatTimestamp(new Date(until))))}</p>}
           {single ? (
             <RegionUrls urls={globalUrl ? { [words.allRegions]: globalUrl } : link.urls} />
           ) : (
@@ -118,36 +124,40 @@ export function SignedUrlDialog({
               {words.linkWholeVault}
             </LabeledCheckbox>
           )}
-          <Field label={words.linkExpiry} hint={words.linkDetail}>
-            {(control) => (
-              <Select
-                {...control}
-                value={expiresIn}
-                onChange={({ target }) => setExpiresIn(target.value)}
-              >
-                {Object.entries(words.linkDurations).map(([value, name]) => (
-                  <option key={value} value={value}>
-                    {name}
-                  </option>
-                ))}
-              </Select>
-            )}
-          </Field>
-          <Field label={words.linkNetwork} hint={words.linkNetworkHint}>
-            {(control) => (
-              <Input
-                {...control}
-                value={network}
-                onChange={({ target }) => setNetwork(target.value)}
-              />
-            )}
-          </Field>
+          {restricted.length > 0 && (
+            <>
+              <Field label={words.linkExpiry} hint={words.linkDetail}>
+                {(control) => (
+                  <Select
+                    {...control}
+                    value={expiresIn}
+                    onChange={({ target }) => setExpiresIn(target.value)}
+                  >
+                    {Object.entries(words.linkDurations).map(([value, name]) => (
+                      <option key={value} value={value}>
+                        {name}
+                      </option>
+                    ))}
+                  </Select>
+                )}
+              </Field>
+              <Field label={words.linkNetwork} hint={words.linkNetworkHint}>
+                {(control) => (
+                  <Input
+                    {...control}
+                    value={network}
+                    onChange={({ target }) => setNetwork(target.value)}
+                  />
+                )}
+              </Field>
+            </>
+          )}
           {single && (
             <CopyableCommand>
               {wcdnCommand("links create", [single], {
                 folder: single.endsWith("/") || undefined,
-                expires: expiresIn,
-                network: network.trim() || undefined,
+                expires: limits.expiresIn,
+                network: limits.network,
               })}
             </CopyableCommand>
           )}

@@ -3,15 +3,18 @@
 import type { File, Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
-import { escapeInvisible } from "@/format/escape";
+import { findVault } from "@/api/vault";
+import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
+import { Notice } from "@/ui/notice";
 import { moveFiles } from "./change";
 import { useSiteVault, WITHOUT_SITE_VAULTS } from "./site-vaults";
 import { splitPath } from "./split-path";
+import { vaultOptionLabel } from "./vaults";
 import { words } from "./words";
 
 interface Props {
@@ -53,6 +56,7 @@ export function MoveDialog({ files, close }: Props) {
       <Field label={words.toVault}>
         {(control) => <VaultSelect {...control} value={vault} change={setVault} />}
       </Field>
+      <PublicMoveNotice files={files} to={vault} />
       <Field label={words.toFolder} hint={words.toFolderHint}>
         {(control) => (
           <Input {...control} value={folder} onChange={({ target }) => setFolder(target.value)} />
@@ -87,6 +91,17 @@ export function useVaultName(vault: string): string {
   return useDestinations(vault).find(({ id }) => id === vault)?.name ?? vault;
 }
 
+/** Warns if a move to the vault with the ID `to` publishes any of the files. */
+export function PublicMoveNotice({ files, to }: { files: readonly File[]; to: string }) {
+  const vaults = useDestinations(to);
+  const destination = findVault(vaults, to);
+  if (destination?.access !== "public") return null;
+  const exposed = files.filter(({ vaultId }) => findVault(vaults, vaultId)?.access !== "public");
+  if (exposed.length === 0) return null;
+  const vault = formatInlineName(destination.name);
+  return <Notice tone="warn">{words.exposure.move(exposed.length, vault)}</Notice>;
+}
+
 interface SelectProps {
   id: string;
   value: string;
@@ -105,9 +120,9 @@ export function VaultSelect({ value, change, ...control }: SelectProps) {
       onChange={({ target }) => change(target.value)}
       className="max-w-full"
     >
-      {open.map(({ id, name }) => (
-        <option key={id} value={id}>
-          {escapeInvisible(name)}
+      {open.map((vault) => (
+        <option key={vault.id} value={vault.id}>
+          {vaultOptionLabel(vault)}
         </option>
       ))}
     </Select>

@@ -115,7 +115,7 @@ describe("the page of files", () => {
   });
 
   it("makes a link that ends", async () => {
-    await visitPage("/files?vault=releases");
+    await visitPage("/files?vault=talks");
     await userEvent.click(await screen.findByRole("button", { name: "Create signed URL" }));
     await userEvent.selectOptions(screen.getByLabelText("Expires after"), "1 day");
     expect(screen.getByRole<HTMLButtonElement>("button", { name: "Create URL" }).disabled).toBe(

@@ -9,19 +9,19 @@ import {
 
 const values: VaultFormValues = {
   name: "",
-  access: "public",
+  access: "private",
   site: false,
   compress: false,
   maxBytes: null,
-  renew: false,
+  renew: true,
   epochs: null,
 };
 
 it("a line makes the vault that the form describes", () => {
   expect(createVaultCommand(values)).toBe("wcdn vaults create NAME");
-  const all = { access: "key", site: true, maxBytes: 5e10, renew: true, epochs: 12 };
+  const all = { access: "key", site: true, maxBytes: 5e10, renew: false, epochs: 12 };
   expect(createVaultCommand({ ...values, ...all, name: "it's" })).toBe(
-    "wcdn vaults create 'it'\\''s' --access key --website --renew --epochs 12 --max-bytes 50000000000B",
+    "wcdn vaults create 'it'\\''s' --access key --website --renew=false --epochs 12 --max-bytes 50000000000B",
   );
   expect(createVaultCommand({ ...values, name: "-x", site: true })).toBe(
     "wcdn vaults create --website -- '-x'",
@@ -36,16 +36,18 @@ it("a line changes what the form changes, and nothing else", () => {
   expect(updateVaultCommand(vault, { ...same, compress: true })).toBe(
     "wcdn vaults update photos --compress",
   );
-  expect(updateVaultCommand(vault, { ...same, renew: true })).toBe(
-    "wcdn vaults update photos --renew",
+  expect(updateVaultCommand(vault, { ...same, renew: false })).toBe(
+    "wcdn vaults update photos --renew=false",
   );
-  expect(updateVaultCommand(vault, { ...values, name: "my photos", access: "private" })).toBe(
-    "wcdn vaults update photos --name 'my photos' --access private --website=false --epochs 0 --max-bytes 0",
+  expect(updateVaultCommand(vault, { ...values, name: "my photos", access: "public" })).toBe(
+    "wcdn vaults update photos --name 'my photos' --access public --website=false --epochs 0 --max-bytes 0",
   );
 });
 
-it("states public access for a vault with server-side encryption, whose default is private", () => {
-  expect(createVaultCommand({ ...values, serverSideEncryption: true })).toBe(
-    "wcdn vaults create NAME --access public --server-side-encryption",
+it("requests encryption for a vault that becomes public, although it is encrypted now", () => {
+  const vault = { ...values, name: "a", serverSideEncryption: true } as Vault;
+  const opened = { ...values, name: "a", access: "public", serverSideEncryption: true } as const;
+  expect(updateVaultCommand(vault, opened)).toBe(
+    "wcdn vaults update a --access public --server-side-encryption",
   );
 });

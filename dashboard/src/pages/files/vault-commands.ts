@@ -8,7 +8,7 @@ import { wcdnCommand } from "@/format/shell";
 export interface VaultFormValues {
   name: string;
   access: string;
-  /** Omitted unless it is on, because it cannot be turned off. */
+  /** Present only if the user requests it in this form. The request cannot be undone. */
   serverSideEncryption?: true;
   site: boolean;
   compress: boolean;
@@ -23,26 +23,19 @@ export interface VaultFormValues {
 
 /** Default settings of a new vault. */
 const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
-  access: "public",
+  access: "private",
   site: false,
   compress: false,
   maxBytes: null,
-  renew: false,
+  renew: true,
   epochs: null,
-  batch: false,
+  batch: true,
 };
 
-/** Builds the create command with only the settings that differ from the deployment's defaults. */
-export function createVaultCommand(
-  { name, ...values }: VaultFormValues,
-  deploymentDefaults: Pick<VaultFormValues, "renew" | "batch"> = {},
-): string {
-  const access = values.serverSideEncryption ? "private" : VAULT_DEFAULTS.access;
-  return wcdnCommand(
-    "vaults create",
-    [name || "NAME"],
-    vaultCliOptions(changedFields(values, { ...VAULT_DEFAULTS, ...deploymentDefaults, access })),
-  );
+/** Builds the create command with only the settings that differ from the defaults. */
+export function createVaultCommand({ name, ...values }: VaultFormValues): string {
+  const options = vaultCliOptions(changedFields(values, VAULT_DEFAULTS));
+  return wcdnCommand("vaults create", [name || "NAME"], options);
 }
 
 export function createEncryptedVaultCommand(name: string): string {
@@ -51,9 +44,15 @@ export function createEncryptedVaultCommand(name: string): string {
 
 /** Builds the update command with only the changed settings. Returns "" if nothing changed. */
 export function updateVaultCommand(vault: Vault, values: VaultFormValues): string {
-  const change = changedFields(values, vault);
+  const change = vaultPatch(vault, values);
   if (!hasChanges(change)) return "";
   return wcdnCommand("vaults update", [vault.name], vaultCliOptions(change));
+}
+
+/** Returns the settings that the form changes. */
+export function vaultPatch(vault: Vault, values: VaultFormValues): Partial<VaultFormValues> {
+  // A request for encryption also changes a vault that has it only because it is not public.
+  return changedFields(values, { ...vault, serverSideEncryption: false });
 }
 
 function vaultCliOptions({

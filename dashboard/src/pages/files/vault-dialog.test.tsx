@@ -44,10 +44,8 @@ it.each([
   await within(await screen.findByRole("dialog")).findByText(expected);
 });
 
-it("starts from the deployment's defaults, and says when files disappear without renewal", async () => {
-  const me = (overview.getCaller?.({}) ?? {}) as Me;
-  const getCaller = () => ({ ...me, defaultRenew: true, defaultBatch: true });
-  await visitPage("/files", { getCaller });
+it("renews and batches by default, and says when files disappear without renewal", async () => {
+  await visitPage("/files");
   await userEvent.click(screen.getByRole("button", { name: "Create vault" }));
   const dialog = within(await screen.findByRole("dialog"));
   await dialog.findByLabelText("Batch delay (seconds)");

@@ -2,24 +2,27 @@
 
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation, useApiQuery } from "@/api/calls";
-import { changedFields, hasChanges, type Snapshot } from "@/api/snapshot";
+import { useApiMutation } from "@/api/calls";
+import { hasChanges, type Snapshot } from "@/api/snapshot";
 import { escapeInvisible } from "@/format/escape";
 import { CopyableCommand } from "@/ui/copy";
-import { Field, Input, Select } from "@/ui/field";
+import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { Notice } from "@/ui/notice";
 import { SnapshotLoader } from "@/ui/snapshot-loader";
 import { toast } from "@/ui/toast";
 import { INVALIDATED_BY_FILE_CHANGE } from "./change";
-import { MasterKeyNotice } from "./encryption";
+import { encryptionRule, MasterKeyNotice } from "./encryption";
 import { NoRenewalNotice, RetentionPeriod } from "./retention";
 import { useUpdateSearchParams } from "./search";
+import { VaultAccessFields } from "./vault-access-fields";
 import {
   createEncryptedVaultCommand,
   createVaultCommand,
   updateVaultCommand,
   type VaultFormValues,
+  vaultPatch,
 } from "./vault-commands";
 import { words } from "./words";
 
@@ -43,22 +46,17 @@ export function VaultForm({ snapshot, close }: Props) {
   const vault = snapshot?.resource;
   const updateSearch = useUpdateSearchParams();
   const [name, setName] = useState(vault?.name ?? "");
-  const [access, setAccess] = useState(vault?.access ?? "public");
-  const [encryptionChoice, setEncryptionChoice] = useState<boolean>();
-  // Encryption is permanent, so it is never preselected for an existing vault.
-  const encrypts =
-    encryptionChoice ?? (vault ? Boolean(vault.serverSideEncryption) : access !== "public");
+  const [access, setAccess] = useState(vault?.access ?? "private");
+  const [wantsEncryption, setWantsEncryption] = useState(false);
+  const rule = encryptionRule(vault, access);
+  const requestsEncryption = rule === "optional" && wantsEncryption;
+  const encrypts = rule === "automatic" || rule === "requested" || requestsEncryption;
   const [site, setSite] = useState(vault?.site ?? false);
   const [compress, setCompress] = useState(vault?.compress ?? false);
-  const { defaultRenew = false, defaultBatch = false } = useApiQuery("getCaller").data ?? {};
-  const defaults = { renew: defaultRenew, batch: defaultBatch };
-  // The deployment's defaults may arrive after the dialog has opened.
-  const [renewChoice, setRenewChoice] = useState(vault?.renew);
-  const renew = renewChoice ?? defaults.renew;
+  const [renew, setRenew] = useState(vault?.renew ?? true);
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
   const termEpochs = Math.max(0, Math.trunc(Number(epochs)));
-  const [batchChoice, setBatchChoice] = useState(vault?.batch);
-  const batch = batchChoice ?? defaults.batch;
+  const [batch, setBatch] = useState(vault?.batch ?? true);
   const [batchDelay, setBatchDelay] = useState(String(vault?.batchDelay ?? ""));
   const [repackChoice, setRepackChoice] = useState(vault?.repack);
   const repack = repackChoice ?? (!vault && encrypts);
@@ -71,7 +69,7 @@ export function VaultForm({ snapshot, close }: Props) {
   const values: VaultFormValues = {
     name,
     access,
-    ...(encrypts && { serverSideEncryption: true }),
+    ...(requestsEncryption && { serverSideEncryption: true }),
     site,
     compress,
     // The field shows a rounded quota, which must not replace the exact one.
@@ -81,12 +79,9 @@ export function VaultForm({ snapshot, close }: Props) {
     ...(batch && { batchDelay: Number(batchDelay) || null }),
     ...(repackChoice !== undefined && { repack: repackChoice }),
   };
-  const accessHint = vault?.hostedSite
-    ? words.siteIgnoresAccess(vault.hostedSite)
-    : words.accessHint;
-  const patch = changedFields(values, vault ?? {});
+  const patch = vault ? vaultPatch(vault, values) : values;
   const mutation = vault ? update : create;
-  const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values, defaults);
+  const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
 
   const submit = () => {
     const done = (text: string) => {
@@ -127,44 +122,26 @@ export function VaultForm({ snapshot, close }: Props) {
           />
         )}
       </Field>
-      <Field label={words.access} hint={accessHint}>
-        {(control) => (
-          <Select
-            {...control}
-            value={access}
-            onChange={({ target }) => setAccess(target.value)}
-            className="max-w-full"
-          >
-            {Object.entries(words.accessLevels).map(([value, text]) => (
-              <option key={value} value={value}>
-                {text}
-              </option>
-            ))}
-          </Select>
-        )}
-      </Field>
-      {!vault?.encrypted && (
-        <LabeledCheckbox
-          checked={encrypts}
-          disabled={vault?.serverSideEncryption}
-          onCheckedChange={setEncryptionChoice}
-        >
-          {words.encryption.enable}{" "}
-          <small className="block text-xs text-muted-foreground">
-            {words.encryption.hint} {vault && words.encryption.existingFiles}{" "}
-            {encrypts && access === "public" && words.encryption.publicVault}
-          </small>
-        </LabeledCheckbox>
-      )}
+      {vault && name !== vault.name && <Notice tone="warn">{words.renameBreaksUrls}</Notice>}
+      <VaultAccessFields
+        vault={vault}
+        access={access}
+        setAccess={setAccess}
+        encrypts={encrypts}
+        requestEncryption={setWantsEncryption}
+      />
       <LabeledCheckbox checked={site} onCheckedChange={setSite}>
-        {words.siteLabel}
+        {words.siteLabel}{" "}
+        {site && access !== "public" && (
+          <small className="block text-xs text-muted-foreground">{words.siteNeedsPublic}</small>
+        )}
       </LabeledCheckbox>
       <LabeledCheckbox checked={compress} onCheckedChange={setCompress}>
         {words.compressLabel}
       </LabeledCheckbox>
       {!vault?.backend && (
         <>
-          <LabeledCheckbox checked={renew} onCheckedChange={setRenewChoice}>
+          <LabeledCheckbox checked={renew} onCheckedChange={setRenew}>
             {words.renewLabel}
           </LabeledCheckbox>
           {!renew && <NoRenewalNotice epochs={termEpochs} />}
@@ -179,7 +156,7 @@ export function VaultForm({ snapshot, close }: Props) {
               />
             )}
           </Field>
-          <LabeledCheckbox checked={batch} onCheckedChange={setBatchChoice}>
+          <LabeledCheckbox checked={batch} onCheckedChange={setBatch}>
             {words.batchLabel}
           </LabeledCheckbox>
           {batch && (

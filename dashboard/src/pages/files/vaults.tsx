@@ -3,6 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { Folder } from "lucide-react";
+import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
@@ -53,6 +54,12 @@ const columns: Column<Vault>[] = [
     cell: (vault) => <VaultUsage vault={vault} />,
   },
 ];
+
+/** Returns a vault's text in a picker of destinations. */
+export function vaultOptionLabel({ name, access }: Vault): string {
+  const shown = escapeInvisible(name);
+  return access === "public" ? words.exposure.publicName(shown) : shown;
+}
 
 export function describeRenewal({ renew, backend }: Vault): string {
   if (backend) return words.byBackend(backend);

@@ -14,13 +14,27 @@ export const words = selectTranslation({
     vault: "Vault",
     newVault: "Create vault",
     access: "Access",
-    accessHint:
-      "Controls who can download this vault's files through URLs that contain the file name. Walrus storage is public, so anyone who knows the blob ID of an unencrypted file can read it.",
+    accessHint: "Controls who can download this vault's files by name.",
     accessLevels: {
-      public: "Public",
-      key: "API key or signed URL",
       private: "Private (signed URL only)",
+      key: "API key or signed URL",
+      public: "Public",
     } as Record<string, string>,
+    exposure: {
+      publicName: (vault: string) => `${vault} (public)`,
+      newVault: "Anyone can download the files of a public vault.",
+      openedVault: (files: number) =>
+        files > 0
+          ? `This makes ${formatFileCount(files)} public. Anyone can download the vault's files by name, and its signed URLs no longer expire.`
+          : "This makes the vault public. Anyone can download the files that you add.",
+      plainText:
+        "New files are stored on Walrus in plain text, and stay readable there even after you delete them or make the vault private.",
+      move: (files: number, vault: string) =>
+        `This makes ${formatFileCount(files)} public, because anyone can download from vault ${vault}.`,
+    },
+    renameBreaksUrls:
+      "Renaming the vault breaks every URL that contains its old name, including signed URLs that you have shared.",
+    siteNeedsPublic: "Visitors need a signed URL unless the vault is public.",
     website: "Website",
     hostedSite: (site: string) => `Holds the site ${site}`,
     siteVault: (site: string) =>
@@ -61,6 +75,8 @@ export const words = selectTranslation({
     encryption: {
       label: "Encryption",
       serverSide: "Server-side",
+      whileNotPublic: "Server-side, while not public",
+      automatic: "New files are encrypted before they are stored on Walrus.",
       endToEnd: "End-to-end",
       none: "None",
       enable: "Server-side encryption",
@@ -213,7 +229,9 @@ export const words = selectTranslation({
       "An IP address or CIDR range, such as 203.0.113.0/24. Leave empty to allow any address.",
     linkAction: "Create URL",
     linkDetail:
-      "A signed URL works without an API key. You cannot revoke a single signed URL, only all of a vault's signed URLs at once.",
+      "A signed URL works without an API key. It stops working when you revoke the API key that created it, or all of the vault's signed URLs.",
+    linkPublic:
+      "Signed URLs of a public vault do not expire, and work from any IP address. To limit access, make the vault private.",
     linkUntil: (moment: string) =>
       `Valid until ${moment}. Copy the signed URL now, because it cannot be shown again.`,
     createVaultTitle: "Create a vault",

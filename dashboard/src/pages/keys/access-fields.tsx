@@ -1,8 +1,8 @@
 /** Form fields for the tenants and vaults that a key can access. */
 
 import { useEffect } from "react";
-import { useApiList, useApiQuery } from "@/api/calls";
-import { useCanCall } from "@/api/session";
+import { useApiList } from "@/api/calls";
+import { useListedVaults } from "@/api/vault";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput, MultiValueSelect } from "@/ui/multi-value-input";
 import { Notice } from "@/ui/notice";
@@ -36,7 +36,7 @@ export function AccessFields({ draft, onChange, problems }: KeyFieldsProps) {
 }
 
 function GrantFields({ draft, onChange, problems }: KeyFieldsProps) {
-  const vaults = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
+  const vaults = useListedVaults();
   const tenants = useTenantNames();
   return (
     <>
@@ -55,7 +55,7 @@ function GrantFields({ draft, onChange, problems }: KeyFieldsProps) {
         problem={problems.vaults}
         value={draft.vaults}
         onChange={(vaults) => onChange({ vaults })}
-        suggestions={vaults.data?.items.map(({ name }) => name) ?? []}
+        suggestions={vaults?.map(({ name }) => name) ?? []}
       />
       {draft.owners.length + draft.vaults.length === 0 && (
         <LabeledCheckbox

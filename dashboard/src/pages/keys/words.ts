@@ -174,7 +174,7 @@ export const words = selectTranslation({
       open: "Rotate key",
       title: (name: string) => `Rotate API key ${name}?`,
       detail:
-        "The key gets a new secret and keeps its name and scopes. Switch your clients to the new secret during the grace period, while the old secret still works.",
+        "The key gets a new secret and keeps its name, scopes and signed URLs. Switch your clients to the new secret during the grace period, while the old secret still works.",
       ownKey: "You are signed in with this key. This tab switches to the new secret.",
       grace: "Grace period",
       gracePeriods: {
@@ -192,7 +192,8 @@ export const words = selectTranslation({
     revoke: {
       open: "Revoke key",
       title: (name: string) => `Revoke API key ${name}?`,
-      detail: "A revoked key stops working on every control plane and edge. This cannot be undone.",
+      detail:
+        "A revoked key stops working on every control plane and edge, and so do the signed URLs that it created through the API. This cannot be undone.",
       ownKeyWarning: "You are signed in with this key, so revoking it signs you out.",
       reason: "Reason",
       reasonHint: "Optional. Recorded in the audit log.",

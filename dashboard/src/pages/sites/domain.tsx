@@ -132,12 +132,11 @@ function DomainActions({ domain: { site, vault, host } }: { domain: Domain }) {
     invalidates: INVALIDATED_BY_SITE_CHANGE,
     errorMessage: text.removeFailed,
   });
-  // This component unmounts with the domain, which would drop the callbacks of `mutate`.
   const remove = () =>
-    removal.mutateAsync(target).then(
-      ({ change }) => showChange(text.removed(host), change),
-      () => setRemoving(false),
-    );
+    removal.mutate(target, {
+      onSuccess: ({ change }) => showChange(text.removed(host), change),
+      onError: () => setRemoving(false),
+    });
   return (
     <div className="ml-auto flex gap-2">
       <Button disabled={check.isPending} onClick={() => check.mutate(target)}>

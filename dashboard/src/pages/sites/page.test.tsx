@@ -203,11 +203,19 @@ it("protects a site, and sends a password only when a new one applies", async ()
   await screen.findByText(/^214 files have a version in plain text/);
 
   await choose("previews");
+  screen.getByText(/^This makes the live site public/);
   expect(await save()).toEqual({ protection: "previews" });
 
   await userEvent.type(screen.getByLabelText("Password"), "unused");
   await choose("none");
   expect(await save()).toEqual({ protection: "none" });
+});
+
+it("warns before a password takes down a domain without a certificate", async () => {
+  const items = [{ host: "a.example", site: "blog", state: "verified", records: [] }];
+  await visitPage("/sites?site=blog&tab=settings", { listDomains: () => ({ items }) });
+  await userEvent.selectOptions(await screen.findByLabelText("Password protection"), "all");
+  await screen.findByText(/have no certificate for a\.example\./);
 });
 
 it("searches by domain, and keeps the status line of all sites", async () => {

@@ -10,8 +10,10 @@ import { Button } from "@/ui/button";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
+import { useDomains } from "./query";
 import { words } from "./words";
 
 const { settings: text } = words;
@@ -27,7 +29,8 @@ export function SettingsForm({ site }: { site: Site }) {
     );
   const [password, setPassword] = useState("");
   const hasPassword = site.protection !== "none";
-  const isProtected = (edits.protection ?? site.protection) !== "none";
+  const protection = edits.protection ?? site.protection;
+  const isProtected = protection !== "none";
   const body = isProtected && password ? { ...edits, password } : edits;
   const showChange = useChangeToast();
   const update = useApiMutation("updateSite", { invalidates: INVALIDATED_BY_SITE_CHANGE });
@@ -66,14 +69,11 @@ export function SettingsForm({ site }: { site: Site }) {
       >
         {text.forceHttps}
       </LabeledCheckbox>
-      <Field
-        label={text.protection}
-        hint={hasPassword && !isProtected ? text.unprotectHint : text.protectionHint}
-      >
+      <Field label={text.protection} hint={text.protectionHint}>
         {(control) => (
           <Select
             {...control}
-            value={edits.protection ?? site.protection}
+            value={protection}
             onChange={({ target }) => edit({ protection: target.value as SiteProtection })}
             className="max-w-full"
           >
@@ -85,6 +85,11 @@ export function SettingsForm({ site }: { site: Site }) {
           </Select>
         )}
       </Field>
+      {site.protection === "all" && protection !== "all" && (
+        <Notice tone="warn">{text.becomesPublic}</Notice>
+      )}
+      {hasPassword && !isProtected && <Notice tone="warn">{text.deploysUnprotected}</Notice>}
+      {edits.protection === "all" && <MissingCertificateNotice site={site.name} />}
       {isProtected && (
         <Field label={text.password} hint={hasPassword ? text.keepPasswordHint : text.passwordHint}>
           {(control) => (
@@ -123,4 +128,13 @@ export function SettingsForm({ site }: { site: Site }) {
       </form>
     </Panel>
   );
+}
+
+/** Warns about the domains that a password would take down, because edges accept it only over HTTPS. */
+function MissingCertificateNotice({ site }: { site: string }) {
+  const domains = useDomains(site).items ?? [];
+  const hosts = domains
+    .filter(({ state, certificate }) => state !== "pending" && !certificate)
+    .map(({ host }) => host);
+  return hosts.length > 0 && <Notice tone="warn">{text.needsCertificate(hosts)}</Notice>;
 }

@@ -208,8 +208,11 @@ export const words = selectTranslation({
       },
       protectionHint:
         "Protection permanently turns on server-side encryption for new content. Files that earlier deploys stored in plain text stay readable on Walrus. Basic-Auth rules in _headers apply separately.",
-      unprotectHint:
-        "The live site will not require the site password. Other protected deploys will no longer be served at their own URLs.",
+      becomesPublic: "This makes the live site public. Anyone can open it without the password.",
+      deploysUnprotected:
+        "New previews will be public. Deploys that were protected will no longer be served at their own URLs, unless they are live.",
+      needsCertificate: (hosts: string[]) =>
+        `Edges accept a password only over HTTPS, and have no certificate for ${hosts.join(", ")}. Visitors there will get HTTP 403 until a certificate is issued, unless a proxy in front of the edges provides HTTPS.`,
       password: "Password",
       passwordHint: "Viewers enter this password with any user name.",
       keepPasswordHint: "Leave empty to keep the current password.",

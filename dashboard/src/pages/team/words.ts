@@ -61,7 +61,7 @@ export const words = selectTranslation({
       openLabel: (kind: string, name: string) => `Revoke the ${kind} session of ${name}`,
       confirm: (name: string) => `Revoke this session of ${name}?`,
       detail:
-        "The session stops working on every control plane. This does not prevent a new sign-in.",
+        "The session, and the CLI logins that it approved, stop working on every control plane. This does not prevent a new sign-in.",
       ownWarning: "This is your current session, so revoking it signs you out.",
       action: "Revoke session",
       done: "Session revoked",
@@ -78,7 +78,8 @@ export const words = selectTranslation({
       open: "Delete",
       openLabel: (name: string) => `Delete trust rule ${name}`,
       confirm: (name: string) => `Delete trust rule ${name}?`,
-      detail: "Its sessions end, and CI jobs can no longer log in with it. This cannot be undone.",
+      detail:
+        "Its sessions and their signed URLs stop working, and CI jobs can no longer log in with it. This cannot be undone.",
       action: "Delete trust rule",
       done: (name: string) => `Trust rule ${name} deleted`,
       failed: "Could not delete the trust rule",

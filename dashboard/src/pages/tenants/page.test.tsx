@@ -1,7 +1,6 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { expect, it } from "vitest";
-import { callApi } from "@/api/calls";
 import { mockCaller } from "@/demo/fixtures";
 import { getPageStatusText, visitPage } from "@/demo/visit";
 
@@ -66,11 +65,4 @@ it("shows a tenant neither the operator's actions nor the lists of keys", async 
   await screen.findByText("Traffic this month");
   expect(screen.queryByRole("button", { name: /tenant$/ })).toBeNull();
   expect(screen.queryByText("Trust rules")).toBeNull();
-});
-
-it("shows the warning of a response that created a tenant", async () => {
-  const warning = 'created the tenant "acne"; did you mean "acme"?';
-  await visitPage("/tenants", { createKey: () => ({ id: "id", key: "wcdn_id", warning }) });
-  await callApi("createKey", { body: { name: "ci", scopes: ["files:read"], owners: ["acne"] } });
-  await screen.findAllByText('Created the tenant "acne"; did you mean "acme"?');
 });

@@ -14,7 +14,7 @@ import { words } from "./words";
 
 export interface UploadSelection {
   id: string;
-  vault: { id: string; name: string; serverSideEncryption?: boolean };
+  vault: { id: string; name: string; access?: string; serverSideEncryption?: boolean };
   files: (SelectedFile & { finding: SensitivePath | undefined })[];
 }
 
@@ -62,6 +62,7 @@ export function ConfirmUploadDialog({ selection: { vault, files }, close }: Prop
           <SensitivePathList files={files} included={included} setIncluded={setIncluded} />
         </Notice>
       )}
+      {vault.access === "public" && <p>{words.confirm.publicVault(vaultName)}</p>}
       <EstimatedCost estimate={estimate} />
       {Boolean(estimate.data?.costFrost) && (
         <p className="text-muted-foreground">{words.confirm.existing}</p>

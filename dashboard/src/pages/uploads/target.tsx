@@ -7,6 +7,7 @@ import { useState } from "react";
 import { escapeInvisible } from "@/format/escape";
 import { shellQuote } from "@/format/shell";
 import { RetentionPeriod } from "@/pages/files/retention";
+import { vaultOptionLabel } from "@/pages/files/vaults";
 import { buttonVariants } from "@/ui/button";
 import { CopyableCommand } from "@/ui/copy";
 import { Input, Select } from "@/ui/field";
@@ -74,9 +75,9 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
             className="max-w-56 max-sm:min-w-28 max-sm:flex-1"
           >
             {!listedVault && <option value="">{words.chooseVault}</option>}
-            {vaults.map(({ id, name }) => (
-              <option key={id} value={id}>
-                {escapeInvisible(name)}
+            {vaults.map((option) => (
+              <option key={option.id} value={option.id}>
+                {vaultOptionLabel(option)}
               </option>
             ))}
           </Select>

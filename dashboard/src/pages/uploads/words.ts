@@ -60,6 +60,8 @@ export const words = selectTranslation({
       },
     },
     confirm: {
+      publicVault: (vault: string) =>
+        `Vault ${vault} is public, so anyone can download these files.`,
       title: (vault: string) => `Upload to ${vault}`,
       existing: "The estimate counts every file as new. Unchanged files can cost less.",
       cancel: "Cancel",

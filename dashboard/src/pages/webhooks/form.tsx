@@ -2,9 +2,9 @@
 
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation, useApiQuery } from "@/api/calls";
-import { useCanCall } from "@/api/session";
+import { useApiMutation } from "@/api/calls";
 import { changedFields, hasChanges } from "@/api/snapshot";
+import { useListedVaults } from "@/api/vault";
 import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
@@ -136,7 +136,7 @@ interface VaultFilterProps {
 }
 
 function VaultFilter({ isAll, setAll, vaults, change, problem }: VaultFilterProps) {
-  const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
+  const all = useListedVaults();
   return (
     <fieldset className="grid gap-2">
       <legend className="mb-1 font-medium">{form.source}</legend>
@@ -158,7 +158,7 @@ function VaultFilter({ isAll, setAll, vaults, change, problem }: VaultFilterProp
           problem={problem}
           value={vaults}
           onChange={change}
-          suggestions={all.data?.items.map((vault) => vault.name) ?? []}
+          suggestions={all?.map((vault) => vault.name) ?? []}
         />
       )}
     </fieldset>

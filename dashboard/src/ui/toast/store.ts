@@ -12,7 +12,7 @@ export interface ToastAction {
 export interface ToastMessage {
   title: string;
   description?: string | undefined;
-  type: "done" | "warning" | "failed";
+  type: "done" | "failed";
   /** Display time in milliseconds. With 0, the toast stays until it is closed. */
   timeout: number;
   action?: ToastAction | undefined;

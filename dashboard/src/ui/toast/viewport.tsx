@@ -1,7 +1,7 @@
 /** Renders the queued toasts. */
 
 import { Toast } from "@base-ui/react/toast";
-import { Check, CircleX, TriangleAlert, X } from "lucide-react";
+import { Check, CircleX, X } from "lucide-react";
 import { useEffect } from "react";
 import { selectTranslation } from "@/format/words";
 import { Button } from "../button";
@@ -56,7 +56,6 @@ function ToastList() {
       >
         <Toast.Content className="grid min-h-11 grid-cols-[16px_minmax(0,1fr)_auto_auto] items-center gap-2 py-1.5 pr-2 pl-3">
           {hasFailed && <CircleX className="text-destructive" />}
-          {item.type === "warning" && <TriangleAlert className="text-warn" />}
           {item.type === "done" && <Check className="text-primary" />}
           <div className="min-w-0 break-words">
             <Toast.Title className={cn("text-sm font-normal", hasFailed && "font-semibold")} />

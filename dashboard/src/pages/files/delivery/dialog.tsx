@@ -28,7 +28,10 @@ function DeliveryForm({ snapshot, close }: { snapshot: Snapshot<Vault>; close: (
     allowedReferrers: vault.allowedReferrers ?? [],
   };
   const [resizeImages, setResizeImages] = useState(before.resizeImages);
-  const [strictImages, setStrictImages] = useState(before.strictImages);
+  const [strictChoice, setStrictChoice] = useState<boolean>();
+  // Turning on resizing also turns on strict images, unless the request says otherwise.
+  const strictDefault = before.strictImages || (resizeImages && !before.resizeImages);
+  const strictImages = (resizeImages ? strictChoice : undefined) ?? strictDefault;
   const [hideOldVersions, setHideOldVersions] = useState(before.hideOldVersions);
   const [input, setInput] = useState(before.allowedReferrers.join(", "));
   const allowedReferrers = input.split(/[\s,]+/).filter(Boolean);
@@ -38,7 +41,7 @@ function DeliveryForm({ snapshot, close }: { snapshot: Snapshot<Vault>; close: (
   });
   const body = changedFields(
     { resizeImages, strictImages, hideOldVersions, allowedReferrers },
-    before,
+    { ...before, strictImages: strictDefault },
   );
   const noun = vault.hostedSite ? "sites" : "vaults";
   const command = wcdnCommand(`${noun} update`, [vault.hostedSite ?? vault.name], {
@@ -60,9 +63,11 @@ function DeliveryForm({ snapshot, close }: { snapshot: Snapshot<Vault>; close: (
       <LabeledCheckbox checked={resizeImages} onCheckedChange={setResizeImages}>
         {words.resizing.enable}
       </LabeledCheckbox>
-      <LabeledCheckbox checked={strictImages} onCheckedChange={setStrictImages}>
-        {words.strict.enable}
-      </LabeledCheckbox>
+      {resizeImages && (
+        <LabeledCheckbox checked={strictImages} onCheckedChange={setStrictChoice}>
+          {words.strict.enable}
+        </LabeledCheckbox>
+      )}
       {!vault.hostedSite && (
         <LabeledCheckbox checked={hideOldVersions} onCheckedChange={setHideOldVersions}>
           {words.versions.hide}

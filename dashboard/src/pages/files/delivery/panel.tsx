@@ -23,6 +23,7 @@ export function SiteDeliveryPanel({ vaultId }: { vaultId: string }) {
 export function DeliveryPanel({ vault }: { vault: Vault }) {
   const [isEditing, setEditing] = useState(false);
   const canEdit = useCanCall("updateVault");
+  const unresizable = vault.strictImages ? strict.on : strict.off;
   const oldVersions = vault.hideOldVersions ? versions.hidden : versions.served;
   return (
     <Panel title={words.title}>
@@ -30,7 +31,7 @@ export function DeliveryPanel({ vault }: { vault: Vault }) {
         <DescriptionList
           items={[
             [resizing.label, vault.resizeImages ? resizing.on : resizing.off],
-            [strict.label, vault.strictImages ? strict.on : strict.off],
+            [strict.label, vault.resizeImages ? unresizable : undefined],
             [referrers.label, vault.allowedReferrers?.join(", ") || referrers.any],
             [versions.label, vault.hostedSite ? undefined : oldVersions],
           ]}

@@ -15,7 +15,7 @@ export const words = {
     label: "If not resizable",
     on: "Return an error",
     off: "Send the original",
-    enable: "Return an error instead of the original if a file cannot be resized",
+    enable: "Return an error instead of the original if an image cannot be resized",
   },
   referrers: {
     label: "Embedding",
