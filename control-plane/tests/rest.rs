@@ -51,6 +51,8 @@ mod s3_credentials;
 mod s3_encryption;
 #[path = "rest/s3_limits.rs"]
 mod s3_limits;
+#[path = "rest/s3_private_objects.rs"]
+mod s3_private_objects;
 #[path = "rest/sign_in.rs"]
 mod sign_in;
 #[path = "rest/sites.rs"]

@@ -139,7 +139,7 @@ def purges() -> None:
 
 
 def refusals() -> None:
-    reader = wcdn.create_key({"name": "reader", "scopes": ["files:read"]})["key"]
+    reader = wcdn.create_key({"name": "reader", "scopes": ["files:read"], "allTenants": True})["key"]
     try:
         Client(url, reader).create_vault({"name": "mine"})
     except ApiError as error:

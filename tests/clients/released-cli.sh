@@ -156,6 +156,7 @@ json webhooks "$none" webhooks
 json total.requests '[0-9]+' stats --node "$edge"
 json top "$array" stats --top node
 json month '[0-9]{4}-[0-9]{2}' usage
+exits 0 tenants create shop
 json limits.kind owner owners limit shop --traffic 1TiB
 json entries "$array" audit --limit 1
 

@@ -45,7 +45,7 @@ const isForged = (check) => assert.throws(check, WebhookVerificationError);
 
 try {
   const url = `http://127.0.0.1:${server.address().port}/`;
-  const { secret } = await post("/webhooks", { name: "cms", url, events: ["file.*"] });
+  const { secret } = await post("/webhooks", { name: "cms", url, events: ["file.*"], allVaults: true });
   const receiver = new Webhook(secret);
   const form = new FormData();
   form.append("vault", vault);

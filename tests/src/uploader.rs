@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
-use serde_json::Value;
+use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_proto::Span;
 
@@ -50,8 +50,18 @@ impl Uploader {
         asking.header("content-type", media).header("if-match", "*").body(body).send().await
     }
 
-    /// Creates a vault.
+    /// Creates a tenant, unless it exists.
+    pub async fn has_tenant(&self, name: &str) {
+        let tenant = json!({"name": name}).to_string();
+        let made = self.ask(Method::POST, "/tenants", "application/json", tenant).await;
+        assert!(matches!(made.status, StatusCode::CREATED | StatusCode::CONFLICT), "{made:?}");
+    }
+
+    /// Creates a vault, and the tenant that it names.
     pub async fn has_vault(&self, vault: Value) {
+        if let Some(owner) = vault["owner"].as_str() {
+            self.has_tenant(owner).await;
+        }
         let made = self.ask(Method::POST, "/vaults", "application/json", vault.to_string()).await;
         assert_eq!(made.status, StatusCode::CREATED, "{made:?}");
     }

@@ -118,10 +118,11 @@ JSON output:
 
 pub(super) const LINK: &str = "\
 JSON output:
-  {path, url, urls, until, covers, coveredPath, image}
+  {path, url, urls, until, public, covers, coveredPath, image}
 
   `url` is the signed URL to share, and `urls` has one per region. `path` is the signed URL without its host, \
-  and works on every edge. `covers` is \"file\", \"folder\" or \"vault\".";
+  and works on every edge. `covers` is \"file\", \"folder\" or \"vault\". If the vault is `public`, the URL does not \
+  expire, and `until` is null.";
 
 pub(super) const LINKS: &str = "\
 JSON output:

@@ -21,7 +21,7 @@ pub(crate) struct LinkArgs {
     /// File to share (VAULT/NAME), or a folder (VAULT/FOLDER/), or a whole vault (VAULT/)
     #[arg(value_name = "VAULT/NAME", value_parser = parse_link_target)]
     pub(crate) to: LinkTarget,
-    /// Confirm that the target is a folder or a whole vault. A control plane with api.require_explicit_targets needs this
+    /// Sign a folder or a whole vault. Required if the target ends with "/"
     #[arg(long)]
     pub(crate) folder: bool,
     /// How long the URL stays valid, such as 30m or 7d [default: 1h]
@@ -93,8 +93,8 @@ impl LinkTarget {
     /// Returns the coverage that `--folder` confirms. The path alone confirms nothing: "$vault/$name" with an empty name is a folder.
     pub(crate) fn confirmed_coverage(&self, has_folder_flag: bool) -> LinkCoverage {
         match self.path.as_str() {
-            _ if !has_folder_flag => LinkCoverage::Unspecified,
-            "" | "/" => LinkCoverage::Vault,
+            _ if !has_folder_flag => LinkCoverage::File,
+            "" => LinkCoverage::Vault,
             _ => LinkCoverage::Folder,
         }
     }
@@ -102,6 +102,8 @@ impl LinkTarget {
 
 fn parse_link_target(text: &str) -> Result<LinkTarget, String> {
     match text.split_once('/') {
+        // This is "$vault/$folder/" with an empty folder, which must not sign the whole vault.
+        Some((_, "/")) => Err("the folder name is empty; expected VAULT/FOLDER/".to_owned()),
         Some((vault, path)) if !vault.is_empty() => {
             Ok(LinkTarget { vault: vault.to_owned(), path: path.to_owned() })
         }
@@ -245,7 +247,7 @@ mod tests {
             assert_eq!((linked.vault.as_str(), linked.path.as_str()), (vault, path));
             assert_eq!(linked.is_folder(), is_folder, "{text}");
         }
-        for text in ["photos", "/cat.jpg", "/", ""] {
+        for text in ["photos", "photos//", "/cat.jpg", "/", ""] {
             assert!(parse_link_target(text).is_err(), "{text}");
         }
     }

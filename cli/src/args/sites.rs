@@ -115,14 +115,8 @@ pub(crate) enum SitesCommand {
         #[command(flatten)]
         site: SiteName,
         /// Tenant that owns the site [default: the tenant of your API key]
-        #[arg(
-            long = "tenant",
-            alias = "owner",
-            value_name = "TENANT",
-            default_value = "",
-            hide_default_value = true
-        )]
-        owner: String,
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
+        owner: Option<String>,
         #[command(flatten)]
         warm: KeepWarmArgs,
     },

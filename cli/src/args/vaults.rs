@@ -109,14 +109,8 @@ pub(crate) enum VaultsCommand {
         name: String,
         /// Tenant that owns the vault. A tenant is a customer or team, and an API key can be restricted to the vaults
         /// that one tenant owns [default: the tenant of your API key]
-        #[arg(
-            long = "tenant",
-            alias = "owner",
-            value_name = "TENANT",
-            default_value = "",
-            hide_default_value = true
-        )]
-        owner: String,
+        #[arg(long = "tenant", alias = "owner", value_name = "TENANT", value_parser = NonEmptyStringValueParser::new())]
+        owner: Option<String>,
         /// Encrypt files locally before upload, so that only the vault's members can read them. Encryption cannot be
         /// turned on or off after the vault is created
         #[arg(long, conflicts_with = "server_side_encryption")]

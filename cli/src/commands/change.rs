@@ -52,7 +52,7 @@ impl Asked {
             true => (Vec::new(), Vec::new()),
             false => ids::read(&args.ids, MAX_PURGED)?,
         };
-        // Filters cannot be empty, so one that is absent was omitted on purpose.
+        // During a rolling upgrade, an older control plane can require these confirmations.
         let filters = files.clone().unwrap_or_default();
         let has_vault =
             args.site.is_some() || !filters.vault.is_empty() || !filters.owner.is_empty();

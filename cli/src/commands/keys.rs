@@ -226,7 +226,6 @@ async fn create(
         })
     })?;
     let key = client.present(KEY, made.key, "no key")?;
-    print_warning(&made.warning);
     note_combined_access(&key);
     print_made(output, made.text, key)
 }
@@ -255,7 +254,6 @@ async fn set(
     let rpc = async |admin: &mut Admin, request| admin.keys.update_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let key = client.present(KEY, told.key, "no key")?;
-    print_warning(&told.warning);
     note_lost_scopes(&former_scopes, &key);
     note_combined_access(&key);
     show(output, key)

@@ -18,7 +18,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, complain, print_warning},
+    output::{Output, complain},
     text,
 };
 
@@ -56,7 +56,7 @@ pub(super) async fn suspend(
     if !output.is_quiet() {
         complain("note: blob URLs keep working, unless content.only is \"names\"");
     }
-    report(client, output, response.limits, response.change, response.warning, &wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 pub(super) async fn resume(
@@ -69,7 +69,7 @@ pub(super) async fn resume(
     let request = ResumeRequest { subject: kind.subject(name) };
     let rpc = async |admin: &mut Admin, request| admin.tenants.resume(request).await;
     let response = client.call(LABEL, request, rpc).await?;
-    report(client, output, response.limits, response.change, response.warning, &wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 pub(super) async fn limit(
@@ -96,7 +96,7 @@ pub(super) async fn limit(
         let told = "the control plane ignored --warm-allowance; upgrade it";
         return Err(Failure::Declined { told: told.to_owned() });
     }
-    report(client, output, response.limits, response.change, response.warning, &wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 async fn report(
@@ -104,16 +104,13 @@ async fn report(
     output: &Output,
     limits: Option<Limits>,
     change: Option<Change>,
-    warning: String,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
     let (limits, change) = client.present(LABEL, limits.zip(change), "no change")?;
-    print_warning(&warning);
     let show = |_: Option<&Change>| match () {
         () if output.is_json() => {
-            let warning = wcdn_json::some(warning);
             let change = change.clone().into();
-            output.document(&ChangedLimits { limits: limits.into(), change, warning })
+            output.document(&ChangedLimits { limits: limits.into(), change })
         }
         () if output.is_quiet() => output.line(&text::plain(&change.id)),
         () => output.table(&usage::limits_table(&[limits])),

@@ -9,14 +9,11 @@ use wcdn_proto::{
     Region, Span,
     pb::admin::v1::{
         Change, CreateLinkRequest, CreateLinkResponse, GetFileRequest, GetLinkSecretRequest,
-        ListFilesRequest, RotateLinkKeyRequest, VaultAccess,
+        ListFilesRequest, RotateLinkKeyRequest,
     },
 };
 
-use super::{
-    files::{print::needs_pin, signed},
-    propagation,
-};
+use super::{files::print::needs_pin, propagation};
 use crate::{
     args::{LinkArgs, LinkTarget, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
@@ -75,10 +72,6 @@ async fn create(
         let told = "the control plane cannot fix an image variant; upgrade it".to_owned();
         return Err(Failure::Declined { told });
     }
-    if target.is_folder() && !folder {
-        let LinkTarget { vault, path } = &target;
-        complain(&format!("the signed URL covers every file in {vault}/{path}"));
-    }
     if let Some(problem) = find_target_problem(client, &target).await {
         let LinkTarget { vault, path } = &target;
         let (cause, remedy) = match problem {
@@ -89,7 +82,7 @@ async fn create(
             "warning: {vault}/{path} {cause}; the signed URL will work once it is {remedy}"
         ));
     }
-    if !output.is_json() && !output.is_quiet() && is_vault_public(client, &target.vault).await {
+    if link.public_vault && !output.is_json() && !output.is_quiet() {
         let vault = text::quoted(&target.vault);
         complain(&format!(
             "warning: vault {vault} is public, so edges ignore this URL's expiry and restrictions; to enforce them, \
@@ -106,11 +99,6 @@ fn name_flags(violation: &FieldViolation) -> Option<FieldViolation> {
     }
     let flags = "--width, --height or --format";
     (violation.field == "image").then(|| FieldViolation::new(flags, violation.description.as_str()))
-}
-
-/// Returns whether a vault is public; `false` if the API key cannot read its settings.
-async fn is_vault_public(client: &mut Client, vault: &str) -> bool {
-    signed::vault(client, vault).await.is_ok_and(|vault| vault.access() == VaultAccess::Public)
 }
 
 /// Checks the target file, or one file of the target folder. Other errors are ignored, because the URL is already created.
@@ -159,7 +147,10 @@ fn print_signed_urls(
         output.document(&link)?;
         return Ok(CommandOutcome::Done);
     }
-    let expiry = format!("expires at {}", until.as_deref().unwrap_or_default());
+    let expiry = match until {
+        Some(until) => format!("expires at {until}"),
+        None => "does not expire while the vault is public".to_owned(),
+    };
     if let Some(public) = url.as_ref().filter(|url| !urls.values().any(|it| it == *url)) {
         output.line(&text::plain(public))?;
         // As with `--region`, standard output has only the URL, so that a script can capture it.

@@ -9,7 +9,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, print_warning},
+    output::Output,
     table::Table,
     text,
 };
@@ -57,7 +57,7 @@ pub(super) async fn reserve(
     for name in &names {
         let rpc = async |admin: &mut Admin, request| admin.tenants.reserve_site_name(request).await;
         let request = ReserveSiteNameRequest { name: name.clone(), owner: owner.clone() };
-        print_warning(&client.call("the reserved name", request, rpc).await?.warning);
+        client.call("the reserved name", request, rpc).await?;
         if !output.is_json() {
             output.remark(&format!("reserved {name:?}"))?;
         }

@@ -33,7 +33,7 @@ use crate::{
     config::project::{self, SITE_OPTION},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, complain, print_warning},
+    output::{Output, complain},
     receipt::ChangeDocument,
     table::Table,
     text::{self, NOTHING, date},
@@ -111,7 +111,7 @@ async fn run_sites(
             keep_warm::show(client, output, site.vault_id).await
         }
         C::Create { owner, warm, .. } => {
-            let site = create_site(client, name, owner).await?;
+            let site = create_site(client, name, owner.unwrap_or_default()).await?;
             let vault = site.vault_id.clone();
             print_site(output, site)?;
             keep_warm::apply(client, output, &vault, warm).await?;
@@ -172,7 +172,6 @@ pub(super) async fn fetch_site(client: &mut Client, name: &str) -> Result<Site, 
 async fn create_site(client: &mut Client, name: String, owner: String) -> Result<Site, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.sites.create_site(request).await;
     let response = client.call(SITE_LABEL, CreateSiteRequest { name, owner }, rpc).await?;
-    print_warning(&response.warning);
     client.present(SITE_LABEL, response.site, "no site")
 }
 

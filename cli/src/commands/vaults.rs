@@ -68,7 +68,7 @@ pub(super) async fn run(
         C::List { list: args } => list(client, output, args).await,
         C::Create { name, owner, encrypted, recovery_file, change } => {
             let encryption = encrypted.then_some(recovery_file);
-            create(client, output, name, owner, encryption, change).await
+            create(client, output, name, owner.unwrap_or_default(), encryption, change).await
         }
         C::Rotate { vault, recovery_file } => {
             secrets::rotate_vault_keys(client, output, &vault, recovery_file.as_deref()).await

@@ -103,23 +103,16 @@ async fn a_private_file_explains_what_a_block_does_to_its_blob_urls() {
 }
 
 #[tokio::test]
-async fn a_signed_url_for_a_public_vault_comes_with_a_warning() {
+async fn a_signed_url_for_a_public_vault_has_a_warning_and_no_expiry() {
     let (control_plane, shell) = control_plane().await;
     control_plane.state().signs_urls = true;
-    // The vault's settings cannot be read yet.
-    let stdout = shell.run("link photos/cat.png").await.done();
-    shell.run("vaults create photos -q").await.done();
-    let ran = shell.run("link photos/cat.png").await;
-    assert_eq!((ran.code, &ran.stdout), (Some(0), &stdout));
-    assert!(ran.stderr.starts_with("wcdn: warning: vault photos is public, so"), "{ran:?}");
-    for line in [
-        "link photos/cat.png -q",
-        "link photos/cat.png --json",
-        "vaults update photos --access private --json",
-        "link photos/cat.png",
-    ] {
-        shell.run(line).await.done();
-    }
+    assert!(shell.run("link photos/cat.png").await.done().contains("expires at"));
+    let ran = shell.run("link public/cat.png").await;
+    assert!(ran.code == Some(0) && ran.stdout.contains("does not expire"), "{ran:?}");
+    assert!(ran.stderr.contains("wcdn: warning: vault public is public, so"), "{ran:?}");
+    let ran = shell.run("link public/cat.png --json").await;
+    let link: serde_json::Value = serde_json::from_str(&ran.stdout).unwrap();
+    assert!(link["public"] == true && link["until"].is_null(), "{link}");
 }
 
 #[tokio::test]

@@ -2,7 +2,6 @@
 
 mod alerts;
 mod analytics;
-mod api;
 mod auto_size;
 mod backup;
 mod cdn;
@@ -18,7 +17,6 @@ mod sites;
 mod sso;
 mod store;
 mod storing;
-mod tenants;
 mod uploads;
 mod walrus;
 mod walrus_sites;
@@ -30,7 +28,6 @@ use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 pub use self::{
     alerts::Alerts,
     analytics::Analytics,
-    api::Api,
     auto_size::AUTO_SIZE,
     backup::{Backup, BackupDestination},
     cdn::Cdn,
@@ -46,7 +43,6 @@ pub use self::{
     sso::{Sso, SsoRole},
     store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
-    tenants::Tenants,
     uploads::{InvalidMediaRange, InvalidScanner, MediaRange, Scanner, Uploads},
     walrus::{OriginConfig, PublisherDialect, Walrus, WalrusNetwork},
     walrus_sites::{SuiFullNode, WalrusSites},
@@ -75,10 +71,6 @@ pub struct Config {
     pub cluster: Cluster,
     /// API keys.
     pub keys: Keys,
-    /// Validation of REST and gRPC requests.
-    pub api: Api,
-    /// How requests that name a tenant are checked.
-    pub tenants: Tenants,
     /// Sign-in with OpenID Connect.
     pub sso: Sso,
     /// Which pages of other origins may call the REST API.

@@ -34,7 +34,7 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     StoreError,
-    alerts::{StoredAlertChannel, model::AlertWriteTimestamps},
+    alerts::{BUILT_IN_REVISION, StoredAlertChannel, model::AlertWriteTimestamps},
     audit::model::{AuditAction, AuditDraft},
     now_ms,
     sealing::Sealer,
@@ -88,16 +88,18 @@ impl Alerting {
         Self(Arc::new(shared))
     }
 
-    /// Returns all rules by name, each with whether it is an unmodified built-in rule.
-    pub(crate) async fn load_rules(&self) -> Result<BTreeMap<String, (Rule, bool)>, StoreError> {
+    /// Returns all rules by name, each with its revision.
+    pub(crate) async fn load_rules(&self) -> Result<BTreeMap<String, (Rule, u64)>, StoreError> {
         let store = &self.0.records.store;
-        let built_in =
-            defaults::built_in_rules().into_iter().map(|rule| (rule.name.clone(), (rule, true)));
-        let mut rules: BTreeMap<String, (Rule, bool)> = built_in.collect();
+        let built_in = defaults::built_in_rules()
+            .into_iter()
+            .map(|rule| (rule.name.clone(), (rule, BUILT_IN_REVISION)));
+        let mut rules: BTreeMap<String, (Rule, u64)> = built_in.collect();
         for stored in store.in_time(store.alert_rules()).await? {
             let name = stored.name.clone();
+            let revision = stored.revision;
             match Rule::parse(stored) {
-                Ok(rule) => drop(rules.insert(name, (rule, false))),
+                Ok(rule) => drop(rules.insert(name, (rule, revision))),
                 // The rule was written by a newer version, or refers to something that no longer exists.
                 Err(_) => tracing::warn!(
                     rule = name,

@@ -13,10 +13,6 @@ pub struct Records {
     pub log: Log,
     pub audit: Arc<AuditLog>,
     pub master_key: MasterKey,
-    /// The `tenants.reject_unknown` setting.
-    pub rejects_unknown_tenants: bool,
-    /// The `api.require_explicit_targets` setting.
-    pub requires_explicit_targets: bool,
 }
 
 impl Records {

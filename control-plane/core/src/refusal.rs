@@ -175,6 +175,16 @@ refusals! {
     NoRule { rule: String } => NotFound, "ALERT_RULE_UNKNOWN",
     /// There is no such channel.
     NoChannel { channel: String } => NotFound, "ALERT_CHANNEL_UNKNOWN",
+    /// A custom or built-in alert rule has this name.
+    RuleNameTaken { name: String } => AlreadyExists, "ALERT_RULE_NAME_TAKEN",
+    /// An alert channel has this name.
+    ChannelNameTaken { name: String } => AlreadyExists, "ALERT_CHANNEL_NAME_TAKEN",
+    /// The alert rule is not at the expected revision.
+    RuleChanged { name: String } => Aborted, "ALERT_RULE_CHANGED",
+    /// The alert channel is not at the expected revision.
+    ChannelChanged { name: String } => Aborted, "ALERT_CHANNEL_CHANGED",
+    /// Alert rules name the channel to delete.
+    ChannelInUse { name: String, rules: Vec<String> } => FailedPrecondition, "ALERT_CHANNEL_IN_USE",
     /// There is no such silence, or it has ended.
     NoSilence => NotFound, "SILENCE_UNKNOWN",
     /// There is no such node.
@@ -229,6 +239,8 @@ refusals! {
     VaultEncrypted => FailedPrecondition, "VAULT_ENCRYPTED",
     /// Moving the file would expose the private files that share its quilt.
     QuiltShared => FailedPrecondition, "FILE_SHARES_QUILT",
+    /// The change would put a version that has the S3 ACL `private` into a public vault.
+    MarkedPrivate { name: String, version: u32 } => FailedPrecondition, "FILE_MARKED_PRIVATE",
     /// A deploy uses the file.
     FileDeployed { problem: String } => FailedPrecondition, "FILE_IN_DEPLOY",
     /// The file has failed, and its bytes are not in the spool.

@@ -1,8 +1,12 @@
 //! REST handlers for alerts, rules, channels, silences and cordons.
 
-use axum::{Json, body::Body};
-use http::StatusCode;
-use wcdn_core::auth::Operation;
+use axum::{
+    Json,
+    body::Body,
+    response::{IntoResponse, Response},
+};
+use http::{StatusCode, header::ETAG};
+use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{
     Page,
     alerts::{
@@ -12,8 +16,9 @@ use wcdn_json::{
     fleet::Node,
 };
 use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::revision::RevisionPrecondition;
 
-use crate::server::{error::Problem, id::Id, read, read::list_query, request::ApiCall};
+use crate::server::{error::Problem, etags, id::Id, read, read::list_query, request::ApiCall};
 
 list_query! {
     /// Query parameters for listing alerts.
@@ -61,16 +66,34 @@ pub(crate) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Proble
     Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
-/// Create or replace an alert rule
+/// Create an alert rule
 ///
-/// Replaces any existing rule with the same name.
-#[utoipa::path(post, path = "/alert-rules", tag = "alerts", operation_id = "setRule",
-    request_body = AlertRule, responses((status = 200, body = AlertRule)))]
-pub(crate) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
+/// Fails if a custom or built-in rule has the name.
+#[utoipa::path(post, path = "/alert-rules", tag = "alerts", operation_id = "createRule",
+    request_body = AlertRule, responses((status = 200, body = AlertRule, headers(("etag" = String)))))]
+pub(crate) async fn create_rule(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    save_rule(call, None, body).await
+}
+
+/// Update an alert rule
+///
+/// Replaces all settings of a custom or built-in rule.
+#[utoipa::path(put, path = "/alert-rules/{id}", tag = "alerts", operation_id = "updateRule",
+    params(("id" = String, Path, description = "Alert rule name. It must equal `name` in the body."),
+        ("If-Match" = String, Header, description = "Only apply the request if the rule's current ETag is one of these ETags. Use * to match any ETag.")),
+    request_body = AlertRule, responses((status = 200, body = AlertRule, headers(("etag" = String)))))]
+pub(crate) async fn update_rule(call: ApiCall, rule: Id, body: Body) -> Result<Response, Problem> {
+    save_rule(call, Some(rule), body).await
+}
+
+async fn save_rule(call: ApiCall, replaces: Option<Id>, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::SetRule).await?;
     let input: AlertRule = read::json(&call.head, body, read::BODY).await?;
-    let response = call.services.run(&caller, input.into_request()?).await?;
-    Ok(Json(response.rule.unwrap_or_default().into()))
+    let rule = input.into_wire()?;
+    let precondition = Some(precondition(&call, replaces, &rule.name)?);
+    let request = admin::SetRuleRequest { rule: Some(rule), precondition };
+    let saved = call.services.run(&caller, request).await?.rule.unwrap_or_default();
+    Ok(([(ETAG, etags::tag(saved.revision))], Json(AlertRule::from(saved))).into_response())
 }
 
 /// Delete an alert rule
@@ -96,19 +119,67 @@ pub(crate) async fn list_channels(call: ApiCall) -> Result<Json<Page<AlertChanne
     Ok(Json(Page::new(list.channels, String::new())))
 }
 
-/// Create or replace an alert channel
+/// Create an alert channel
 ///
-/// Replaces any existing channel with the same name. Responses never include a channel's secret settings.
-#[utoipa::path(post, path = "/alert-channels", tag = "alerts", operation_id = "setChannel",
-    request_body = AlertChannel, responses((status = 200, body = AlertChannel)))]
-pub(crate) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
+/// Fails if a channel has the name. Responses never include a channel's secret settings.
+#[utoipa::path(post, path = "/alert-channels", tag = "alerts", operation_id = "createChannel",
+    request_body = AlertChannel, responses((status = 200, body = AlertChannel, headers(("etag" = String)))))]
+pub(crate) async fn create_channel(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    save_channel(call, None, body).await
+}
+
+/// Update an alert channel
+///
+/// Replaces all settings of a channel. To keep a secret setting, send "…" as its value.
+#[utoipa::path(put, path = "/alert-channels/{id}", tag = "alerts", operation_id = "updateChannel",
+    params(("id" = String, Path, description = "Alert channel name. It must equal `name` in the body."),
+        ("If-Match" = String, Header, description = "Only apply the request if the channel's current ETag is one of these ETags. Use * to match any ETag.")),
+    request_body = AlertChannel, responses((status = 200, body = AlertChannel, headers(("etag" = String)))))]
+pub(crate) async fn update_channel(
+    call: ApiCall,
+    channel: Id,
+    body: Body,
+) -> Result<Response, Problem> {
+    save_channel(call, Some(channel), body).await
+}
+
+async fn save_channel(
+    call: ApiCall,
+    replaces: Option<Id>,
+    body: Body,
+) -> Result<Response, Problem> {
     let caller = call.admit(Operation::SetChannel).await?;
     let input: AlertChannel = read::json(&call.head, body, read::BODY).await?;
-    let response = call.services.run(&caller, admin::SetChannelRequest::from(input)).await?;
-    Ok(Json(response.channel.unwrap_or_default().into()))
+    let channel = admin::AlertChannel::from(input);
+    let precondition = Some(precondition(&call, replaces, &channel.name)?);
+    let request = admin::SetChannelRequest { channel: Some(channel), precondition };
+    let saved = call.services.run(&caller, request).await?.channel.unwrap_or_default();
+    Ok(([(ETAG, etags::tag(saved.revision))], Json(AlertChannel::from(saved))).into_response())
+}
+
+/// Returns the precondition of a create, or of an update of the rule or channel that `replaces` names.
+fn precondition(
+    call: &ApiCall,
+    replaces: Option<Id>,
+    name: &str,
+) -> Result<admin::AlertPrecondition, Problem> {
+    let Some(id) = replaces else {
+        return Ok(admin::AlertPrecondition { exists: false, revisions: Vec::new() });
+    };
+    let revisions = match etags::if_match(&call.head.headers)? {
+        RevisionPrecondition::Any => Vec::new(),
+        RevisionPrecondition::OneOf(revisions) => revisions,
+    };
+    if id.read()? != name {
+        let problem = "differs from the name in the path; rules and channels cannot be renamed";
+        return Err(Refusal::invalid("name", problem).into());
+    }
+    Ok(admin::AlertPrecondition { exists: true, revisions })
 }
 
 /// Delete an alert channel
+///
+/// Fails while an alert rule names the channel.
 #[utoipa::path(delete, path = "/alert-channels/{id}", tag = "alerts", operation_id = "deleteChannel",
     params(("id" = String, Path, description = "Alert channel name.")),
     responses((status = 204)))]

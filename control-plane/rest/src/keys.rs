@@ -20,13 +20,12 @@ use wcdn_core::{
 use wcdn_json::{
     Page,
     keys::{
-        ChangedKey, Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment,
+        Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment,
         offboarding::{KeyImpact, KeyTransfer, NewKeyTransfer},
         roles::KEY_ROLES,
         span,
     },
     purge::Revoked,
-    some,
 };
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::RevisionPrecondition;
@@ -77,7 +76,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let location = format!("{HOME}/keys/{id}");
     let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
-    let response = MadeKey { id, key: made.text, about, warning: some(made.warning) };
+    let response = MadeKey { id, key: made.text, about };
     Ok((StatusCode::CREATED, [(LOCATION, location), (ETAG, tag)], Json(response)).into_response())
 }
 
@@ -101,7 +100,7 @@ pub(crate) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
     params(("id" = String, Path, description = "API key ID or name."),
         ("If-Match" = String, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = KeyPatch,
-    responses((status = 200, body = ChangedKey, headers(("etag" = String)))))]
+    responses((status = 200, body = Key, headers(("etag" = String)))))]
 pub(crate) async fn update(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateKey).await?;
     let key = key.read()?;
@@ -232,7 +231,7 @@ pub(crate) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
     let about = made.key.map(Key::from);
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
-    Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about, warning: None })).into_response())
+    Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about })).into_response())
 }
 
 /// Get an API key's S3 credentials
@@ -295,5 +294,5 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
 fn tagged(response: admin::UpdateKeyResponse) -> Response {
     let key = Key::from(response.key.unwrap_or_default());
     let tag = [(ETAG, etags::tag(key.revision))];
-    (tag, Json(ChangedKey { key, warning: some(response.warning) })).into_response()
+    (tag, Json(key)).into_response()
 }

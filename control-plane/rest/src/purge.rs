@@ -58,11 +58,9 @@ pub(crate) struct Invalidation {
     pattern: Option<String>,
     /// Count the matching blobs without purging them.
     dry_run: bool,
-    /// Confirms that file filters without `vault` or `owner` select from every vault.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Has no effect. File filters without `vault` or `owner` need no confirmation.
     all_vaults: bool,
-    /// Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Has no effect. A `vault` or `owner` without `tag`, `prefix` or `pattern` needs no confirmation.
     all_files: bool,
 }
 

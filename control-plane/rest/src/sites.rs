@@ -11,7 +11,7 @@ use http::{StatusCode, header::LOCATION};
 use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
-    sites::{ChangedSite, CreatedSite, NewSite, Removal, Site, SiteUpdate},
+    sites::{ChangedSite, NewSite, Removal, Site, SiteUpdate},
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -50,15 +50,14 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Site>>, Problem> {
 /// Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
 #[utoipa::path(post, path = "/sites", tag = "sites", operation_id = "createSite",
     request_body = NewSite,
-    responses((status = 201, body = CreatedSite, headers(("location" = String)))))]
+    responses((status = 201, body = Site, headers(("location" = String)))))]
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateSite).await?;
     let params: NewSite = read::json(&call.head, body, read::BODY).await?;
     let created = call.services.run(&caller, admin::CreateSiteRequest::from(params)).await?;
     let site = Site::from(created.site.unwrap_or_default());
     let location = [(LOCATION, format!("{HOME}/sites/{}", site.name))];
-    let created = CreatedSite { site, warning: wcdn_json::some(created.warning) };
-    Ok((StatusCode::CREATED, location, Json(created)).into_response())
+    Ok((StatusCode::CREATED, location, Json(site)).into_response())
 }
 
 /// Get a site

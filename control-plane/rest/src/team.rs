@@ -7,8 +7,7 @@ use wcdn_json::{
     Page,
     keys::offboarding::KeyImpact,
     sign_in::Session,
-    some,
-    team::{CreatedTrustRule, NewTrustRule, Offboarding, Person, TrustRule},
+    team::{NewTrustRule, Offboarding, Person, TrustRule},
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -106,16 +105,15 @@ pub(crate) async fn list_trust_rules(call: ApiCall) -> Result<Json<Page<TrustRul
 ///
 /// A CI job whose token matches the rule can exchange it for a session with `POST /sign-in/token`.
 #[utoipa::path(post, path = "/trust-rules", tag = "team", operation_id = "createTrustRule",
-    request_body = NewTrustRule, responses((status = 201, body = CreatedTrustRule)))]
+    request_body = NewTrustRule, responses((status = 201, body = TrustRule)))]
 pub(crate) async fn create_trust_rule(
     call: ApiCall,
     body: Body,
-) -> Result<(StatusCode, Json<CreatedTrustRule>), Problem> {
+) -> Result<(StatusCode, Json<TrustRule>), Problem> {
     let caller = call.admit(Operation::CreateTrustRule).await?;
     let body: NewTrustRule = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, body.into_request()?).await?;
-    let rule = response.rule.unwrap_or_default().into();
-    Ok((StatusCode::CREATED, Json(CreatedTrustRule { rule, warning: some(response.warning) })))
+    Ok((StatusCode::CREATED, Json(response.rule.unwrap_or_default().into())))
 }
 
 /// Delete a trust rule

@@ -37,7 +37,7 @@ pub(crate) async fn suspend(call: ApiCall, body: Body) -> Result<Response, Probl
     let caller = call.admit(Operation::Suspend).await?;
     let body: Suspension = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::SuspendRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change, response.warning))
+    Ok(changed(response.limits, response.change))
 }
 
 /// Resume a site, a vault or an owner
@@ -50,7 +50,7 @@ pub(crate) async fn resume(call: ApiCall, body: Body) -> Result<Response, Proble
     let caller = call.admit(Operation::Resume).await?;
     let body: Resumption = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::ResumeRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change, response.warning))
+    Ok(changed(response.limits, response.change))
 }
 
 /// Set a traffic cap, a storage budget or a warm allowance
@@ -64,7 +64,7 @@ pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Pr
     let caller = call.admit(Operation::SetLimits).await?;
     let body: NewLimits = read::json(&call.head, body, read::BODY).await?;
     let response = call.services.run(&caller, admin::SetLimitsRequest::from(body)).await?;
-    Ok(changed(response.limits, response.change, response.warning))
+    Ok(changed(response.limits, response.change))
 }
 
 /// Get a summary of spending, limits and renewals
@@ -80,14 +80,9 @@ pub(crate) async fn summary(call: ApiCall) -> Result<Json<UsageSummary>, Problem
     Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
-fn changed(
-    limits: Option<admin::Limits>,
-    change: Option<admin::Change>,
-    warning: String,
-) -> Response {
+fn changed(limits: Option<admin::Limits>, change: Option<admin::Change>) -> Response {
     accepted_with(change, |change| ChangedLimits {
         limits: limits.unwrap_or_default().into(),
         change,
-        warning: wcdn_json::some(warning),
     })
 }

@@ -1,4 +1,4 @@
-//! The ACLs of buckets and objects. An object always has the access of its bucket.
+//! The ACLs of buckets and objects. An object always has the access of its bucket, so an ACL that differs is rejected.
 
 mod parse;
 
@@ -48,24 +48,29 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     Ok(describe(&vault.settings.owner, is_public(&vault)))
 }
 
-/// Handles PutObjectAcl, which accepts only the ACL that the object already has.
+/// Handles PutObjectAcl, which never changes who can read the object now.
 pub(crate) async fn put_object(request: S3Request) -> S3Result<Response> {
-    let (vault, _) = request.object().await?;
-    let S3Request { services, parts, payload, .. } = request;
+    let (vault, object) = request.object().await?;
+    let S3Request { services, parts, caller, payload, .. } = request;
     let acl = read(&parts.headers, payload, &vault.settings.owner).await?;
-    if admit(&services.s3, &vault, acl).await? != is_public(&vault) {
-        return Err(differs_from_bucket(&vault));
+    let is_private = check_object(&services.s3, &vault, acl).await?;
+    if is_private != object.details.attributes.is_private {
+        access::set_object_private(&services.s3, &caller, &vault, &object, is_private).await?;
     }
     Ok(response::empty(StatusCode::OK))
 }
 
-/// Rejects an upload whose ACL grants more than the bucket does. `private` always passes, because clients send it by default.
-pub(crate) async fn check_upload(s3: &S3Api, vault: &Vault, headers: &HeaderMap) -> S3Result<()> {
-    let acl = Acl::from_headers(headers, &vault.settings.owner)?.unwrap_or(Acl::Private);
-    if admit(s3, vault, acl).await? && !is_public(vault) {
+/// Rejects an upload whose ACL differs from the bucket's access, and returns whether the ACL is `private`.
+pub(crate) async fn check_upload(s3: &S3Api, vault: &Vault, headers: &HeaderMap) -> S3Result<bool> {
+    let acl = Acl::from_headers(headers, &vault.settings.owner)?.unwrap_or(Acl::Inherited);
+    check_object(s3, vault, acl).await
+}
+
+async fn check_object(s3: &S3Api, vault: &Vault, acl: Acl) -> S3Result<bool> {
+    if acl != Acl::Inherited && admit(s3, vault, acl).await? != is_public(vault) {
         return Err(differs_from_bucket(vault));
     }
-    Ok(())
+    Ok(acl == Acl::Private)
 }
 
 /// Returns whether everyone can read the vault's objects.
@@ -75,7 +80,7 @@ pub(crate) fn is_public(vault: &Vault) -> bool {
 
 /// Applies the public access block to an ACL, and returns whether the ACL is public.
 async fn admit(s3: &S3Api, vault: &Vault, acl: Acl) -> S3Result<bool> {
-    if acl != Acl::Private {
+    if matches!(acl, Acl::PublicRead | Acl::OtherPublic) {
         access::check_public_acl(s3, vault).await?;
     }
     acl.is_public()
@@ -107,9 +112,14 @@ fn describe(owner: &str, is_public: bool) -> Response {
 }
 
 fn differs_from_bucket(vault: &Vault) -> S3Error {
-    let acl = if is_public(vault) { "public-read" } else { "private" };
-    S3Code::NotImplemented.error(format!(
-        "an object cannot have its own ACL, and this bucket is {acl}; use another bucket, or change \
-         the access of all its objects with PutBucketAcl"
-    ))
+    S3Code::NotImplemented.error(match is_public(vault) {
+        true => {
+            "this bucket is public, and cannot keep an object private; use a private bucket, or \
+             send no ACL to publish the object"
+        }
+        false => {
+            "this bucket is private, and cannot publish single objects; create a separate bucket \
+             with the ACL public-read for public objects, or send no ACL and share signed URLs"
+        }
+    })
 }

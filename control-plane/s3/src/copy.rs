@@ -37,7 +37,7 @@ const DIRECTIVE: &str = "x-amz-metadata-directive";
 pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, key, caller, .. } = request;
-    acl::check_upload(&services.s3, &vault, &parts.headers).await?;
+    let is_private = acl::check_upload(&services.s3, &vault, &parts.headers).await?;
     let replaces_metadata = is_replace(&parts.headers, DIRECTIVE)?;
     let algorithm = headers::checksum_algorithm(&parts.headers)?;
     let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
@@ -62,6 +62,8 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         false => TagSet::from_file_tags(&source.details.attributes.tags),
     };
     attributes.tags = tags.to_file_tags();
+    // As in Amazon S3, a copy does not get the ACL of its source.
+    attributes.is_private = is_private;
     let is_encrypted = requests_encryption
         || vault.settings.server_side_encryption
         || source.details.attributes.server_side_encryption;

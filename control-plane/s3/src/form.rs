@@ -83,8 +83,9 @@ pub(crate) async fn post_object(
     headers::reject_unsupported(&object_headers)?;
     let vault = buckets::find(&services.s3, &caller, &bucket).await?;
     check_owner(&object_headers, "x-amz-expected-bucket-owner", &vault)?;
-    acl::check_upload(&services.s3, &vault, &object_headers).await?;
+    let is_private = acl::check_upload(&services.s3, &vault, &object_headers).await?;
     let mut attributes = headers::attributes(&object_headers)?;
+    attributes.is_private = is_private;
     let is_encrypted = attributes.server_side_encryption || vault.settings.server_side_encryption;
     // Ignoring the header would publish a file that the client expects to be encrypted.
     if !is_encrypted && headers::requests_encryption(&parts.headers)? {

@@ -42,9 +42,11 @@ const OBJECT_SIZE: &str = "x-amz-mp-object-size";
 pub(crate) async fn create(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, bucket, key, caller, .. } = request;
-    acl::check_upload(&services.s3, &vault, &parts.headers).await?;
+    let is_private = acl::check_upload(&services.s3, &vault, &parts.headers).await?;
     let checksum = parse_checksum_mode(&parts.headers)?;
-    let settings = UploadSettings { attributes: headers::attributes(&parts.headers)?, checksum };
+    let mut attributes = headers::attributes(&parts.headers)?;
+    attributes.is_private = is_private;
+    let settings = UploadSettings { attributes, checksum };
     let is_encrypted = check_encryption(&vault, &settings, false)?;
     let id = multipart::create(&services.s3, &caller, &vault, &key, settings).await?;
     let mut document = XmlWriter::new("InitiateMultipartUploadResult");

@@ -13,8 +13,9 @@ use crate::{acl, conditions, headers, lifecycle::ActiveRules, request::S3Request
 pub(crate) async fn put(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, key, caller, payload, .. } = request;
-    acl::check_upload(&services.s3, &vault, &parts.headers).await?;
-    let attributes = headers::attributes(&parts.headers)?;
+    let is_private = acl::check_upload(&services.s3, &vault, &parts.headers).await?;
+    let mut attributes = headers::attributes(&parts.headers)?;
+    attributes.is_private = is_private;
     let conditions = conditions::for_write(&parts.headers);
     let rules = ActiveRules::load(&services.s3, &vault).await?;
     let object =

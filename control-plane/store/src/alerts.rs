@@ -6,12 +6,19 @@ pub mod master_keys;
 mod metrics;
 pub mod model;
 mod notices;
+mod precondition;
 
 use prost::Message as _;
 use serde_json::json;
+use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub use self::{channels::StoredAlertChannel, metrics::BlockedUploads};
+use self::precondition::{lock_settings, revision_of};
+pub use self::{
+    channels::{RemoveChannelRefused, StoredAlertChannel},
+    metrics::BlockedUploads,
+    precondition::{AlertRefused, BUILT_IN_REVISION, check_precondition},
+};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
@@ -29,6 +36,14 @@ const MAX_SILENCES: i64 = 1_000;
 /// The error for exceeding a row limit. It contains the limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RowLimitReached(pub i64);
+
+/// The reason that a rule was not saved.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SetRuleRefused {
+    Write(AlertRefused),
+    /// The rule names channels that do not exist, at these indexes.
+    UnknownChannels(Vec<usize>),
+}
 
 from_row! {
     struct AlertRow {
@@ -69,34 +84,57 @@ impl From<SilenceRow> for admin::Silence {
 
 impl Store {
     /// Returns the user-defined rules and modified built-in rules.
+    ///
+    /// Channels that no longer exist are omitted, so a rule that named only such channels notifies all. Earlier versions left them
+    /// behind when they deleted a channel.
     pub async fn alert_rules(&self) -> Result<Vec<admin::AlertRule>, StoreError> {
-        let rules: Vec<Vec<u8>> = sqlx::query_scalar("SELECT rule FROM alert_rules ORDER BY name")
-            .fetch_all(&self.readers)
-            .await?;
-        let read = |rule: Vec<u8>| admin::AlertRule::decode(&rule[..]);
-        let rules: Result<_, _> = rules.into_iter().map(read).collect();
-        rules.map_err(|_| StoreError::Damaged { what: "alert rule" })
+        let mut connection = self.readers.acquire().await?;
+        // Rules are read first, so that a channel which is created in between is not taken for a deleted one.
+        let mut rules = load_rules(&mut connection).await?;
+        let channels = channel_names(&mut connection).await?;
+        for rule in &mut rules {
+            rule.channels.retain(|name| channels.contains(name));
+        }
+        Ok(rules)
     }
 
-    /// Creates a rule, or replaces the rule with the same name.
+    /// Creates or replaces a rule, and returns its revision. `is_built_in` says that the rule exists even without a row.
     pub async fn set_alert_rule(
         &self,
         rule: &admin::AlertRule,
+        is_built_in: bool,
+        precondition: Option<&admin::AlertPrecondition>,
         author: &Author,
-    ) -> Result<Result<(), RowLimitReached>, StoreError> {
+    ) -> Result<Result<u64, SetRuleRefused>, StoreError> {
+        let encoded = rule.encode_to_vec();
         self.transaction(None, |mut tx| async {
+            lock_settings(&mut tx).await?;
+            let select = sqlx::query_scalar("SELECT rule FROM alert_rules WHERE name = $1");
+            let stored: Option<Vec<u8>> = select.bind(&rule.name).fetch_optional(&mut *tx).await?;
+            let current =
+                stored.as_deref().map(revision_of).or(is_built_in.then_some(BUILT_IN_REVISION));
+            if let Err(refused) = check_precondition(precondition, current) {
+                return Ok(Rollback(Err(SetRuleRefused::Write(refused))));
+            }
+            let channels = channel_names(&mut tx).await?;
+            let is_unknown = |index: &usize| !channels.contains(&rule.channels[*index]);
+            let unknown: Vec<usize> = (0..rule.channels.len()).filter(is_unknown).collect();
+            if !unknown.is_empty() {
+                return Ok(Rollback(Err(SetRuleRefused::UnknownChannels(unknown))));
+            }
             sqlx::query(
                 "INSERT INTO alert_rules (name, rule) VALUES ($1, $2) \
                  ON CONFLICT (name) DO UPDATE SET rule = excluded.rule",
             )
             .bind(&rule.name)
-            .bind(rule.encode_to_vec())
+            .bind(&encoded[..])
             .execute(&mut *tx)
             .await?;
             let count: i64 =
                 sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
             if count > MAX_RULES {
-                return Ok(Rollback(Err(RowLimitReached(MAX_RULES))));
+                let refused = AlertRefused::LimitReached(MAX_RULES);
+                return Ok(Rollback(Err(SetRuleRefused::Write(refused))));
             }
             let detail = json!({
                 "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by,
@@ -104,7 +142,7 @@ impl Store {
                 "enabled": rule.enabled,
             });
             append_audit(&mut tx, AuditAction::ALERT_RULE_SET, &rule.name, detail, author).await?;
-            Ok(Commit(tx, Ok(())))
+            Ok(Commit(tx, Ok(revision_of(&encoded))))
         })
         .await
     }
@@ -209,6 +247,7 @@ impl Store {
         author: &Author,
     ) -> Result<bool, StoreError> {
         self.transaction(None, |mut tx| async {
+            lock_settings(&mut tx).await?;
             let removed = sqlx::query(statement).bind(name).execute(&mut *tx).await?;
             if removed.rows_affected() == 0 {
                 return Ok(Rollback(false));
@@ -218,6 +257,21 @@ impl Store {
         })
         .await
     }
+}
+
+/// Reads the stored rules with their revisions, sorted by name.
+async fn load_rules(connection: &mut AnyConnection) -> Result<Vec<admin::AlertRule>, StoreError> {
+    let select = sqlx::query_scalar("SELECT rule FROM alert_rules ORDER BY name");
+    let rows: Vec<Vec<u8>> = select.fetch_all(connection).await?;
+    let decode = |row: Vec<u8>| match admin::AlertRule::decode(&row[..]) {
+        Ok(rule) => Ok(admin::AlertRule { revision: revision_of(&row), ..rule }),
+        Err(_) => Err(StoreError::Damaged { what: "alert rule" }),
+    };
+    rows.into_iter().map(decode).collect()
+}
+
+async fn channel_names(connection: &mut AnyConnection) -> Result<Vec<String>, StoreError> {
+    Ok(sqlx::query_scalar("SELECT name FROM alert_channels").fetch_all(connection).await?)
 }
 
 async fn append_audit(

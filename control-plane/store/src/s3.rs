@@ -14,6 +14,7 @@ mod list;
 pub(crate) mod markers;
 pub mod model;
 pub mod multipart;
+pub(crate) mod private;
 mod prune;
 pub(crate) mod put;
 mod removal;

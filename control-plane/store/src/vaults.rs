@@ -51,6 +51,8 @@ pub enum VaultRefused {
     UnsupportedByBackend,
     /// A site's vault would be public although it has server-side encryption.
     PublicEncryptedSite,
+    /// The vault would be public although it has a version with the S3 ACL `private`.
+    HasPrivateObject(crate::s3::model::PrivateVersion),
     /// The owner would change although the vault has this custom domain.
     TransferWithDomain { host: String },
     /// The API key with this name may not change one of the settings.

@@ -36,7 +36,7 @@ pub(crate) async fn make(
 ) -> Result<(ApiKey, String), Status> {
     let mut keys = KeyServiceClient::new(stage.channel());
     let request =
-        CreateKeyRequest { name: name.to_owned(), settings: Some(settings), all_tenants: false };
+        CreateKeyRequest { name: name.to_owned(), settings: Some(settings), all_tenants: true };
     let made = keys.create_key(stage.keyed(request)).await?.into_inner();
     Ok((made.key.unwrap(), made.text))
 }
@@ -143,7 +143,7 @@ async fn no_key_gives_or_takes_over_what_it_does_not_have() {
     let lowered = keys.update_key(with_key(&text, less)).await.unwrap_err();
     assert_eq!(reason(&lowered), "BEYOND_CALLER");
     let request =
-        CreateKeyRequest { name: "same".to_owned(), settings: Some(settings), all_tenants: false };
+        CreateKeyRequest { name: "same".to_owned(), settings: Some(settings), all_tenants: true };
     assert!(keys.create_key(with_key(&text, request)).await.is_ok());
 }
 

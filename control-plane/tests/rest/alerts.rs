@@ -2,6 +2,8 @@
 
 #[path = "alerts_delivery.rs"]
 mod delivery;
+#[path = "alerts_writes.rs"]
+mod writes;
 
 use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
@@ -59,6 +61,13 @@ async fn ask(stage: &Stage, method: &str, path: &str, body: Value) -> Answer {
     stage.ask(method, path).json(&body).send().await
 }
 
+/// Replaces a rule or a channel of `collection`, at the revision that `item` has.
+async fn update(stage: &Stage, collection: &str, item: &Value) -> Answer {
+    let path = format!("{collection}/{}", item["name"].as_str().unwrap());
+    let etag = format!("\"r{}\"", item["revision"]);
+    stage.ask("PUT", &path).header("if-match", &etag).json(item).send().await
+}
+
 #[tokio::test]
 async fn channel_is_notified_when_an_alert_fires_and_resolves() {
     let (stage, mut program) = (stage().await, Program::start().await);
@@ -110,7 +119,7 @@ async fn built_in_rule_can_be_overridden_and_restored() {
     assert_eq!((&before["builtIn"], &before["for"]), (&json!(true), &json!("10m")));
     let mut changed = before.clone();
     changed["bound"] = json!(70.0);
-    assert_eq!(ask(&stage, "POST", "/alert-rules", changed).await.status, 200);
+    assert_eq!(update(&stage, "/alert-rules", &changed).await.status, 200);
     let after = find().await;
     assert_eq!((&after["builtIn"], &after["bound"]), (&json!(false), &json!(70.0)));
     let path = "/alert-rules/region-busy";
@@ -125,7 +134,7 @@ async fn revoking_a_key_reports_the_channels_it_configured() {
     let (stage, program) = (stage().await, Program::start().await);
     let scopes = ["nodes:admin", "keys:admin"];
     let maker = stage.make("maker", &scopes).await;
-    let about = json!({"name": "child", "scopes": scopes});
+    let about = json!({"name": "child", "scopes": scopes, "allTenants": true});
     let child = stage.ask("POST", "/keys").header("x-api-key", &maker).json(&about).send().await;
     let child = child.json()["key"].as_str().unwrap().to_owned();
     for (key, name) in [(&maker, "night"), (&child, "ops"), (&stage.key, "own")] {
@@ -139,7 +148,7 @@ async fn revoking_a_key_reports_the_channels_it_configured() {
     let shown = stage.ask("GET", "/alert-channels").send().await.json();
     let mut night = shown["items"][0].clone();
     night["enabled"] = json!(false);
-    assert_eq!(ask(&stage, "POST", "/alert-channels", night).await.status, 200);
+    assert_eq!(update(&stage, "/alert-channels", &night).await.status, 200);
     let revoked = stage.ask("DELETE", "/keys/maker").send().await.json();
     assert_eq!(
         (&revoked["made"], &revoked["channels"]),

@@ -19,7 +19,7 @@ use tokio::{
 };
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
-use super::{ask, stage};
+use super::{ask, stage, update};
 use crate::stage::{PATIENCE, Stage};
 
 #[derive(Debug, Clone)]
@@ -68,7 +68,7 @@ async fn with_channel(kind: &str, settings: Value) -> Stage {
         if rule["severity"] == "critical" && rule["name"] != "channel-failing" {
             let mut rule = rule.clone();
             rule["enabled"] = json!(false);
-            assert_eq!(ask(&stage, "POST", "/alert-rules", rule).await.status, 200);
+            assert_eq!(update(&stage, "/alert-rules", &rule).await.status, 200);
         }
     }
     let channel = json!({"name": "ops", "kind": kind, "settings": settings, "least": "critical"});

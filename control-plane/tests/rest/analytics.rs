@@ -26,6 +26,7 @@ async fn stage() -> (Stage, String) {
     let stage = Stage::with(|config| key_file = config.cluster.key_file.clone()).await;
     let (mut contents, mut names) = (Vec::new(), Vec::new());
     for (vault, owner, requests) in [("=photos", "ann", 30), ("films", "bob", 5)] {
+        stage.ensure_tenant(owner).await;
         let asked = json!({"name": vault, "owner": owner});
         let made = stage.ask("POST", "/vaults").json(&asked).send().await;
         assert_eq!(made.status, 201, "{made:?}");

@@ -8,11 +8,8 @@ use crate::{
 };
 
 /// Starts a control plane with a vault, and a key and a webhook that are restricted to it. All are called "a".
-async fn start(requires_explicit_targets: bool) -> Stage {
-    let stage = Stage::with(|config| {
-        config.api.require_explicit_targets = requires_explicit_targets;
-    });
-    let stage = stage.await;
+async fn start() -> Stage {
+    let stage = Stage::begin().await;
     for (request, body) in [
         ("POST /vaults", json!({"name": "a"})),
         ("POST /keys", json!({"name": "a", "scopes": ["files:read"], "vaults": ["a"]})),
@@ -44,31 +41,38 @@ fn wide_requests() -> Vec<(&'static str, Value, &'static str, &'static str, Valu
         ("POST /links", json!({"vault": "a", "path": ""}), "path", "covers", json!("vault")),
         ("POST /links", json!({"vault": "a", "path": "/"}), "path", "covers", json!("vault")),
         ("POST /links", json!({"vault": "a", "path": "users/"}), "path", "covers", json!("folder")),
-        ("POST /invalidate", json!({"vault": "a", "dryRun": true}), "prefix", "allFiles", yes()),
-        ("POST /invalidate", json!({"owner": "a", "tag": null, "dryRun": true}), "prefix", "allFiles", yes()),
-        ("POST /invalidate", json!({"prefix": "users/", "dryRun": true}), "vault", "allVaults", yes()),
         ("POST /keys", json!({"name": "b", "scopes": ["files:read"]}), "vaults", "allTenants", yes()),
         ("POST /keys", json!({"name": "c", "scopes": ["files:read"], "owners": []}), "vaults", "allTenants", yes()),
         ("PATCH /keys/a", json!({"vaults": []}), "vaults", "allTenants", yes()),
         ("POST /webhooks", json!({"name": "b", "url": URL, "events": ["custom.a"]}), "vaults", "allVaults", yes()),
         ("PATCH /webhooks/a", json!({"vaults": null}), "vaults", "allVaults", yes()),
         ("POST /silences", json!({"for": "1h", "reason": "x"}), "rule", "allRules", yes()),
-        ("POST /upload-urls", json!({"vault": "a", "name": "n", "maxBytes": 1, "types": []}), "types", "anyType", yes()),
+        ("POST /silences", json!({"rule": "", "for": "1h", "reason": "x"}), "rule", "allRules", yes()),
     ]
 }
 
 #[tokio::test]
-async fn without_the_setting_wide_requests_keep_their_meaning() {
-    let stage = start(false).await;
-    for (request, body, ..) in wide_requests() {
-        let response = send(&stage, request, &body).await;
-        assert!(response.status.is_success(), "{request} {body}: {response:?}");
+async fn purges_and_upload_urls_accept_a_confirmation_without_needing_it() {
+    let stage = start().await;
+    for (request, mut body, confirmation) in [
+        ("POST /invalidate", json!({"vault": "a", "dryRun": true}), "allFiles"),
+        ("POST /invalidate", json!({"prefix": "users/", "dryRun": true}), "allVaults"),
+        ("POST /upload-urls", json!({"vault": "a", "name": "n", "maxBytes": 1}), "anyType"),
+    ] {
+        assert!(send(&stage, request, &body).await.status.is_success(), "{request} {body}");
+        body[confirmation] = json!(true);
+        assert!(send(&stage, request, &body).await.status.is_success(), "{request} {body}");
     }
+    let hook = Hook::of(&send(&stage, "POST /hooks", &json!({"name": "cms"})).await);
+    let mut body = json!({"vault": "a", "dryRun": true});
+    assert_eq!(hook.call(&stage, "msg_1", 0, body.clone()).await.status, 200);
+    body["allFiles"] = json!(true);
+    assert_eq!(hook.call(&stage, "msg_2", 0, body).await.status, 200);
 }
 
 #[tokio::test]
-async fn with_the_setting_wide_requests_need_the_confirmation_that_the_error_names() {
-    let stage = start(true).await;
+async fn wide_requests_need_the_confirmation_that_the_error_names() {
+    let stage = start().await;
     for (request, mut body, field, confirmation, value) in wide_requests() {
         let response = send(&stage, request, &body).await;
         assert_eq!(response.status, 400, "{request} {body}: {response:?}");
@@ -80,12 +84,6 @@ async fn with_the_setting_wide_requests_need_the_confirmation_that_the_error_nam
         let response = send(&stage, request, &body).await;
         assert!(response.status.is_success(), "{request} {body}: {response:?}");
     }
-
-    let hook = Hook::of(&send(&stage, "POST /hooks", &json!({"name": "cms"})).await);
-    let mut body = json!({"vault": "a", "dryRun": true});
-    assert_eq!(hook.call(&stage, "msg_1", 0, body.clone()).await.status, 400);
-    body["allFiles"] = json!(true);
-    assert_eq!(hook.call(&stage, "msg_2", 0, body).await.status, 200);
 
     // The key and the webhook are unrestricted by now, so their updates widen nothing.
     for (request, body) in [
@@ -101,8 +99,8 @@ async fn with_the_setting_wide_requests_need_the_confirmation_that_the_error_nam
 }
 
 #[tokio::test]
-async fn other_missing_or_empty_targets_are_rejected_even_without_the_setting() {
-    let stage = start(false).await;
+async fn other_missing_or_empty_targets_are_rejected() {
+    let stage = start().await;
     let key = |field: &str| json!({"name": "b", "scopes": ["files:read"], field: [""]});
     let rule = json!({
         "name": "ci", "issuer": "https://ci.example", "audience": "https://control.example",

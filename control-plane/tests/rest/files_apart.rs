@@ -58,6 +58,7 @@ impl<'a> Customer<'a> {
     /// With a vault, a file in it, and an upload that is not whole.
     async fn new(stage: &'a Stage, name: &'static str) -> Self {
         let text = |value: &Value| value.as_str().unwrap().to_owned();
+        stage.ensure_tenant(name).await;
         let asked = json!({"name": name, "scopes": ["*"], "owners": [name]});
         let key = text(&stage.ask("POST", "/keys").json(&asked).send().await.json()["key"]);
         let ask = |path| stage.ask("POST", path).header("x-api-key", &key);
@@ -74,7 +75,7 @@ impl<'a> Customer<'a> {
         let begun = begun.header("upload-metadata", &about).send().await;
         assert_eq!(begun.status, 201, "{begun:?}");
         let upload = begun.header("location").rsplit('/').next().unwrap().to_owned();
-        let asked = json!({"name": name, "url": "https://hooks.example/"});
+        let asked = json!({"name": name, "url": "https://hooks.example/", "allVaults": true});
         let made = ask("/webhooks").json(&asked).send().await.json();
         let webhook = text(&made["webhook"]["id"]);
         let (file, blob) = (text(&file["id"]), text(&file["blobId"]));

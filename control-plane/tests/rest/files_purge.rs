@@ -16,6 +16,7 @@ async fn stage() -> Stage {
     // The cost of a small file's blob ID grows with the square of the number of shards, and one test uploads 250 files.
     let stage = Stage::with(|config| config.walrus.n_shards = 10).await;
     for (vault, owner) in [("photos", "ann"), ("site", "bob")] {
+        stage.ensure_tenant(owner).await;
         let asked = json!({"name": vault, "owner": owner, "tags": [owner]});
         stage.ask("POST", "/vaults").json(&asked).send().await;
     }

@@ -109,8 +109,9 @@ async fn a_hook_ends_with_the_time_of_the_key_that_made_it() {
     let stage = Stage::begin().await;
     let soon = SystemTime::now() + Duration::from_secs(3_600);
     let soon = jiff::Timestamp::try_from(soon).unwrap().to_string();
-    let asked =
-        json!({"name": "brief", "scopes": ["hooks:admin", "cache:purge"], "expiresAt": soon});
+    let asked = json!({
+        "name": "brief", "scopes": ["hooks:admin", "cache:purge"], "expiresAt": soon, "allTenants": true,
+    });
     let made = stage.ask("POST", "/keys").json(&asked).send().await.json();
     let key = made["key"].as_str().unwrap().to_owned();
     let asking = stage.bare("POST", "/api/v1/hooks").header("x-api-key", &key);
@@ -160,7 +161,8 @@ async fn a_hook_ends_with_its_key_and_keys_that_it_made_are_named() {
     let body = json!({"ids": [blob(1)]});
     for end in ["revoked", "rotated", "narrowed"] {
         let key = stage.make(end, &["cache:purge", "hooks:admin", "keys:admin"]).await;
-        let child = json!({"name": format!("{end}-child"), "scopes": ["cache:purge"]});
+        let child =
+            json!({"name": format!("{end}-child"), "scopes": ["cache:purge"], "allTenants": true});
         let asking = stage.ask("POST", "/keys").header("x-api-key", &key);
         assert_eq!(asking.json(&child).send().await.status, 201);
         let asking = stage.ask("POST", "/hooks").header("x-api-key", &key);
@@ -217,7 +219,8 @@ async fn a_key_that_ended_hides_no_key_that_it_made() {
     let mut maker = stage.make("one", &scopes).await;
     for name in ["two", "three"] {
         let asking = stage.ask("POST", "/keys").header("x-api-key", &maker);
-        let made = asking.json(&json!({"name": name, "scopes": scopes})).send().await;
+        let made =
+            asking.json(&json!({"name": name, "scopes": scopes, "allTenants": true})).send().await;
         maker = made.json()["key"].as_str().unwrap().to_owned();
     }
     for name in ["two", "one"] {

@@ -15,6 +15,7 @@ const PATH: &str = "/vaults/photos/keep-warm";
 
 async fn start() -> Stage {
     let stage = Stage::begin().await;
+    stage.ensure_tenant("shop").await;
     let vault = json!({"name": "photos", "owner": "shop"});
     success(&stage.ask("POST", "/vaults").json(&vault).send().await);
     stage

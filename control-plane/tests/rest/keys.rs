@@ -151,7 +151,8 @@ async fn a_key_is_replaced_only_by_those_who_have_read_it() {
 #[tokio::test]
 async fn a_key_is_made_changed_rotated_and_revoked() {
     let stage = Stage::begin().await;
-    let asked = json!({"name": "ci", "scopes": ["cache:purge"], "perMinute": 7});
+    let asked =
+        json!({"name": "ci", "scopes": ["cache:purge"], "perMinute": 7, "allTenants": true});
     let made = stage.ask("POST", "/keys").json(&asked).send().await;
     assert_eq!((made.status.as_u16(), made.header("etag")), (201, "\"r1\""));
     let (id, key) = (made.json()["id"].clone(), made.json()["key"].as_str().unwrap().to_owned());
@@ -212,7 +213,7 @@ async fn a_name_that_looks_like_another_is_refused() {
     let stage = Stage::begin().await;
     for name in ["first\u{200b}", "f\u{456}rst", "\u{200b}hook:deploy"] {
         for path in ["/keys", "/hooks"] {
-            let asked = json!({"name": name, "scopes": ["cache:purge"]});
+            let asked = json!({"name": name, "scopes": ["cache:purge"], "allTenants": true});
             let hook = json!({"name": name});
             let asked = if path == "/keys" { asked } else { hook };
             let refused = stage.ask("POST", path).json(&asked).send().await;
@@ -225,7 +226,7 @@ async fn a_name_that_looks_like_another_is_refused() {
 async fn no_key_is_called_as_a_part_of_the_program_whose_steps_are_listed_by_name() {
     let stage = Stage::begin().await;
     for name in ["control-plane", "healing", "health", "storing"] {
-        let asked = json!({"name": name, "scopes": ["audit:read"]});
+        let asked = json!({"name": name, "scopes": ["audit:read"], "allTenants": true});
         let refused = stage.ask("POST", "/keys").json(&asked).send().await;
         assert_eq!((refused.status.as_u16(), refused.code()), (400, "INVALID_REQUEST".into()));
         let steps = stage.ask("GET", &format!("/audit?key={name}&limit=5")).send().await;

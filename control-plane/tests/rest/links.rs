@@ -10,11 +10,12 @@ use wcdn_proto::link::{
 
 use crate::stage::{Answer, Stage};
 
-/// A stage with the vaults `photos` and `other`.
+/// A stage with the private vault `photos` and the public vault `other`.
 async fn stage() -> Stage {
     let stage = Stage::begin().await;
-    for name in ["photos", "other"] {
-        let made = stage.ask("POST", "/vaults").json(&json!({"name": name})).send().await;
+    for (name, access) in [("photos", "private"), ("other", "public")] {
+        let vault = json!({"name": name, "access": access});
+        let made = stage.ask("POST", "/vaults").json(&vault).send().await;
         assert_eq!(made.status, 201, "{made:?}");
     }
     stage
@@ -64,7 +65,8 @@ async fn signed_url_is_valid_until_expiry_even_if_the_file_does_not_exist_yet() 
     assert!(opened(&path, secret(&stage).await, 7_000).is_ok());
     assert_eq!(opened(&path, secret(&stage).await, 7_201), Err(LinkRefused::Ended));
 
-    let asked = json!({"vault": "photos", "path": "2026/", "network": "203.0.113.7"});
+    let asked =
+        json!({"vault": "photos", "path": "2026/", "covers": "folder", "network": "203.0.113.7"});
     let folder = link(&stage, &stage.key, asked).await.json();
     let inside = format!("{}a/b.txt", folder["path"].as_str().unwrap());
     let link_of = opened(&inside, secret(&stage).await, 3_000).unwrap();
@@ -77,10 +79,22 @@ async fn signed_url_is_valid_until_expiry_even_if_the_file_does_not_exist_yet() 
 }
 
 #[tokio::test]
+async fn only_a_url_that_will_expire_has_an_expiry() {
+    let stage = stage().await;
+    for (vault, is_public) in [("photos", false), ("other", true)] {
+        let request = json!({"vault": vault, "path": "a", "expiresIn": "3s"});
+        let link = link(&stage, &stage.key, request).await.json();
+        assert_eq!(link["public"], is_public, "{link}");
+        assert_eq!(link["until"].is_null(), is_public, "{link}");
+    }
+}
+
+#[tokio::test]
 async fn a_link_by_the_id_of_a_vault_has_it_in_its_path() {
     let stage = stage().await;
     let vault = stage.ask("GET", "/vaults/photos").send().await.json();
-    let made = link(&stage, &stage.key, json!({"vault": vault["id"]})).await.json();
+    let made =
+        link(&stage, &stage.key, json!({"vault": vault["id"], "covers": "vault"})).await.json();
     let end = format!("/{}/", vault["id"].as_str().unwrap());
     assert!(made["path"].as_str().unwrap().ends_with(&end), "{made}");
 }
@@ -97,7 +111,7 @@ async fn the_response_says_what_it_covers_and_the_path_must_match_the_request() 
         for covers in [None, Some("file"), Some("folder"), Some("vault")] {
             let request = json!({"vault": "photos", "path": path, "covers": covers});
             let response = link(&stage, &stage.key, request).await.json();
-            if covers.is_none_or(|covers| covers == named) {
+            if covers.unwrap_or("file") == named {
                 assert_eq!(response["covers"], named, "{path} {covers:?}");
                 assert_eq!(response["coveredPath"], covered_path, "{path} {covers:?}");
             } else {
@@ -142,8 +156,9 @@ async fn invalid_input_is_reported_with_its_field() {
         ("until", "2999-01-01"),
         ("expiresIn", "1"),
         ("network", "10.0.0.0/33"),
+        ("network", ""),
     ] {
-        let asked = json!({"vault": "photos", field: value});
+        let asked = json!({"vault": "photos", "covers": "vault", field: value});
         let refused = link(&stage, &stage.key, asked).await;
         assert_eq!(told(&refused), (400, "INVALID_REQUEST".into()), "{field} {value}");
         assert_eq!(refused.json()["error"]["fields"][0]["field"], field, "{refused:?}");
@@ -167,7 +182,7 @@ async fn readers_sign_urls_for_a_day_and_revokers_for_longer() {
         assert_eq!(set.status, 200, "{set:?}");
     };
     let tried = async |key: &str, vault: &str, span: &str| {
-        told(&link(&stage, key, json!({"vault": vault, "expiresIn": span})).await)
+        told(&link(&stage, key, json!({"vault": vault, "path": "a", "expiresIn": span})).await)
     };
     let own_secret = async |key: &str| {
         let asking = stage.ask("GET", "/vaults/photos/link-secret").header("x-api-key", key);

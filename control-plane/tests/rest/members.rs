@@ -101,7 +101,9 @@ async fn moving_a_file_out_requires_delete_permission() {
 async fn owner_is_a_member_while_their_key_is_valid() {
     let (stage, _) = shared().await;
     outsider(&stage, "bob").await;
-    let asked = json!({"name": "ci", "scopes": ["files:write"], "expiresAt": "2999-01-01"});
+    let asked = json!({
+        "name": "ci", "scopes": ["files:write"], "expiresAt": "2999-01-01", "allTenants": true,
+    });
     let made = stage.ask("POST", "/keys").json(&asked).send().await.json();
     let ci = made["key"].as_str().unwrap();
     let add = |key: &str| {

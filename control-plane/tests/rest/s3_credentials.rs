@@ -26,6 +26,7 @@ fn error(response: &Answer) -> String {
 #[tokio::test]
 async fn only_the_key_itself_or_a_key_that_may_rotate_it_reads_the_secret() {
     let stage = start().await;
+    stage.ensure_tenant("shop").await;
     let settings = json!({"name": "app", "scopes": ["files:upload"], "owners": ["shop"]});
     let created = stage.ask("POST", "/keys").json(&settings).send().await.json();
     let (id, app) = (created["id"].as_str().unwrap(), created["key"].as_str().unwrap());

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use crate::stage::Stage;
 
 /// Creates an API key, and returns its access key ID and secret access key.
-pub(crate) async fn create_key(stage: &Stage, settings: Value) -> (String, String) {
+pub(crate) async fn create_key(stage: &Stage, mut settings: Value) -> (String, String) {
+    settings["allTenants"] = json!(true);
     let created = stage.ask("POST", "/keys").json(&settings).send().await.json();
     let id = created["id"].as_str().unwrap();
     let credentials = stage.ask("GET", &format!("/keys/{id}/s3-credentials")).send().await.json();

@@ -248,7 +248,9 @@ async fn changes_are_audited_and_their_webhook_events_reach_only_the_owner() {
     let mut receivers = Vec::new();
     for (tenant, name) in [(&ann, "anns"), (&bob, "bobs")] {
         let receiver = Receiver::start(&[]).await;
-        let webhook = json!({"name": name, "url": receiver.url, "events": ["site.deployed"]});
+        let webhook = json!({
+            "name": name, "url": receiver.url, "events": ["site.deployed"], "allVaults": true,
+        });
         success(&tenant.post("/webhooks", webhook).await);
         receivers.push(receiver);
     }

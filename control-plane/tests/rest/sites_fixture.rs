@@ -64,6 +64,7 @@ impl Hosting {
 
     pub(crate) async fn tenant(&self, name: &str) -> Tenant<'_> {
         let stage = &self.stage;
+        stage.ensure_tenant(name).await;
         let settings = json!({"name": name, "scopes": ["*"], "owners": [name]});
         let key = text(&stage.ask("POST", "/keys").json(&settings).send().await.json()["key"]);
         let mut tenant =

@@ -111,10 +111,17 @@ impl Stage {
 
     /// Makes a key: its text.
     pub(crate) async fn make(&self, name: &str, scopes: &[&str]) -> String {
-        let asked = serde_json::json!({"name": name, "scopes": scopes});
+        let asked = serde_json::json!({"name": name, "scopes": scopes, "allTenants": true});
         let made = self.ask("POST", "/keys").json(&asked).send().await;
         assert_eq!(made.status, 201, "{made:?}");
         made.json()["key"].as_str().unwrap().to_owned()
+    }
+
+    /// Creates a tenant, unless it exists.
+    pub(crate) async fn ensure_tenant(&self, name: &str) {
+        let body = serde_json::json!({"name": name});
+        let created = self.ask("POST", "/tenants").json(&body).send().await;
+        assert!(created.status == 201 || created.code() == "TENANT_NAME_TAKEN", "{created:?}");
     }
 }
 

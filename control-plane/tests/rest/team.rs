@@ -149,7 +149,7 @@ async fn a_person_approves_a_login_once() {
 async fn a_session_cannot_create_a_key_that_outlives_it() {
     let (stage, issuer) = start().await;
     let admin = sign_in(&stage, &issuer, "eve", "admin").await;
-    let mut key = json!({"name": "script", "scopes": ["files:read"]});
+    let mut key = json!({"name": "script", "scopes": ["files:read"], "allTenants": true});
     assert!(send(&stage, &admin, "POST /keys", key.clone()).await.status.is_client_error());
     key["expiresAt"] = items(&stage, "/sessions").await[0]["expiresAt"].clone();
     success(&send(&stage, &admin, "POST /keys", key).await);
@@ -164,6 +164,9 @@ async fn offboarding_ends_every_role_and_lists_what_outlives_the_person() {
         config.sites.dns_servers = vec![silent_dns.local_addr().unwrap()];
     })
     .await;
+    for tenant in ["ann", "bob"] {
+        stage.ensure_tenant(tenant).await;
+    }
     let eve = sign_in(&stage, &issuer, "eve", "ann").await;
     let other_role = sign_in(&stage, &issuer, "eve", "bob").await;
     for (request, body) in [

@@ -29,7 +29,11 @@ pub(crate) fn configure(config: &mut Config, issuer: &Issuer) {
 
 pub(crate) async fn start() -> (Stage, Issuer) {
     let issuer = Issuer::start().await.unwrap();
-    (Stage::with(|config| configure(config, &issuer)).await, issuer)
+    let stage = Stage::with(|config| configure(config, &issuer)).await;
+    for tenant in ["ann", "bob"] {
+        stage.ensure_tenant(tenant).await;
+    }
+    (stage, issuer)
 }
 
 /// Sends a request without an API key.

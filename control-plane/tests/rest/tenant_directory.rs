@@ -1,6 +1,7 @@
 //! Tenants as objects, and the separation of their names from those of API keys.
 
 use serde_json::{Value, json};
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 
 use crate::{
     sites_fixture::{success, text},
@@ -30,57 +31,67 @@ fn assert_rejected(response: &Answer, code: &str, message: &str) {
 }
 
 /// The requests that name a tenant. The update applies to the vault `own` and the key `own`.
-fn requests_naming(tenant: &str) -> [(&'static str, &'static str, Value); 7] {
+fn requests_naming(tenant: &str) -> [(&'static str, &'static str, Value); 10] {
     [
-        ("POST", "/vaults", json!({"name": tenant, "owner": tenant})),
-        ("POST", "/sites", json!({"name": tenant, "owner": tenant})),
-        ("POST", "/keys", json!({"name": tenant, "scopes": ["*"], "owners": [tenant]})),
+        ("POST", "/vaults", json!({"name": "new", "owner": tenant})),
+        ("POST", "/sites", json!({"name": "new", "owner": tenant})),
+        ("POST", "/keys", json!({"name": "new", "scopes": ["*"], "owners": [tenant]})),
         ("POST", "/limits", json!({"owner": tenant, "trafficCapBytes": 1})),
         ("POST", "/limits/suspend", json!({"owner": tenant})),
+        ("POST", "/limits/resume", json!({"owner": tenant})),
+        ("POST", "/reserved-names", json!({"name": "brand", "owner": tenant})),
+        (
+            "POST",
+            "/trust-rules",
+            json!({
+                "name": "ci", "issuer": "https://ci.example", "audience": "https://control.example",
+                "claims": {"sub": "main"}, "scopes": ["files:read"], "owners": [tenant],
+            }),
+        ),
         ("PATCH", "/vaults/own", json!({"owner": tenant})),
         ("PATCH", "/keys/own", json!({"owners": [tenant]})),
     ]
 }
 
 #[tokio::test]
-async fn a_new_name_creates_a_tenant_with_a_warning_unless_the_setting_rejects_it() {
-    for reject_unknown in [false, true] {
-        let stage = Stage::with(|config| config.tenants.reject_unknown = reject_unknown).await;
-        stage.make("own", &["*"]).await;
-        success(&post(&stage, &stage.key, "/vaults", json!({"name": "own"})).await);
-        let words = ["alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf"];
-        for (index, tenant) in words.into_iter().enumerate() {
-            success(&post(&stage, &stage.key, "/tenants", json!({"name": tenant})).await);
-            let send = async |tenant: &str| {
-                let (method, path, body) = &requests_naming(tenant)[index];
-                stage.ask(method, path).header("if-match", "*").json(body).send().await
-            };
-            let warning = success(&send(tenant).await)["warning"].to_string();
-            assert!(!warning.contains("tenant"), "{warning}");
-
-            let typo = format!("{tenant}x");
-            let response = send(&typo).await;
-            let suggestion = format!("did you mean {tenant:?}?");
-            if reject_unknown {
-                assert_rejected(&response, "INVALID_REQUEST", &suggestion);
-            } else {
-                let warning = text(&success(&response)["warning"]);
-                assert!(warning.contains(&format!("created the tenant {typo:?}; {suggestion}")));
-            }
-            let is_listed = tenants(&stage, &stage.key).await.contains(&format!("{typo} active"));
-            assert_eq!(is_listed, !reject_unknown, "{typo}");
+async fn a_request_that_names_an_unknown_or_invalid_tenant_is_rejected_and_creates_none() {
+    let stage = Stage::begin().await;
+    stage.make("own", &["*"]).await;
+    stage.ensure_tenant("acme").await;
+    success(&post(&stage, &stage.key, "/vaults", json!({"name": "own"})).await);
+    let before = tenants(&stage, &stage.key).await;
+    let send = async |(method, path, body): (&str, &str, Value)| {
+        stage.ask(method, path).header("if-match", "*").json(&body).send().await
+    };
+    for (name, is_valid, message) in [
+        ("acne", true, "did you mean \"acme\"?"),
+        ("ACME", true, "did you mean \"acme\"?"),
+        ("acme ", false, "printable characters"),
+        (&"a".repeat(101), false, "printable characters"),
+        ("..", false, "cannot be part of a URL"),
+    ] {
+        let create = (!is_valid).then(|| ("POST", "/tenants", json!({"name": name})));
+        for request in requests_naming(name).into_iter().chain(create) {
+            assert_rejected(&send(request).await, "INVALID_REQUEST", message);
         }
+    }
+    assert_eq!(tenants(&stage, &stage.key).await, before);
+    for request in requests_naming("acme") {
+        let response = send(request).await;
+        assert!(response.status.is_success(), "{response:?}");
     }
 }
 
 #[tokio::test]
-async fn a_failed_request_creates_no_tenant() {
+async fn a_tenant_that_an_earlier_version_created_by_reference_can_be_suspended() {
     let stage = Stage::begin().await;
-    let vault = json!({"name": "a/b", "owner": "acme"});
-    assert_eq!(post(&stage, &stage.key, "/vaults", vault).await.status, 400);
-    stage.make("taken", &["*"]).await;
-    assert_eq!(tenant_key(&stage, "taken", "acme").await.code(), "KEY_NAME_TAKEN");
-    assert_eq!(tenants(&stage, &stage.key).await, [""; 0]);
+    stage.make("app", &["*"]).await;
+    let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
+    let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+    let grant = sqlx::query("UPDATE api_keys SET owners = 'acme ' WHERE name = 'app'");
+    grant.execute(&mut database).await.unwrap();
+    success(&post(&stage, &stage.key, "/limits/suspend", json!({"owner": "acme "})).await);
+    assert_eq!(tenants(&stage, &stage.key).await, ["acme  active"]);
 }
 
 #[tokio::test]
@@ -111,6 +122,7 @@ async fn a_tenant_gets_the_vaults_of_a_key_with_its_name_only_on_request() {
 #[tokio::test]
 async fn only_an_unused_tenant_can_be_deleted_and_its_name_does_not_return_by_itself() {
     let stage = Stage::begin().await;
+    stage.ensure_tenant("acme").await;
     let key = text(&success(&tenant_key(&stage, "app", "acme").await)["key"]);
     success(&post(&stage, &key, "/vaults", json!({"name": "photos"})).await);
     let reader = json!({"name": "reader", "scopes": ["files:read"], "vaults": ["photos"]});

@@ -20,6 +20,7 @@ impl<'a> Caller<'a> {
 
     /// Creates a key that is bound to the owner `name`, and is called "`name` secret".
     async fn tenant(stage: &'a Stage, name: &str, scope: &str) -> Self {
+        stage.ensure_tenant(name).await;
         let key = json!({"name": format!("{name} secret"), "scopes": [scope], "owners": [name]});
         let created = Self::operator(stage).ok("POST /keys", key).await;
         Self { stage, key: created["key"].as_str().unwrap().to_owned() }
@@ -133,7 +134,9 @@ async fn a_webhook_receives_events_of_another_tenants_vault_only_with_consent() 
     let ((ann, bob), mut receiver) = (tenants(&stage).await, Receiver::start(&[]).await);
     ann.ok("POST /vaults", json!({"name": "anns"})).await;
     let vault = bob.ok("POST /vaults", json!({"name": "bobs"})).await;
-    let webhook = json!({"name": "all", "url": receiver.url, "events": ["custom.*", "vault.*"]});
+    let webhook = json!({
+        "name": "all", "url": receiver.url, "events": ["custom.*", "vault.*"], "allVaults": true,
+    });
     bob.ok("POST /webhooks", webhook).await;
     let event = |vault: &str| json!({"name": "paid", "vault": vault, "data": {"sender": "x"}});
     let recipients = async || ann.ok("POST /custom-events", event("anns")).await["webhooks"].take();
@@ -189,7 +192,11 @@ async fn a_member_added_by_id_keeps_its_name_private_and_can_leave() {
 async fn a_fixed_limit_is_a_permanent_error_that_names_it() {
     let stage = Stage::with(|config| config.outgoing.allow_private = true).await;
     let (operator, receiver) = (Caller::operator(&stage), Receiver::start(&[]).await);
-    let webhook = |n| json!({"name": format!("w{n}"), "url": receiver.url, "events": ["custom.x"]});
+    let webhook = |n| {
+        json!({
+            "name": format!("w{n}"), "url": receiver.url, "events": ["custom.x"], "allVaults": true,
+        })
+    };
     let channel =
         |n| json!({"name": format!("c{n}"), "kind": "webhook", "settings": {"url": receiver.url}});
     for n in 0..50 {

@@ -136,7 +136,8 @@ async fn tus_keeps_one_attempt_and_resumes_it_after_a_restart() {
 #[tokio::test]
 async fn a_url_has_the_quota_of_its_key_and_ends_with_it_during_an_upload() {
     let (stage, _spool) = with_vault(|_| {}).await;
-    let key = json!({"name": "app", "scopes": ["files:upload"], "maxBytes": 500});
+    let key =
+        json!({"name": "app", "scopes": ["files:upload"], "maxBytes": 500, "allTenants": true});
     let key = stage.ask("POST", "/keys").json(&key).send().await.json();
     let url = create(&stage, key["key"].as_str().unwrap(), "a").await;
     assert_eq!(put(&stage, &url, &png(501)).await.code(), "KEY_FULL");
@@ -240,7 +241,8 @@ async fn a_form_is_rejected_with_advice_and_leaves_the_url_valid() {
 async fn metadata_reaches_the_file_and_its_events_but_not_the_uploader() {
     let (stage, _spool) = with_vault(|config| config.outgoing.allow_private = true).await;
     let mut receiver = Receiver::start(&[]).await;
-    let webhook = json!({"name": "app", "url": receiver.url, "events": ["file.uploaded"]});
+    let webhook =
+        json!({"name": "app", "url": receiver.url, "events": ["file.uploaded"], "allVaults": true});
     assert_eq!(stage.ask("POST", "/webhooks").json(&webhook).send().await.status, 201);
 
     // The second upload has the same bytes, so it adds no version.

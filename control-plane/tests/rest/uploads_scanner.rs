@@ -107,7 +107,9 @@ async fn a_file_above_the_clamav_limit_is_rejected_before_it_is_sent() {
     .await;
     let options = stage.bare("OPTIONS", "/api/v1/uploads").send().await;
     assert_eq!(options.header("tus-max-size"), LIMIT.to_string());
-    let large = json!({"name": "large", "scopes": ["files:write"], "maxFile": 3_u64 << 30});
+    let large = json!({
+        "name": "large", "scopes": ["files:write"], "maxFile": 3_u64 << 30, "allTenants": true,
+    });
     let large = stage.ask("POST", "/keys").json(&large).send().await.json();
     for key in [stage.key.as_str(), large["key"].as_str().unwrap()] {
         let request = stage.ask("POST", "/uploads").header("x-api-key", key);

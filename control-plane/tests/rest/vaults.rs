@@ -27,6 +27,7 @@ async fn repack_is_on_by_default_only_with_server_side_encryption() {
 #[tokio::test]
 async fn vault_can_be_created_read_and_updated_with_a_matching_etag() {
     let stage = Stage::begin().await;
+    stage.ensure_tenant("shop").await;
     let asked =
         json!({"name": "photos", "owner": "shop", "tags": ["web"], "epochs": 10, "maxBytes": 5000});
     let made = stage.ask("POST", "/vaults").json(&asked).send().await;
@@ -231,6 +232,7 @@ async fn invalid_vault_settings_are_reported_with_the_remedy() {
 async fn vault_list_supports_filters() {
     let stage = Stage::begin().await;
     for (name, owner, tag) in [("a-web", "ann", "x"), ("b-web", "bob", "x"), ("c", "ann", "y")] {
+        stage.ensure_tenant(owner).await;
         let asked = json!({"name": name, "owner": owner, "tags": [tag]});
         assert_eq!(stage.ask("POST", "/vaults").json(&asked).send().await.status, 201);
     }

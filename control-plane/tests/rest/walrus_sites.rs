@@ -48,6 +48,7 @@ async fn the_disabled_feature_lists_nothing_and_names_its_setting() {
 #[tokio::test]
 async fn restricted_keys_are_rejected_whatever_their_scopes() {
     let (stage, _full_node) = start_enabled().await;
+    stage.ensure_tenant("ann").await;
     let settings = json!({"name": "ann", "scopes": ["*"], "owners": ["ann"]});
     let created = stage.ask("POST", "/keys").json(&settings).send().await.json();
     for (method, path) in [("GET", "/walrus-sites"), ("POST", REFRESH), ("POST", PRELOAD)] {

@@ -115,7 +115,7 @@ async fn stage() -> Stage {
 
 /// Makes a webhook of this name: its secret.
 async fn make(stage: &Stage, key: &str, name: &str, url: &str, events: &[&str]) -> String {
-    let asked = json!({"name": name, "url": url, "events": events});
+    let asked = json!({"name": name, "url": url, "events": events, "allVaults": true});
     let made = stage.ask("POST", "/webhooks").header("x-api-key", key).json(&asked).send().await;
     assert_eq!(made.status, 201, "{made:?}");
     made.json()["secret"].as_str().unwrap().to_owned()
@@ -309,7 +309,8 @@ async fn events_from_before_a_crash_are_delivered_after_restart() {
     let (process, silent) = (start().await, TcpListener::bind("127.0.0.1:0").await.unwrap());
     let json = [("content-type", "application/json")];
     let url = format!("http://{}", silent.local_addr().unwrap());
-    let webhook = json!({"name": "cms", "url": url, "events": ["vault.*"]}).to_string();
+    let webhook =
+        json!({"name": "cms", "url": url, "events": ["vault.*"], "allVaults": true}).to_string();
     assert_eq!(process.ask("POST", "/webhooks", &json, webhook).await.0, 201);
     assert_eq!(process.ask("POST", "/vaults", &json, "{\"name\":\"a\"}").await.0, 201);
     let (under_way, _) = timeout(PATIENCE, silent.accept()).await.unwrap().unwrap();

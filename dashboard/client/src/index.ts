@@ -13,7 +13,7 @@ export type * from "./generated/schemas.js";
 export type { LiveNode, LiveTraffic, NodeLoad } from "./live.js";
 export type { Message } from "./messages.js";
 export type { FileTarget, FolderTarget } from "./sign-targets.js";
-export { type SignOptions, signFileOffline, signFolderOffline, signUrl } from "./signing.js";
+export { type SignOptions, signFileOffline, signFolderOffline } from "./signing.js";
 export { type UrlUploadOptions, type UrlUploadResult, uploadToUrl } from "./upload-urls.js";
 export type { UploadOptions, WaitOptions } from "./uploads.js";
 

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { Client } from "./client.js";
 import type { LinkImage } from "./generated/schemas.js";
 import type { FileTarget, FolderTarget } from "./sign-targets.js";
-import { signFileOffline, signFolderOffline, signUrl } from "./signing.js";
+import { signFileOffline, signFolderOffline } from "./signing.js";
 
 const secret = { secret: "ab".repeat(32), number: 1 };
 
@@ -55,12 +55,6 @@ it("states what a folder's URL covers, and rejects an empty network", async () =
     { vault: "v", path: "a/", covers: "folder" },
     { vault: "v", path: "", covers: "vault" },
   ]);
-});
-
-it("keeps the deprecated signUrl", async () => {
-  const expires = new Date(Date.now() + 60_000);
-  const whole = await signFolderOffline(secret, { vault: "v", wholeVault: true, expires });
-  expect(await signUrl(secret, "v", "", { expires })).toBe(whole);
 });
 
 it.each([

@@ -14,7 +14,7 @@ import {
 export interface SignOptions {
   /** Base URL of the CDN, such as the secret's `domainUrl` or `publicUrl`. If omitted, the result is a path for any edge. */
   edge?: string | undefined;
-  /** Expiry, in seconds from now or as a date. The default is one hour. */
+  /** Expiry, in seconds from now or as a date. The default is one hour. Edges ignore it while the vault is public. */
   expires?: number | Date | undefined;
   /** The only address or network that may use the URL, such as "203.0.113.0/24". */
   network?: string | undefined;
@@ -53,20 +53,6 @@ export async function signFolderOffline(
   { vault, path, wholeVault, ...options }: FolderTarget & SignOptions,
 ): Promise<string> {
   return sign(secret, vault, folderPath(path, wholeVault), options);
-}
-
-/**
- * Returns a signed URL for a file, for a folder if `path` ends with "/", or for the whole vault if `path` is empty.
- *
- * @deprecated Use {@link signFileOffline} or {@link signFolderOffline}, which an empty value cannot widen.
- */
-export function signUrl(
-  secret: LinkSecret,
-  vault: string,
-  path: string,
-  options: SignOptions = {},
-): Promise<string> {
-  return sign(secret, vault, path, options);
 }
 
 async function sign(

@@ -108,7 +108,7 @@ struct ExpiryLoss {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct AlertRule {
-    #[schema(example = "errors-of-regions")]
+    #[schema(example = "example")]
     name: String,
     /// Rule type, which determines when the alert fires:
     ///
@@ -156,6 +156,10 @@ pub struct AlertRule {
     /// Advice on how to respond when the alert fires.
     #[serde(default)]
     note: String,
+    /// An opaque number that changes with every update. The ETag of revision 7 is `"r7"`.
+    #[serde(default)]
+    #[schema(read_only)]
+    revision: u64,
 }
 
 /// All alert rules, and the metrics that rules can watch.
@@ -181,7 +185,7 @@ pub struct MetricInfo {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct AlertChannel {
-    #[schema(example = "ops")]
+    #[schema(example = "example")]
     name: String,
     /// Channel type: "slack", "discord", "email", "sms", "pagerduty" or "webhook".
     #[schema(value_type = String, example = "slack")]
@@ -201,6 +205,10 @@ pub struct AlertChannel {
     #[serde(default)]
     #[schema(read_only)]
     problem: Option<String>,
+    /// An opaque number that changes with every update. The ETag of revision 7 is `"r7"`.
+    #[serde(default)]
+    #[schema(read_only)]
+    revision: u64,
 }
 
 /// The result of an alert channel test.
@@ -232,8 +240,9 @@ pub struct Silence {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSilence {
-    /// Name of the alert rule whose notifications to mute. Default: all rules.
+    /// Name of the alert rule whose notifications to mute. Required unless `allRules` is set.
     #[serde(default)]
+    #[schema(example = "node-lost")]
     rule: String,
     /// Resource whose alerts to mute, such as an edge or a region. Default: all resources.
     #[serde(default)]
@@ -249,8 +258,7 @@ pub struct NewSilence {
     until: Option<String>,
     #[schema(example = "disk replacement")]
     reason: String,
-    /// Confirms that `rule` is empty, so the silence matches every rule.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Confirms that `rule` is empty, so the silence matches every rule. Required in that case.
     #[serde(default, rename = "allRules")]
     all_rules: bool,
 }
@@ -303,6 +311,7 @@ impl From<admin::AlertRule> for AlertRule {
             enabled: rule.enabled,
             built_in: rule.built_in,
             note: rule.note,
+            revision: rule.revision,
         }
     }
 }
@@ -310,8 +319,8 @@ impl From<admin::AlertRule> for AlertRule {
 impl AlertRule {
     /// # Errors
     /// If `for` is not a valid duration.
-    pub fn into_request(self) -> Result<admin::SetRuleRequest, InvalidField> {
-        let rule = admin::AlertRule {
+    pub fn into_wire(self) -> Result<admin::AlertRule, InvalidField> {
+        Ok(admin::AlertRule {
             name: self.name,
             kind: self.kind.wire(),
             figure: self.figure,
@@ -324,8 +333,8 @@ impl AlertRule {
             enabled: self.enabled,
             built_in: false,
             note: self.note,
-        };
-        Ok(admin::SetRuleRequest { rule: Some(rule) })
+            revision: 0,
+        })
     }
 }
 
@@ -364,17 +373,22 @@ impl From<admin::AlertChannel> for AlertChannel {
             settings: channel.settings.into_iter().collect(),
             enabled: channel.enabled,
             problem: some(channel.problem),
+            revision: channel.revision,
         }
     }
 }
 
-impl From<AlertChannel> for admin::SetChannelRequest {
+impl From<AlertChannel> for admin::AlertChannel {
     fn from(channel: AlertChannel) -> Self {
-        let AlertChannel { name, kind, settings, least, enabled, problem: _ } = channel;
-        let (kind, least, problem) = (kind.wire(), least.wire(), String::new());
-        let settings = settings.into_iter().collect();
-        let channel = admin::AlertChannel { name, kind, settings, least, enabled, problem };
-        Self { channel: Some(channel) }
+        Self {
+            name: channel.name,
+            kind: channel.kind.wire(),
+            settings: channel.settings.into_iter().collect(),
+            least: channel.least.wire(),
+            enabled: channel.enabled,
+            problem: String::new(),
+            revision: 0,
+        }
     }
 }
 

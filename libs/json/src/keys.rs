@@ -75,21 +75,6 @@ pub struct MadeKey {
     #[schema(example = "wcdn_4f8k2m9q1r_…")]
     pub key: String,
     pub about: Option<Key>,
-    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub warning: Option<String>,
-}
-
-/// An updated API key.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct ChangedKey {
-    #[serde(flatten)]
-    pub key: Key,
-    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub warning: Option<String>,
 }
 
 /// The credentials and settings with which an S3 client acts as an API key.
@@ -184,9 +169,9 @@ pub struct NewKey {
     /// Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`.
     #[serde(default)]
     ends_if_not_rotated: bool,
-    /// Confirms that the key is not restricted to vaults or tenants.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Confirms that the key is not restricted to vaults or tenants. Required in that case.
     #[serde(default)]
+    #[schema(example = true)]
     pub all_tenants: bool,
 }
 
@@ -218,8 +203,7 @@ pub struct KeyPatch {
     rotate_every_days: Option<Option<u32>>,
     #[serde(default)]
     ends_if_not_rotated: Option<bool>,
-    /// Confirms that the update removes the key's last restriction to vaults or tenants.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Confirms that the update removes the key's last restriction to vaults or tenants. Required in that case.
     #[serde(default)]
     pub all_tenants: bool,
 }

@@ -52,12 +52,11 @@ pub struct NewLink {
     /// Vault ID or name. Use the vault ID if the signed URL must keep working after the vault is renamed.
     #[schema(example = "example")]
     vault: String,
-    /// File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault.
+    /// File name. With `covers`, it can instead be a folder name with a trailing "/", or omitted for the whole vault.
     #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     path: String,
-    /// What the URL must cover. The request fails if `path` names something else. Default: what `path` names, or "file" if
-    /// the control plane's `api.require_explicit_targets` setting is on.
+    /// What the URL must cover. The request fails if `path` names something else. Default: "file".
     #[serde(default)]
     #[schema(example = "file")]
     covers: Option<LinkCoverage>,
@@ -95,9 +94,11 @@ pub struct Link {
     pub url: Option<String>,
     /// Full signed URL for an edge in each available region.
     pub urls: BTreeMap<String, String>,
-    /// Time when the URL expires.
+    /// Time when the URL expires. Null if `public` is true.
     #[schema(format = DateTime)]
     pub until: Option<String>,
+    /// Whether the vault is public. Edges then serve the URL without checking its expiry, `network` or `headOnly`.
+    pub public: bool,
     /// What the URL covers. Older servers omit this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -158,7 +159,7 @@ impl NewLink {
     /// Converts to the gRPC request.
     ///
     /// # Errors
-    /// If a time or duration is invalid, or both `expiresIn` and `until` are set.
+    /// If a time or duration is invalid, `network` is empty, or both `expiresIn` and `until` are set.
     pub fn into_request(self) -> Result<admin::CreateLinkRequest, InvalidField> {
         let until_ms = match (self.expires_in, self.until) {
             (None, until) => moment("until", until)?,
@@ -168,6 +169,9 @@ impl NewLink {
                 return Err(InvalidField::new("until", problem));
             }
         };
+        if self.network.as_deref() == Some("") {
+            return Err(InvalidField::new("network", "is empty; omit it to allow any address"));
+        }
         let covers = match self.covers {
             None => admin::LinkCoverage::Unspecified,
             Some(LinkCoverage::File) => admin::LinkCoverage::File,
@@ -215,6 +219,7 @@ impl From<admin::CreateLinkResponse> for Link {
             url: some(link.url),
             urls: link.urls.into_iter().collect(),
             until: time(link.until_ms),
+            public: link.public_vault,
             covers,
             covered_path: some(link.covered_path),
             image: link.image.map(|admin::LinkImage { width, height, fit, format }| LinkImage {

@@ -100,17 +100,6 @@ pub struct ChangedSite {
     pub change: Option<Change>,
 }
 
-/// A new site.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct CreatedSite {
-    #[serde(flatten)]
-    pub site: Site,
-    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub warning: Option<String>,
-}
-
 /// A path of a deploy, and the file that stores its content.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]

@@ -54,17 +54,6 @@ pub struct TrustRule {
     pub key: Key,
 }
 
-/// A new trust rule.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct CreatedTrustRule {
-    #[serde(flatten)]
-    pub rule: TrustRule,
-    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub warning: Option<String>,
-}
-
 /// Settings for a new trust rule.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]

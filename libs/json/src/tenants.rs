@@ -109,10 +109,6 @@ struct Budget {
 pub struct ChangedLimits {
     pub limits: TenantLimits,
     pub change: Change,
-    /// Present if the request created a tenant. It suggests a similar name, in case of a typo.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub warning: Option<String>,
 }
 
 /// The spending and traffic of the current month, the limits, the next expiries, and the renewals.

@@ -36,8 +36,7 @@ pub struct NewUploadUrl {
     #[serde(default)]
     #[schema(example = json!({"user": "ann"}))]
     metadata: BTreeMap<String, String>,
-    /// Confirms that `types` is empty, so the URL accepts any type.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Has no effect. Empty `types` need no confirmation, because they exclude the types that can run scripts.
     #[serde(default)]
     any_type: bool,
 }

@@ -54,12 +54,12 @@ pub struct NewWebhook {
     #[serde(default)]
     #[schema(example = json!(["file.*"]))]
     events: Vec<String>,
-    /// IDs or names of the vaults to receive events for. Default: all vaults.
+    /// IDs or names of the vaults to receive events for. Required unless `allVaults` is set.
     #[serde(default)]
     vaults: Vec<String>,
-    /// Confirms that `vaults` is empty, so the webhook receives the events of every vault.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Confirms that `vaults` is empty, so the webhook receives the events of every vault. Required in that case.
     #[serde(default)]
+    #[schema(example = true)]
     all_vaults: bool,
 }
 
@@ -90,8 +90,7 @@ pub struct WebhookPatch {
     #[serde(default)]
     #[schema(example = true)]
     enabled: Option<bool>,
-    /// Confirms that the update removes the vault filter.
-    /// The control plane's `api.require_explicit_targets` setting requires this.
+    /// Confirms that the update removes the vault filter. Required in that case.
     #[serde(default)]
     all_vaults: bool,
 }

@@ -1,11 +1,10 @@
 """What the signing functions accept as a file or a folder."""
 
-from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest import TestCase
 from unittest.mock import patch
 
-from wcdn import Client, sign_file_offline, sign_folder_offline, sign_url
+from wcdn import Client, sign_file_offline, sign_folder_offline
 from wcdn.generated.schemas import LinkSecret
 
 SECRET: LinkSecret = {"secret": "ab" * 32, "number": 1}
@@ -40,11 +39,6 @@ class Signing(TestCase):
     def test_an_empty_network_is_rejected(self) -> None:
         with self.assertRaisesRegex(ValueError, "^network "):
             self.client.sign_file({"vault": "v", "path": "a", "network": ""})
-
-    def test_the_deprecated_sign_url_still_signs_a_vault(self) -> None:
-        expires = datetime.now(UTC) + timedelta(minutes=1)
-        whole = sign_folder_offline(SECRET, "v", whole_vault=True, expires=expires)
-        self.assertEqual(sign_url(SECRET, "v", "", expires=expires), whole)
 
     def test_invalid_image_options_are_rejected(self) -> None:
         images: list[Any] = [

@@ -186,6 +186,8 @@ class Tenant:
     def __init__(self, network, name, **limits):
         self.network = network
         key = {"name": name, "scopes": ["files:read", "files:write"], "owners": [name]}
+        if "owners" not in limits:
+            network.rest("POST", "/tenants", {"name": name})
         created = network.rest("POST", "/keys", key | limits)
         self.id, self.key = created["id"], created["key"]
         self.load_credentials()

@@ -134,11 +134,15 @@ def test_access_that_cannot_be_enforced_is_rejected(network, s3, bucket):
     ]:
         with fails(501, "NotImplemented"):
             request()
+    with fails(403, "AccessDenied"):
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy(bucket))
     assert access(network, bucket) == "private"
+    s3.put_object_acl(**target, ACL="bucket-owner-full-control")
     s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
     s3.put_object_acl(**target, ACL="public-read")
-    with fails(501, "NotImplemented"):
-        s3.put_object_acl(**target, ACL="private")
+    for request in [s3.put_object, s3.put_object_acl]:
+        with fails(501, "NotImplemented"):
+            request(**target, ACL="private")
 
 
 def test_a_public_access_block_rejects_and_suspends_grants(network, s3, bucket):

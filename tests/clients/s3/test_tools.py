@@ -28,6 +28,9 @@ def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
     rclone("check", source, "wcdn:rclone")
     assert listing(s3, "rclone").keys() == files.keys()
 
+    # rclone sends no ACL by default, so its objects follow the bucket.
+    s3.put_bucket_acl(Bucket="rclone", ACL="public-read")
+
     # rclone updates a modification time by copying the object onto itself.
     (source / "a+b.txt").touch()
     (source / "empty").unlink()
@@ -44,7 +47,8 @@ def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
 
 @pytest.mark.parametrize("file_count", [260, extended(600)])
 def test_s5cmd_copies_with_its_default_256_workers(alice, tmp_path, file_count):
-    bucket, source, copy = alice.new_bucket(), tmp_path / "source", tmp_path / "copy"
+    bucket = alice.new_bucket(access="public")
+    source, copy = tmp_path / "source", tmp_path / "copy"
     source.mkdir()
     for number in range(file_count):
         (source / f"{number}.txt").write_text(f"file {number}")
@@ -55,7 +59,7 @@ def test_s5cmd_copies_with_its_default_256_workers(alice, tmp_path, file_count):
 
 
 def test_restic_backs_up_checks_and_restores(network, alice, tmp_path):
-    bucket = alice.new_bucket(batchDelay=1)
+    bucket = alice.new_bucket(batchDelay=1, access="public")
     env = {"RESTIC_REPOSITORY": f"s3:{alice.endpoint}/{bucket}", "RESTIC_PASSWORD": "test"}
     source, restored = tmp_path / "source", tmp_path / "restored"
     files = write_tree(source, 3 * MIB)
@@ -74,7 +78,7 @@ def test_restic_backs_up_checks_and_restores(network, alice, tmp_path):
 
 
 def test_duckdb_writes_and_queries_parquet(alice, s3):
-    s3.create_bucket(Bucket="lake")
+    s3.create_bucket(Bucket="lake", ACL="public-read")
     script = f"""
         LOAD httpfs;
         CREATE SECRET (

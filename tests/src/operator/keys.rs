@@ -17,7 +17,7 @@ impl Operator {
     pub async fn create_key(&self, name: &str, per_minute: u32) -> String {
         let scopes = vec!["cache:read".to_owned()];
         let settings = Some(KeySettings { scopes, per_minute, ..KeySettings::default() });
-        let request = CreateKeyRequest { name: name.to_owned(), settings, all_tenants: false };
+        let request = CreateKeyRequest { name: name.to_owned(), settings, all_tenants: true };
         let made = self.keys.clone().create_key(request).await.expect("the key is made");
         let made = made.into_inner();
         self.complete(&made.change.expect("a new key is a change")).await;

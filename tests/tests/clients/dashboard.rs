@@ -55,15 +55,21 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
     let other = fleet.store(bytes(100, 500)).await;
     has(uploader, Method::PUT, &format!("/blocks/{other}"), json!({"reason": note})).await;
     has(uploader, Method::POST, "/invalidate", json!({"ids": [blob], "force": true})).await;
-    let key = json!({"name": MARKUP, "scopes": ["files:read"]});
+    let key = json!({"name": MARKUP, "scopes": ["files:read"], "allTenants": true});
     let key = has(uploader, Method::POST, "/keys", key).await;
-    let hook = json!({"name": MARKUP, "url": webhook});
+    let hook = json!({"name": MARKUP, "url": webhook, "allVaults": true});
     let hook = has(uploader, Method::POST, "/webhooks", hook).await;
     let rule = json!({
         "name": "hostile", "note": note, "kind": "threshold", "figure": "error_rate", "bound": 5,
     });
     has(uploader, Method::POST, "/alert-rules", rule).await;
-    has(uploader, Method::POST, "/silences", json!({"reason": note, "for": "1h"})).await;
+    has(
+        uploader,
+        Method::POST,
+        "/silences",
+        json!({"reason": note, "for": "1h", "allRules": true}),
+    )
+    .await;
     let tenant = format!("tenant{MARKUP}");
     has(uploader, Method::POST, "/tenants", json!({"name": tenant})).await;
     let trust_rule = json!({
@@ -144,6 +150,7 @@ async fn extended_every_tenant_page_passes_axe_in_light_dark_and_on_a_phone() {
 async fn inspect_tenant_pages(depth: &str) {
     let (fleet, operator) = fleet(sites::configure).await;
     let scopes = ["files:write", "analytics:read", "cache:purge", "hooks:admin"];
+    operator.has_tenant("acme").await;
     let key = json!({"name": "acme-admin", "scopes": scopes, "owners": ["acme"]});
     let key = has(&operator, Method::POST, "/keys", key).await;
     let tenant = Uploader { key: key["key"].as_str().unwrap().to_owned(), ..Uploader::of(&fleet) };

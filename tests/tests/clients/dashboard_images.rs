@@ -55,7 +55,7 @@ const BROUGHT: [(&str, usize); 7] = [
 
 /// Somebody who runs this, with a name that people have.
 async fn operator(uploader: &mut Uploader) {
-    let key = json!({"name": "ops-oncall", "scopes": ["*"]});
+    let key = json!({"name": "ops-oncall", "scopes": ["*"], "allTenants": true});
     let key = has(uploader, Method::POST, "/keys", key).await;
     uploader.key = key["key"].as_str().unwrap().to_owned();
 }

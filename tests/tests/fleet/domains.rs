@@ -228,6 +228,7 @@ async fn only_a_txt_record_gives_a_host_name_to_a_tenant() {
     })
     .await;
     let (api, root) = (Api::of(&fleet), files.path().join("root.pem"));
+    api.ok(Method::POST, "/tenants", json!({ "name": "other" })).await;
     let key =
         json!({ "name": "other", "scopes": ["files:read", "files:write"], "owners": ["other"] });
     let key = api.ok(Method::POST, "/keys", key).await["key"].as_str().unwrap().to_owned();

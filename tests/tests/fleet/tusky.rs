@@ -193,7 +193,7 @@ async fn proxy_enforces_key_scopes_and_hides_the_operators_key() {
         let made = uploader.ask(Method::POST, "/keys", "application/json", about.to_string()).await;
         made.json()["key"].as_str().unwrap().to_owned()
     };
-    let reader = key(json!({"name": "reader", "scopes": ["files:read"]})).await;
+    let reader = key(json!({"name": "reader", "scopes": ["files:read"], "allTenants": true})).await;
     let bound = json!({"name": "bound", "scopes": ["files:write"], "vaults": ["papers"]});
     let bound = key(bound).await;
     let home = uploader.api.replace("/api/v1", "/tusky/tusky-v1");

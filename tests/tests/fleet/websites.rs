@@ -110,7 +110,7 @@ async fn spa_fallback_works_on_every_path_under_a_signed_url() {
         ("_redirects", "/old  /new  302\n/*  /index.html  200\n"),
     ];
     filled(&fleet, &owner, "app", &files).await;
-    let site = link(&owner, json!({"vault": "app"})).await;
+    let site = link(&owner, json!({"vault": "app", "covers": "vault"})).await;
     for path in ["", "users/7?tab=2", "deep/er/than/any/file"] {
         assert_leads(&fleet, &format!("{site}{path}"), WELCOME).await;
         assert_refused(&fleet, &format!("/cdn/n/app/{path}"), "ACCESS_DENIED").await;

@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1::{
     Severity, TestChannelRequest,
 };
 
-use super::{SaveMode, severity_label};
+use super::{SaveMode, save_mode::unchanged_since, severity_label};
 use crate::{
     args::{ChannelArgs, ChannelKindArg, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
@@ -80,6 +80,7 @@ async fn save_channel(
     let channels = fetch_channels(client).await?;
     let existing = channels.into_iter().find(|channel| channel.name == name);
     mode.check_existence("alerts channels", &name, existing.is_some())?;
+    let precondition = Some(unchanged_since(existing.as_ref().map(|channel| channel.revision)));
     let existing = existing.unwrap_or_else(|| AlertChannel {
         name,
         least: Severity::Notice.into(),
@@ -96,10 +97,10 @@ async fn save_channel(
         least: min_severity.map_or(existing.least, |arg| Severity::from(arg).into()),
         enabled: (existing.enabled || enable) && !disable,
         name: existing.name,
-        problem: String::new(),
+        ..AlertChannel::default()
     };
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_channel(request).await;
-    let request = SetChannelRequest { channel: Some(channel) };
+    let request = SetChannelRequest { channel: Some(channel), precondition };
     let response = client.call(CHANNEL_LABEL, request, rpc).await?;
     print_channels(output, vec![client.present(CHANNEL_LABEL, response.channel, "no channel")?])
 }

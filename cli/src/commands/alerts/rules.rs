@@ -11,7 +11,7 @@ use wcdn_proto::{
     },
 };
 
-use super::{SaveMode, severity_label};
+use super::{SaveMode, save_mode::unchanged_since, severity_label};
 use crate::{
     args::{RuleArgs, RuleKindArg},
     client::{Admin, Client},
@@ -94,6 +94,7 @@ pub(super) async fn save_rule(
     let rules = fetch_rules(client).await?.rules;
     let existing = rules.into_iter().find(|rule| rule.name == args.name);
     mode.check_existence("alerts", &args.name, existing.is_some())?;
+    let precondition = Some(unchanged_since(existing.as_ref().map(|rule| rule.revision)));
     let existing = existing.unwrap_or_else(|| AlertRule {
         name: args.name.clone(),
         kind: RuleKind::Threshold.into(),
@@ -104,7 +105,7 @@ pub(super) async fn save_rule(
     let rule = Some(apply_flags(existing, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
     let response = client
-        .call(RULE_LABEL, SetRuleRequest { rule }, rpc)
+        .call(RULE_LABEL, SetRuleRequest { rule, precondition }, rpc)
         .await
         .map_err(replace_field_names_with_flags)?;
     print_rules(output, vec![client.present(RULE_LABEL, response.rule, "no rule")?])

@@ -1,5 +1,7 @@
 //! The difference between `create`, `update` and `set` for alert rules and channels.
 
+use wcdn_proto::pb::admin::v1::AlertPrecondition;
+
 use crate::failure::Failure;
 
 /// Whether the rule or channel to be saved must be new, must exist, or may be either.
@@ -27,4 +29,10 @@ impl SaveMode {
             told: format!("{name:?} {problem}; use `wcdn {group} {alternative}`"),
         })
     }
+}
+
+/// Returns the precondition that makes a save fail if the rule or channel has changed since the command read it.
+/// `revision` is `None` if it did not exist.
+pub(super) fn unchanged_since(revision: Option<u64>) -> AlertPrecondition {
+    AlertPrecondition { exists: revision.is_some(), revisions: Vec::from_iter(revision) }
 }

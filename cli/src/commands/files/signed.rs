@@ -44,15 +44,18 @@ pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]
         let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
         if let Ok(link) = client.call("the signed URL", request, rpc).await {
-            let expires_at = text::time(link.until_ms).unwrap_or_default();
-            return format!(
-                "{} (expires {expires_at})",
-                preferred_url(&link.url, &link.urls).unwrap_or(&link.path)
-            );
+            let url = preferred_url(&link.url, &link.urls).unwrap_or(&link.path);
+            return match text::time(link.until_ms) {
+                Some(expires_at) => format!("{url} (expires {expires_at})"),
+                None => url.to_owned(),
+            };
         }
     }
     let example = files.first().map(path).unwrap_or_default();
-    let folder_hint =
-        if files.len() > 1 { "; to sign a whole folder, end its path with /" } else { "" };
+    let folder_hint = if files.len() > 1 {
+        "; to sign a whole folder, end its path with / and add --folder"
+    } else {
+        ""
+    };
     format!("run `wcdn links create {}`{folder_hint}", text::quoted(&example))
 }

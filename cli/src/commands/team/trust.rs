@@ -168,7 +168,6 @@ async fn create_all(
         let rpc = async |admin: &mut Admin, request| admin.team.create_trust_rule(request).await;
         match client.call(RULE_LABEL, request, rpc).await {
             Ok(response) => {
-                print_warning(&response.warning);
                 rules.push(client.present(RULE_LABEL, response.rule, "no rule")?);
             }
             Err(failure) => {

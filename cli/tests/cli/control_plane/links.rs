@@ -19,13 +19,15 @@ impl LinkService for Service {
         }
         self.admit(&request)?;
         let CreateLinkRequest { vault, path, .. } = request.into_inner();
+        let public_vault = vault == "public";
         let path = format!("/cdn/l/1~1~f~x/{vault}/{path}");
         let urls = [("eu".to_owned(), format!("https://eu.example{path}"))].into();
         Ok(Response::new(CreateLinkResponse {
             path,
             url: String::new(),
             urls,
-            until_ms: COMMITTED_AT_MS,
+            until_ms: if public_vault { 0 } else { COMMITTED_AT_MS },
+            public_vault,
             ..CreateLinkResponse::default()
         }))
     }

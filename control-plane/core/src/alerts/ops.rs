@@ -7,7 +7,7 @@ use std::time::Duration;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     alerts::{
-        RowLimitReached,
+        AlertRefused, BUILT_IN_REVISION, RowLimitReached, SetRuleRefused,
         model::{AlertId, RuleAndSubject, SilenceId},
     },
     now_ms,
@@ -77,8 +77,12 @@ pub async fn list_rules(
     _: admin::ListRulesRequest,
 ) -> Result<admin::ListRulesResponse, Refusal> {
     let rules = alerting.load_rules().await?;
+    let to_wire = |(rule, revision): &(Rule, u64)| admin::AlertRule {
+        revision: *revision,
+        ..rule.to_wire(*revision == BUILT_IN_REVISION)
+    };
     Ok(admin::ListRulesResponse {
-        rules: rules.values().map(|(rule, built_in)| rule.to_wire(*built_in)).collect(),
+        rules: rules.values().map(to_wire).collect(),
         figures: AlertMetric::ALL.iter().map(|metric| metric.to_wire()).collect(),
     })
 }
@@ -90,29 +94,36 @@ pub async fn set_rule(
 ) -> Result<admin::SetRuleResponse, Refusal> {
     let rule = request.rule.ok_or_else(|| Refusal::invalid("rule", "is missing"))?;
     let rule = Rule::parse(rule).map_err(|violations| Refusal::Invalid { violations })?;
-    let store = &records.store;
-    let channels = store.in_time(store.list_alert_channels()).await?;
-    let is_unknown = |name: &String| channels.iter().all(|channel| channel.name != *name);
-    let unknown = rule.channels.iter().enumerate().filter(|(_, name)| is_unknown(name));
-    let violations: Vec<Violation> = unknown
-        .map(|(n, name)| Violation {
-            field: format!("rule.channels[{n}]"),
-            problem: format!(
-                "is {name:?}, which is not an alert channel; \
-                 `wcdn alerts channels list` lists the channels"
-            ),
-        })
-        .collect();
-    if !violations.is_empty() {
-        return Err(Refusal::Invalid { violations });
+    let rule = rule.to_wire(false);
+    let is_built_in = Alerting::is_built_in_rule(&rule.name);
+    let precondition = request.precondition.as_ref();
+    let author = caller.author();
+    let set = records.store.set_alert_rule(&rule, is_built_in, precondition, &author).await?;
+    let revision = set.map_err(|refused| rule_refusal(refused, &rule))?;
+    Ok(admin::SetRuleResponse { rule: Some(admin::AlertRule { revision, ..rule }) })
+}
+
+fn rule_refusal(refused: SetRuleRefused, rule: &admin::AlertRule) -> Refusal {
+    let name = rule.name.clone();
+    match refused {
+        SetRuleRefused::Write(AlertRefused::NameTaken) => Refusal::RuleNameTaken { name },
+        SetRuleRefused::Write(AlertRefused::NotFound) => Refusal::NoRule { rule: name },
+        SetRuleRefused::Write(AlertRefused::Changed) => Refusal::RuleChanged { name },
+        SetRuleRefused::Write(AlertRefused::LimitReached(most)) => {
+            Refusal::LimitReached { what: "alert rules", most }
+        }
+        SetRuleRefused::UnknownChannels(indexes) => {
+            let violation = |index: usize| Violation {
+                field: format!("rule.channels[{index}]"),
+                problem: format!(
+                    "is {:?}, which is not an alert channel; \
+                     `wcdn alerts channels list` lists the channels",
+                    rule.channels[index]
+                ),
+            };
+            Refusal::Invalid { violations: indexes.into_iter().map(violation).collect() }
+        }
     }
-    let (rule, author) = (rule.to_wire(false), caller.author());
-    let set = store.set_alert_rule(&rule, &author).await?;
-    set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
-        what: "alert rules",
-        most: limit,
-    })?;
-    Ok(admin::SetRuleResponse { rule: Some(rule) })
 }
 
 /// Deletes a rule. Deleting a customized built-in rule restores its defaults.
@@ -145,7 +156,7 @@ pub async fn create_silence(
         return Err(Refusal::invalid("until_ms", "must be within the next 30 days"));
     }
     if rule.is_empty() {
-        WideTarget::SilenceEveryRule.check(records, all_rules)?;
+        WideTarget::SilenceEveryRule.check(all_rules)?;
     } else if !alerting.load_rules().await?.contains_key(&rule) {
         return Err(Refusal::NoRule { rule });
     }

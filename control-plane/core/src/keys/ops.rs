@@ -3,7 +3,6 @@
 mod impact;
 mod rotation;
 mod settings;
-mod tenants;
 mod transfer;
 mod vaults;
 
@@ -24,12 +23,10 @@ use wcdn_store::{
 };
 
 pub use self::{impact::get_impact, transfer::transfer_resources};
-pub(crate) use self::{
-    impact::impact_of, settings::parse_network, tenants::register as register_tenants,
-};
+pub(crate) use self::{impact::impact_of, settings::parse_network};
 use crate::{
     auth::{AccessControl, Caller},
-    ops::{explicit::WideTarget, owners::Owner, page::PageBuilder, parse},
+    ops::{explicit::WideTarget, owners, page::PageBuilder, parse},
     purge::ops::{append, note_refused},
     records::Records,
     refusal::Refusal,
@@ -51,10 +48,9 @@ pub async fn create(
     request: admin::CreateKeyRequest,
 ) -> Result<admin::CreateKeyResponse, Refusal> {
     let name = parse::key_name(request.name)?;
-    let (settings, new_tenants) =
-        check_new_settings(records, access, caller, request.settings).await?;
+    let settings = check_new_settings(records, access, caller, request.settings).await?;
     if !settings.is_bound() {
-        WideTarget::UnrestrictedKey.check(records, request.all_tenants)?;
+        WideTarget::UnrestrictedKey.check(request.all_tenants)?;
     }
     let made = ApiKey::generate();
     let id = made.id().parse().expect("a new key has an id");
@@ -65,24 +61,35 @@ pub async fn create(
     // Otherwise many new keys that are first used at once would exhaust the limit for invalid keys.
     access.keyring.recognise([access.keyring.hashes(made.expose()).hash]);
     let key = Some(as_written(records, access, known).await);
-    let warning = tenants::register(records, caller, new_tenants).await;
     let text = made.expose().to_owned();
-    Ok(admin::CreateKeyResponse { key, text, change: Some(change), warning })
+    Ok(admin::CreateKeyResponse { key, text, change: Some(change) })
 }
 
-/// Validates the settings of a new key or trust rule. Also returns its tenants, which the caller registers afterwards.
+/// Validates the settings of a new key or trust rule.
 pub(crate) async fn check_new_settings(
     records: &Records,
     access: &AccessControl,
     caller: &Caller,
     requested: Option<admin::KeySettings>,
-) -> Result<(Settings, Vec<Owner>), Refusal> {
+) -> Result<Settings, Refusal> {
     let given = requested.clone().unwrap_or_default();
     let settings = rotation::apply_schedule(settings::parse(requested)?, &given, None)?;
     let settings = vaults::resolve_ids(records, settings, &[]).await?;
     within(records, access, caller, &settings)?;
-    let new_tenants = tenants::check_added(records, &settings, &[]).await?;
-    Ok((settings, new_tenants))
+    check_added_tenants(records, &settings, &[]).await?;
+    Ok(settings)
+}
+
+/// Checks the tenants in `settings` that are not in `existing`.
+async fn check_added_tenants(
+    records: &Records,
+    settings: &Settings,
+    existing: &[String],
+) -> Result<(), Refusal> {
+    for name in settings.owners.iter().filter(|name| !existing.contains(name)) {
+        owners::check_grant(records, name).await?;
+    }
+    Ok(())
 }
 
 pub async fn list(
@@ -148,9 +155,9 @@ pub async fn update_if(
         within(records, access, caller, &settings)?;
         within(records, access, caller, &key.settings)?;
         if key.settings.is_bound() && !settings.is_bound() {
-            WideTarget::UnrestrictedKey.check(records, request.all_tenants)?;
+            WideTarget::UnrestrictedKey.check(request.all_tenants)?;
         }
-        let new_tenants = tenants::check_added(records, &settings, &key.settings.owners).await?;
+        check_added_tenants(records, &settings, &key.settings.owners).await?;
         let (id, seen) = (key.id.clone(), seen(&key, &replaces)?);
         let known = Key { settings: settings.clone(), revision: key.revision + 1, ..key };
         match change(records, caller, KeyChange::Update { id, replaces: seen, settings }).await {
@@ -158,8 +165,7 @@ pub async fn update_if(
             Err(Refusal::KeyChanged { .. }) => {}
             done => {
                 let (change, key) = (Some(done?), Some(as_written(records, access, known).await));
-                let warning = tenants::register(records, caller, new_tenants).await;
-                return Ok(admin::UpdateKeyResponse { key, change, warning });
+                return Ok(admin::UpdateKeyResponse { key, change });
             }
         }
     }

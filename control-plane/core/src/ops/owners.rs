@@ -1,4 +1,4 @@
-//! Checks the owners that requests name, and creates tenants for new names.
+//! Checks the owners that requests name. Only `CreateTenant` creates a tenant.
 
 use wcdn_proto::typos::is_within;
 use wcdn_store::tenants::state::TenantState;
@@ -9,22 +9,12 @@ use crate::{auth::Caller, records::Records, refusal::Refusal};
 /// Maximum number of edits between a name and the one that is suggested for it.
 const MAX_EDITS: usize = 2;
 
-/// An owner that a request may use. Call [`Self::register`] once the request has succeeded, so that a failed one creates nothing.
+/// An owner that a request may use: a tenant, or the name under which an unrestricted API key keeps its own vaults.
 #[derive(Debug)]
-#[must_use]
 pub(crate) struct Owner {
     pub(crate) name: String,
-    novelty: Novelty,
-}
-
-#[derive(Debug)]
-enum Novelty {
-    Known,
-    /// The first vault that an unrestricted API key creates for itself.
-    NewKeyOwner,
-    NewTenant {
-        similar: Option<String>,
-    },
+    /// Whether an unrestricted API key is about to create its first vault for itself.
+    is_new_key_owner: bool,
 }
 
 impl Owner {
@@ -35,75 +25,63 @@ impl Owner {
         requested: String,
     ) -> Result<Self, Refusal> {
         if caller.key.settings.is_bound() {
-            return Ok(Self::known(own_tenant(caller, requested)?));
+            return Ok(Self { name: own_tenant(caller, requested)?, is_new_key_owner: false });
         }
         if !requested.is_empty() {
-            return Self::named(records, "owner", parse::display_name("owner", requested)?).await;
+            find(records, "owner", &requested).await?;
+            return Ok(Self { name: requested, is_new_key_owner: false });
         }
         let store = &records.store;
         let (name, state) = store.in_time(store.owner_for_key(&caller.key.name)).await?;
-        let novelty = if state.is_some() { Novelty::Known } else { Novelty::NewKeyOwner };
-        Ok(Self { name, novelty })
+        Ok(Self { name, is_new_key_owner: state.is_none() })
     }
 
-    /// Checks a tenant that an API key or a trust rule is to get access to.
-    pub(crate) async fn for_access(records: &Records, name: &str) -> Result<Self, Refusal> {
-        let store = &records.store;
-        if store.in_time(store.tenant_state(name)).await? == Some(TenantState::ApiKey) {
-            return Err(Refusal::invalid("owners", key_owner_problem(name)));
+    /// Records that the name belongs to the caller's API key, so that no tenant takes it. Call it once the vault exists.
+    pub(crate) async fn register(self, records: &Records, caller: &Caller) {
+        if !self.is_new_key_owner {
+            return;
         }
-        Self::named(records, "owners", name.to_owned()).await
-    }
-
-    /// Records a new owner. Returns the warning that tells the caller about a new tenant, or an empty string.
-    pub(crate) async fn register(self, records: &Records, caller: &Caller) -> String {
-        let Self { name, novelty } = self;
-        let (state, warning) = match novelty {
-            Novelty::Known => return String::new(),
-            Novelty::NewKeyOwner => (TenantState::ApiKey, String::new()),
-            Novelty::NewTenant { similar } => {
-                (TenantState::Active, format!("created the tenant {name:?}{}", suggest(similar)))
-            }
-        };
-        // The request has succeeded, so the name is in use, and the next lookup adds its row.
-        if let Err(error) = records.store.register_owner(&name, state, &caller.key.name).await {
+        let insert =
+            records.store.register_owner(&self.name, TenantState::ApiKey, &caller.key.name);
+        // The name is in use by now, so the next lookup adds its row.
+        if let Err(error) = insert.await {
             let error = &error as &dyn std::error::Error;
-            tracing::warn!(tenant = name, error, "cannot record a new tenant yet");
+            tracing::warn!(owner = self.name, error, "cannot record the owner of a vault yet");
         }
-        warning
-    }
-
-    fn known(name: String) -> Self {
-        Self { name, novelty: Novelty::Known }
-    }
-
-    async fn named(records: &Records, field: &str, name: String) -> Result<Self, Refusal> {
-        let store = &records.store;
-        let problem = match store.in_time(store.tenant_state(&name)).await? {
-            Some(TenantState::Deleted) => format!(
-                "names {name:?}, a deleted tenant; choose another name, or restore it with \
-                 `wcdn tenants create NAME --adopt`"
-            ),
-            Some(_) => return Ok(Self::known(name)),
-            None => {
-                let similar = similar_tenant(records, &name).await?;
-                if !records.rejects_unknown_tenants {
-                    return Ok(Self { name, novelty: Novelty::NewTenant { similar } });
-                }
-                let suggestion = suggest(similar);
-                format!(
-                    "refers to the unknown tenant {name:?}; create it with \
-                     `wcdn tenants create NAME`{suggestion}"
-                )
-            }
-        };
-        Err(Refusal::invalid(field, problem))
     }
 }
 
-/// Joins the warnings that are not empty.
-pub(crate) fn join_warnings(warnings: impl IntoIterator<Item = String>) -> String {
-    warnings.into_iter().filter(|it| !it.is_empty()).collect::<Vec<_>>().join("; ")
+/// Checks a tenant that an API key, a trust rule or a role is to get access to.
+pub(crate) async fn check_grant(records: &Records, name: &str) -> Result<(), Refusal> {
+    match find(records, "owners", name).await? {
+        TenantState::ApiKey => Err(Refusal::invalid("owners", key_owner_problem(name))),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the state of an owner that exists.
+///
+/// The lookup precedes validation. Earlier versions accepted names that are invalid now, and operators must be able to suspend
+/// and limit those tenants.
+async fn find(records: &Records, field: &str, name: &str) -> Result<TenantState, Refusal> {
+    let store = &records.store;
+    let name = parse::text(field, name.to_owned())?;
+    let problem = match store.in_time(store.tenant_state(&name)).await? {
+        Some(TenantState::Deleted) => format!(
+            "names {name:?}, a deleted tenant; choose another name, or restore it with \
+             `wcdn tenants create NAME --adopt`"
+        ),
+        Some(state) => return Ok(state),
+        None => {
+            let name = parse::name_in(field, name)?;
+            let suggestion = suggest(similar_tenant(records, &name).await?);
+            format!(
+                "refers to the unknown tenant {name:?}; create it with \
+                 `wcdn tenants create NAME`{suggestion}"
+            )
+        }
+    };
+    Err(Refusal::invalid(field, problem))
 }
 
 /// Returns the tenant whose name is closest to `name`, if any is close.

@@ -17,8 +17,8 @@ use wcdn_tusky::Dialect;
 use wcdn_walrus::BaseUrl;
 
 pub use self::files::{
-    check_tag_count, content_filter, display_name, epochs, file_name, metadata, replaced_metadata,
-    replaced_tags, search_terms, selector, tags,
+    check_tag_count, content_filter, epochs, file_name, metadata, replaced_metadata, replaced_tags,
+    search_terms, selector, tags,
 };
 use crate::refusal::{Refusal, Violation};
 
@@ -164,8 +164,18 @@ pub fn token(text: String) -> Result<Option<String>, Refusal> {
     Ok(Some(text).filter(|text| !text.is_empty()))
 }
 
-/// The name of a key or a hook.
+/// Validates the name of a tenant, a key or a hook.
 pub fn name(text: String) -> Result<String, Refusal> {
+    name_in("name", text)
+}
+
+/// Validates such a name in the request field `field`.
+pub(crate) fn name_in(field: &str, text: String) -> Result<String, Refusal> {
+    // URL normalization removes these segments even when they are encoded, so no REST path could address them.
+    if text == "." || text == ".." {
+        let problem = format!("is {text:?}, which cannot be part of a URL; choose another name");
+        return Err(Refusal::invalid(field, problem));
+    }
     if is_legible(&text) {
         return Ok(text);
     }
@@ -174,7 +184,7 @@ pub fn name(text: String) -> Result<String, Refusal> {
         "is {shown:?}; use 1 to {MAX_NAME} printable characters, and do not mix scripts (such as Latin and \
          Cyrillic) within a word"
     );
-    Err(Refusal::invalid("name", problem))
+    Err(Refusal::invalid(field, problem))
 }
 
 /// The name of a key.

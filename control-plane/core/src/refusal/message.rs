@@ -9,6 +9,9 @@ use super::{
 };
 use crate::limits::whole_seconds;
 
+/// Maximum number of alert rules that a message names.
+const MAX_LISTED_RULES: usize = 10;
+
 impl Refusal {
     /// Returns a human-readable message with the cause and the remedy.
     pub fn message(&self) -> String {
@@ -387,6 +390,12 @@ impl Refusal {
                                      because each vault has its own keys; \
                                      download the file and upload it to the destination"
                 .into(),
+            Self::MarkedPrivate { name, version } => format!(
+                "version {version} of {name:?} has the S3 ACL private, so it cannot be in a \
+                 public vault; use another vault, delete that version, or let the current \
+                 version follow its bucket with \
+                 `aws s3api put-object-acl --acl bucket-owner-full-control`"
+            ),
             Self::QuiltShared => "moving this file would expose other private files that are \
                                   stored in the same Walrus blob (a quilt); \
                                   download the file and upload it to the destination instead"
@@ -415,6 +424,30 @@ impl Refusal {
             }
             Self::NoRule { rule } => {
                 format!("alert rule {rule:?} not found; `wcdn alerts rules list` lists the rules")
+            }
+            Self::RuleNameTaken { name } => {
+                format!(
+                    "an alert rule named {name:?} already exists; update it, or choose another name"
+                )
+            }
+            Self::ChannelNameTaken { name } => format!(
+                "an alert channel named {name:?} already exists; update it, or choose another name"
+            ),
+            Self::RuleChanged { name } => {
+                format!("the alert rule {name:?} was modified; fetch it again and retry")
+            }
+            Self::ChannelChanged { name } => {
+                format!("the alert channel {name:?} was modified; fetch it again and retry")
+            }
+            Self::ChannelInUse { name, rules } => {
+                let more = rules.len().saturating_sub(MAX_LISTED_RULES);
+                let listed = rules[..rules.len() - more].join(", ");
+                let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+                format!(
+                    "these alert rules notify the channel {name:?}: {listed}{more}; first give \
+                     them other channels, with `wcdn alerts rules update RULE --channel NAME` \
+                     or --any-channel"
+                )
             }
             Self::NoChannel { channel } => {
                 format!(

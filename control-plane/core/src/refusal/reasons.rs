@@ -78,6 +78,9 @@ impl From<VaultRefused> for Refusal {
                      controls; remove it with `wcdn domains delete`, and add it again afterwards"
                 ),
             ),
+            VaultRefused::HasPrivateObject(version) => {
+                Self::MarkedPrivate { name: version.name, version: version.number }
+            }
             VaultRefused::Invalid(invalid) => invalid.into(),
             VaultRefused::Restricted { key } => Self::VaultsOnly { key },
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
@@ -124,6 +127,9 @@ impl From<FileRefused> for Refusal {
             FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
             FileRefused::LastCopy(problem) => Self::LastStoredCopy { problem },
             FileRefused::QuiltShared => Self::QuiltShared,
+            FileRefused::MarkedPrivate(version) => {
+                Self::MarkedPrivate { name: version.name, version: version.number }
+            }
             FileRefused::Deployed(problem) => Self::FileDeployed { problem },
             FileRefused::TooMany { field, limit: most } => {
                 let problem = format!(

@@ -1,7 +1,10 @@
 //! Making a bucket public or private through its ACL, its policy and its public access block.
 
 use wcdn_store::{
-    s3::access::{PublicAccess, PublicAccessBlock},
+    s3::{
+        access::{PublicAccess, PublicAccessBlock},
+        model::{Object, ObjectKey},
+    },
     vaults::{
         change::VaultChange,
         model::{Vault, VaultAccessPolicy},
@@ -70,6 +73,25 @@ pub async fn update(
         }
         vault = ops::find(records, caller, vault.id.as_str()).await?;
     }
+}
+
+/// Sets or removes an object's ACL `private`.
+#[wcdn_boxed::boxed]
+pub async fn set_object_private(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    object: &Object,
+    is_private: bool,
+) -> S3Result<()> {
+    // Edges never serve a folder marker.
+    if object.content.is_none() {
+        return Ok(());
+    }
+    let key = ObjectKey::parse(&object.key)?;
+    let author = caller.author();
+    let set = s3.records.store.set_object_private(&vault.id, &key, is_private, &author).await?;
+    set.map_err(|refused| Refusal::from(refused).into())
 }
 
 fn apply(settings: PublicAccess, change: AccessChange) -> S3Result<PublicAccess> {

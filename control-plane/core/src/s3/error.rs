@@ -86,7 +86,9 @@ impl From<Refusal> for S3Error {
             }
             Refusal::VaultNotEmpty { .. } => S3Code::BucketNotEmpty,
             Refusal::FileTooLarge { .. } | Refusal::TooLargeToScan { .. } => S3Code::EntityTooLarge,
-            Refusal::FileDeployed { .. } | Refusal::ContentBlocked => S3Code::AccessDenied,
+            Refusal::FileDeployed { .. }
+            | Refusal::ContentBlocked
+            | Refusal::MarkedPrivate { .. } => S3Code::AccessDenied,
             Refusal::UploadBroken => S3Code::IncompleteBody,
             // Clients retry `SlowDown`, which does not help with these.
             Refusal::VaultFull { .. }

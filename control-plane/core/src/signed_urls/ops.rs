@@ -21,7 +21,7 @@ use wcdn_store::{
         SigningKeyRefused,
         model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, MAX_LINK_KEYS},
     },
-    vaults::model::Vault,
+    vaults::model::{Vault, VaultAccessPolicy},
 };
 
 use crate::{
@@ -52,7 +52,7 @@ pub async fn create(
     let vault = find(records, caller, &request.vault).await?;
     let (path, covers) = parse_path(&request.path)?;
     let expected = match LinkCoverage::try_from(request.covers) {
-        Ok(LinkCoverage::Unspecified) if records.requires_explicit_targets => LinkCoverage::File,
+        Ok(LinkCoverage::Unspecified) => LinkCoverage::File,
         Ok(expected) => expected,
         Err(_) => return Err(Refusal::invalid("covers", "must be file, folder or vault")),
     };
@@ -88,7 +88,19 @@ pub async fn create(
     let urls = bases.by_region(&path);
     let covers = coverage(covers).into();
     let image = image.map(image::to_wire);
-    Ok(admin::CreateLinkResponse { path, urls, until_ms, url, covers, covered_path, image })
+    // The token keeps its expiry, which applies if the vault stops being public.
+    let public_vault = vault.settings.access == VaultAccessPolicy::Public;
+    let until_ms = if public_vault { 0 } else { until_ms };
+    Ok(admin::CreateLinkResponse {
+        path,
+        urls,
+        until_ms,
+        url,
+        covers,
+        covered_path,
+        image,
+        public_vault,
+    })
 }
 
 pub async fn get_signing_secret(
@@ -197,7 +209,7 @@ fn coverage(scope: SignedUrlScope) -> LinkCoverage {
 
 /// Rejects a path that names something other than what the caller means to sign.
 fn check_coverage(path: &str, named: LinkCoverage, expected: LinkCoverage) -> Result<(), Refusal> {
-    if expected == LinkCoverage::Unspecified || expected == named {
+    if expected == named {
         return Ok(());
     }
     let (cause, covers) = match named {

@@ -87,9 +87,9 @@ pub async fn create(
         added = store.in_time(store.add_site(&name, &vault, &author)).await?;
     }
     let site = added?;
-    let warning = owner.register(records, caller).await;
+    owner.register(records, caller).await;
     let site = to_wire(records, sites, &site, Vec::new(), String::new()).await?;
-    Ok(admin::CreateSiteResponse { site: Some(site), warning })
+    Ok(admin::CreateSiteResponse { site: Some(site) })
 }
 
 pub async fn get(
@@ -205,18 +205,13 @@ pub async fn reserve_name(
     let admin::ReserveSiteNameRequest { name, owner } = request;
     check_name(&name)?;
     let owner = match owner.is_empty() {
-        true => None,
-        false => Some(Owner::resolve(records, caller, owner).await?),
+        true => owner,
+        false => Owner::resolve(records, caller, owner).await?.name,
     };
-    let owner_name = owner.as_ref().map_or("", |owner| &owner.name);
-    if !records.store.reserve_site_name(&name, owner_name, &caller.author()).await? {
+    if !records.store.reserve_site_name(&name, &owner, &caller.author()).await? {
         return Err(Refusal::SiteNameTaken { name });
     }
-    let warning = match owner {
-        Some(owner) => owner.register(records, caller).await,
-        None => String::new(),
-    };
-    Ok(admin::ReserveSiteNameResponse { warning })
+    Ok(admin::ReserveSiteNameResponse {})
 }
 
 async fn verified_domains(records: &Records, site: &Site) -> Result<Vec<String>, Refusal> {

@@ -25,9 +25,9 @@ pub async fn suspend(
     request: admin::SuspendRequest,
 ) -> Result<admin::SuspendResponse, Refusal> {
     let reason = parse::text("reason", request.reason)?;
-    let Applied { limits, change, warning } =
+    let Applied { limits, change } =
         apply(urls, caller, request.subject, LimitChange::Suspend { reason }).await?;
-    Ok(admin::SuspendResponse { limits, change, warning })
+    Ok(admin::SuspendResponse { limits, change })
 }
 
 pub async fn resume(
@@ -35,9 +35,9 @@ pub async fn resume(
     caller: &Caller,
     request: admin::ResumeRequest,
 ) -> Result<admin::ResumeResponse, Refusal> {
-    let Applied { limits, change, warning } =
+    let Applied { limits, change } =
         apply(urls, caller, request.subject, LimitChange::Resume).await?;
-    Ok(admin::ResumeResponse { limits, change, warning })
+    Ok(admin::ResumeResponse { limits, change })
 }
 
 pub async fn set_limits(
@@ -83,8 +83,8 @@ pub async fn set_limits(
         (Some(cap), None) if is_tenant => LimitChange::TenantCap(cap),
         _ => LimitChange::ByOperator { cap, max_frost_per_day, warm_allowance },
     };
-    let Applied { limits, change, warning } = apply(urls, caller, subject, change).await?;
-    Ok(admin::SetLimitsResponse { limits, change, warning })
+    let Applied { limits, change } = apply(urls, caller, subject, change).await?;
+    Ok(admin::SetLimitsResponse { limits, change })
 }
 
 fn parse_warm_allowance(
@@ -105,7 +105,6 @@ fn parse_warm_allowance(
 struct Applied {
     limits: Option<admin::Limits>,
     change: Option<admin::Change>,
-    warning: String,
 }
 
 /// Stores a change and notifies the edges. Every change is idempotent, so a caller can retry after a failed notification.
@@ -115,8 +114,7 @@ async fn apply(
     subject: Option<admin::LimitSubject>,
     change: LimitChange,
 ) -> Result<Applied, Refusal> {
-    let (subject, owner) =
-        Box::pin(find_subject(urls, caller, subject.unwrap_or_default())).await?;
+    let subject = Box::pin(find_subject(urls, caller, subject.unwrap_or_default())).await?;
     let changed =
         urls.records.store.change_limits(&subject, &change, &caller.author(), now_ms()).await?;
     let limits = changed.map_err(|AboveOperatorCap(bytes)| Refusal::BeyondCaller {
@@ -124,20 +122,16 @@ async fn apply(
             "the operator has set a traffic cap of {bytes} bytes, which only an operator can raise"
         ),
     })?;
-    let warning = match owner {
-        Some(owner) => owner.register(&urls.records, caller).await,
-        None => String::new(),
-    };
     let change = notify_edges(&urls.records, caller).await?;
-    Ok(Applied { limits: Some(limits), change: Some(change), warning })
+    Ok(Applied { limits: Some(limits), change: Some(change) })
 }
 
-/// Returns the subject, and its owner if it is one.
+/// Finds the site, vault or tenant that a request names.
 async fn find_subject(
     urls: &UrlContext,
     caller: &Caller,
     subject: admin::LimitSubject,
-) -> Result<(Subject, Option<Owner>), Refusal> {
+) -> Result<Subject, Refusal> {
     let (records, store) = (&urls.records, &urls.records.store);
     let (field, text, by_name) = match (&*subject.site, &*subject.vault, &*subject.owner) {
         ("", "", owner) if !owner.is_empty() => {
@@ -146,8 +140,7 @@ async fn find_subject(
                 false => None,
             };
             let owner = vault.map_or(subject.owner, |vault| vault.settings.owner);
-            let owner = Owner::resolve(records, caller, owner).await?;
-            return Ok((Subject::Owner(owner.name.clone()), Some(owner)));
+            return Ok(Subject::Owner(Owner::resolve(records, caller, owner).await?.name));
         }
         ("", vault, "") if !vault.is_empty() => {
             ("vault", vault, vaults::ops::find(records, caller, vault).await)
@@ -170,11 +163,11 @@ async fn find_subject(
                 && !caller.key.settings.is_bound()
                 && let Some(deleted) = store.in_time(store.limited_site(text)).await?
             {
-                return Ok((deleted, None));
+                return Ok(deleted);
             }
             urls.vault_of(caller, field, text).await?.ok_or(unknown)?
         }
         found => found?,
     };
-    Ok((Subject::Vault(vault.id.to_string()), None))
+    Ok(Subject::Vault(vault.id.to_string()))
 }

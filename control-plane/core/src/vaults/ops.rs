@@ -24,11 +24,7 @@ use crate::{
     auth::Caller,
     committee::CommitteeTracker,
     files::ops::names,
-    ops::{
-        owners::{Owner, join_warnings},
-        page::PageBuilder,
-        parse,
-    },
+    ops::{owners::Owner, page::PageBuilder, parse},
     publishing::TuskyEndpoints,
     purge::ops::bulk,
     records::Records,
@@ -68,30 +64,29 @@ pub async fn create_with_defaults(
         request.renew |= storing.renew_by_default && !request.no_renew;
         request.batch |= storing.batch_by_default && !request.no_batch;
     }
-    let (vault, tenant_warning) = create(records, caller, request).await?;
-    let expiry_warning = match uses_publishers && !vault.renew {
+    let vault = create(records, caller, request).await?;
+    let warning = match uses_publishers && !vault.renew {
         true => lifetime::expiry_warning(&vault, storing, committees),
         false => String::new(),
     };
-    let warning = join_warnings([tenant_warning, expiry_warning]);
     Ok(admin::CreateVaultResponse { vault: Some(vault), warning })
 }
 
-/// Creates a vault. Renewal and batching are off unless the request turns them on. Also returns the warning about a new tenant.
+/// Creates a vault. Renewal and batching are off unless the request turns them on.
 pub async fn create(
     records: &Records,
     caller: &Caller,
     request: admin::CreateVaultRequest,
-) -> Result<(admin::Vault, String), Refusal> {
+) -> Result<admin::Vault, Refusal> {
     let name = request.name.clone();
     let owner = Owner::resolve(records, caller, request.owner.clone()).await?;
     let encrypts_private = records.master_key.encrypts_private_vaults();
     let mut settings = VaultSettings::from_request(request, encrypts_private)?;
     settings.owner.clone_from(&owner.name);
     let vault = add(records, caller, &new_vault(caller, name, settings)?).await?;
-    let warning = owner.register(records, caller).await;
+    owner.register(records, caller).await;
     let plain_text_files = vault.settings.server_side_encryption.then_some(0);
-    Ok((admin::Vault { plain_text_files, ..vault.to_wire() }, warning))
+    Ok(admin::Vault { plain_text_files, ..vault.to_wire() })
 }
 
 /// Builds a vault with validated settings, without storing it.
@@ -226,15 +221,10 @@ pub async fn update(
     let new_owner = change.owner.clone().filter(|owner| {
         !owner.is_empty() && *owner != before.settings.owner && !caller.key.settings.is_bound()
     });
-    let new_owner = match new_owner {
-        Some(name) => Some(Owner::resolve(records, caller, name).await?),
-        None => None,
-    };
-    let mut response = apply_change(records, caller, &before, revision, change).await?;
-    if let Some(owner) = new_owner {
-        response.warning = join_warnings([owner.register(records, caller).await, response.warning]);
+    if let Some(name) = new_owner {
+        Owner::resolve(records, caller, name).await?;
     }
-    Ok(response)
+    apply_change(records, caller, &before, revision, change).await
 }
 
 /// Validates and commits a change to a vault that the caller may update, and notifies edges.

@@ -66,7 +66,7 @@ pub async fn create(
         previous_secret_until_ms: 0,
     };
     if webhook.vaults.is_empty() {
-        WideTarget::WebhookForEveryVault.check(records, request.all_vaults)?;
+        WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
     }
     let author = caller.author();
     let inserted = records.store.add_webhook(&webhook, &author).await?;
@@ -116,7 +116,7 @@ pub async fn update(
         enabled: request.enabled,
     };
     if !before.vaults.is_empty() && change.vaults.as_ref().is_some_and(Vec::is_empty) {
-        WideTarget::WebhookForEveryVault.check(records, request.all_vaults)?;
+        WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
     }
     if change.enabled == Some(true) {
         adopt_if_orphaned(records, caller, &before).await?;

@@ -186,9 +186,15 @@ fn sent_as(field: &str, names_one: bool) -> String {
 /// The status of a refusal.
 pub(crate) fn status(reason: &str, code: Code) -> StatusCode {
     match (reason, code) {
-        ("ORIGINS_CHANGED" | "KEY_CHANGED" | "VAULT_CHANGED" | "FILE_CHANGED", _) => {
-            StatusCode::PRECONDITION_FAILED
-        }
+        (
+            "ORIGINS_CHANGED"
+            | "KEY_CHANGED"
+            | "VAULT_CHANGED"
+            | "FILE_CHANGED"
+            | "ALERT_RULE_CHANGED"
+            | "ALERT_CHANNEL_CHANGED",
+            _,
+        ) => StatusCode::PRECONDITION_FAILED,
         ("FILE_TOO_LARGE", _) => StatusCode::PAYLOAD_TOO_LARGE,
         ("MEDIA_TYPE_REFUSED", _) => StatusCode::UNSUPPORTED_MEDIA_TYPE,
         ("FILE_INFECTED" | "FILE_UNSCANNABLE", _) => StatusCode::UNPROCESSABLE_ENTITY,

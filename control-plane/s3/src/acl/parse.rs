@@ -12,6 +12,8 @@ pub(super) const ALL_USERS: &str = "http://acs.amazonaws.com/groups/global/AllUs
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Acl {
     Private,
+    /// No ACL, or one that only names the bucket's owner. An object then has the access of its bucket.
+    Inherited,
     PublicRead,
     /// An unsupported canned ACL to which a public access block also applies.
     OtherPublic,
@@ -44,9 +46,8 @@ impl Acl {
                 Err(S3Code::InvalidRequest
                     .error("send either x-amz-acl or x-amz-grant-*, not both"))
             }
-            "private" | "bucket-owner-read" | "bucket-owner-full-control" => {
-                Ok(Some(Self::Private))
-            }
+            "private" => Ok(Some(Self::Private)),
+            "bucket-owner-read" | "bucket-owner-full-control" => Ok(Some(Self::Inherited)),
             "public-read" => Ok(Some(Self::PublicRead)),
             "public-read-write" | "authenticated-read" => Ok(Some(Self::OtherPublic)),
             "aws-exec-read" | "log-delivery-write" => Err(unsupported()),

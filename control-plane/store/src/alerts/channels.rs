@@ -1,9 +1,15 @@
 //! Storage of alert channels. Callers encrypt the settings before storing them.
 
 use serde_json::json;
-use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
+use sqlx::AnyConnection;
+use wcdn_proto::pb::admin::v1::{AlertPrecondition, ChannelKind, Severity};
 
-use super::{RowLimitReached, append_audit, deliveries::OUTCOME_DELIVERED};
+use super::{
+    append_audit,
+    deliveries::OUTCOME_DELIVERED,
+    load_rules,
+    precondition::{AlertRefused, check_precondition, lock_settings, revision_of},
+};
 use crate::{
     Commit, Rollback, Store, StoreError,
     audit::{author::Author, model::AuditAction},
@@ -31,6 +37,22 @@ pub struct StoredAlertChannel {
     pub problem: String,
     /// Name of the API key that set the destination; empty if unknown.
     pub created_by: String,
+}
+
+impl StoredAlertChannel {
+    /// Returns a number that changes with the channel's settings, but not with its health.
+    pub fn revision(&self) -> u64 {
+        let options = [self.kind as u8, self.min_severity as u8, u8::from(self.enabled)];
+        revision_of(&[&options[..], &self.settings].concat())
+    }
+}
+
+/// The reason that a channel was not deleted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RemoveChannelRefused {
+    NotFound,
+    /// These rules name the channel.
+    InUse(Vec<String>),
 }
 
 from_row! {
@@ -68,22 +90,25 @@ impl Row {
 impl Store {
     /// Lists all channels, sorted by name.
     pub async fn list_alert_channels(&self) -> Result<Vec<StoredAlertChannel>, StoreError> {
-        let rows: Vec<Row> = sqlx::query_as(
-            "SELECT name, kind, settings, least, enabled, failing_since_ms, problem, created_by \
-             FROM alert_channels ORDER BY name",
-        )
-        .fetch_all(&self.readers)
-        .await?;
-        rows.into_iter().map(Row::into_channel).collect()
+        load_channels(&mut *self.readers.acquire().await?).await
     }
 
     /// Creates a channel, or replaces the one with the same name and resets its health.
     pub async fn set_channel(
         &self,
         channel: &StoredAlertChannel,
+        precondition: Option<&AlertPrecondition>,
         author: &Author,
-    ) -> Result<Result<(), RowLimitReached>, StoreError> {
+    ) -> Result<Result<(), AlertRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
+            lock_settings(&mut tx).await?;
+            let channels = load_channels(&mut tx).await?;
+            let current = channels.iter().find(|it| it.name == channel.name);
+            if let Err(refused) =
+                check_precondition(precondition, current.map(StoredAlertChannel::revision))
+            {
+                return Ok(Rollback(Err(refused)));
+            }
             sqlx::query(
                 "INSERT INTO alert_channels (name, kind, settings, least, enabled, created_by, \
                  failing_since_ms, problem) VALUES ($1, $2, $3, $4, $5, $6, 0, '') \
@@ -103,7 +128,7 @@ impl Store {
                 .fetch_one(&mut *tx)
                 .await?;
             if count > MAX_CHANNELS {
-                return Ok(Rollback(Err(RowLimitReached(MAX_CHANNELS))));
+                return Ok(Rollback(Err(AlertRefused::LimitReached(MAX_CHANNELS))));
             }
             // Rejections and throttling applied to the old settings.
             sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
@@ -138,15 +163,26 @@ impl Store {
         .map(drop)
     }
 
-    /// Deletes a channel and its queued notifications. Returns false if the name is unknown.
-    pub async fn remove_channel(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
+    /// Deletes a channel and its queued notifications. Refuses while a rule names it, because that rule could go silent.
+    pub async fn remove_channel(
+        &self,
+        name: &str,
+        author: &Author,
+    ) -> Result<Result<(), RemoveChannelRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
+            lock_settings(&mut tx).await?;
             let removed = sqlx::query("DELETE FROM alert_channels WHERE name = $1")
                 .bind(name)
                 .execute(&mut *tx)
                 .await?;
             if removed.rows_affected() == 0 {
-                return Ok(Rollback(false));
+                return Ok(Rollback(Err(RemoveChannelRefused::NotFound)));
+            }
+            let mut rules = load_rules(&mut tx).await?;
+            rules.retain(|rule| rule.channels.iter().any(|channel| channel == name));
+            if !rules.is_empty() {
+                let names = rules.into_iter().map(|rule| rule.name).collect();
+                return Ok(Rollback(Err(RemoveChannelRefused::InUse(names))));
             }
             sqlx::query("DELETE FROM alert_notices WHERE channel = $1")
                 .bind(name)
@@ -154,7 +190,7 @@ impl Store {
                 .await?;
             append_audit(&mut tx, AuditAction::ALERT_CHANNEL_DELETE, name, json!({}), author)
                 .await?;
-            Ok(Commit(tx, true))
+            Ok(Commit(tx, Ok(())))
         })
         .await
     }
@@ -177,4 +213,16 @@ impl Store {
         .await
         .map(drop)
     }
+}
+
+async fn load_channels(
+    connection: &mut AnyConnection,
+) -> Result<Vec<StoredAlertChannel>, StoreError> {
+    let rows: Vec<Row> = sqlx::query_as(
+        "SELECT name, kind, settings, least, enabled, failing_since_ms, problem, created_by \
+         FROM alert_channels ORDER BY name",
+    )
+    .fetch_all(connection)
+    .await?;
+    rows.into_iter().map(Row::into_channel).collect()
 }

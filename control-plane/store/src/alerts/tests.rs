@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use wcdn_proto::pb::admin::v1::{Alert, AlertRule, ChannelKind, Severity, Silence};
+use wcdn_proto::pb::admin::v1::{
+    Alert, AlertPrecondition, AlertRule, ChannelKind, Severity, Silence,
+};
 
 use super::{
     model::{
@@ -14,7 +16,7 @@ use super::{
 use crate::{
     fleet::cordons::model::{Cordon, CordonCause},
     jobs::FencingToken,
-    testing::{Backend, on_both},
+    testing::{Backend, StoreExt as _, on_both},
 };
 
 on_both!(
@@ -24,6 +26,7 @@ on_both!(
     only_the_current_lease_holder_can_write,
     manually_cordoned_node_is_not_restored_automatically,
     settings_are_listed_until_removed,
+    concurrent_writes_neither_overwrite_nor_mute_a_rule,
     a_delivered_alert_can_be_sent_again_with_a_new_summary,
 );
 
@@ -214,10 +217,11 @@ async fn settings_are_listed_until_removed(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let ann = Author::internal("ann");
     let rule = AlertRule { name: "errors".to_owned(), bound: 5.0, ..AlertRule::default() };
+    let mut revision = 0;
     for _twice in 0..2 {
-        store.set_alert_rule(&rule, &ann).await.unwrap().unwrap();
+        revision = store.set_alert_rule(&rule, false, None, &ann).await.unwrap().unwrap();
     }
-    assert_eq!(store.alert_rules().await.unwrap(), [rule]);
+    assert_eq!(store.alert_rules().await.unwrap(), [AlertRule { revision, ..rule }]);
     assert!(store.remove_alert_rule("errors", &ann).await.unwrap());
     assert!(!store.remove_alert_rule("errors", &ann).await.unwrap());
 
@@ -239,7 +243,7 @@ async fn settings_are_listed_until_removed(backend: Backend) {
         problem: String::new(),
         created_by: "ann".to_owned(),
     };
-    store.set_channel(&channel, &ann).await.unwrap().unwrap();
+    store.set_channel(&channel, None, &ann).await.unwrap().unwrap();
     store.set_channel_health("mail", 5, "no way").await.unwrap();
     let figures = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!(figures.channels, [("mail".to_owned(), true)]);
@@ -249,8 +253,42 @@ async fn settings_are_listed_until_removed(backend: Backend) {
     let expected =
         StoredAlertChannel { settings: vec![3], failing_since_ms: 5, problem, ..channel };
     assert_eq!(listed, [expected]);
-    assert!(store.remove_channel("mail", &ann).await.unwrap());
+    store.remove_channel("mail", &ann).await.unwrap().unwrap();
     assert!(store.list_alert_channels().await.unwrap().is_empty());
+}
+
+async fn concurrent_writes_neither_overwrite_nor_mute_a_rule(backend: Backend) {
+    let (_folder, store) = backend.store().await;
+    let ann = Author::internal("ann");
+    let create = AlertPrecondition::default();
+    let channel = StoredAlertChannel {
+        name: "mail".to_owned(),
+        kind: ChannelKind::Email,
+        settings: vec![1],
+        min_severity: Severity::Notice,
+        enabled: true,
+        failing_since_ms: 0,
+        problem: String::new(),
+        created_by: "ann".to_owned(),
+    };
+    let add_channel = async || store.set_channel(&channel, Some(&create), &ann).await.unwrap();
+    let (first, second) = tokio::join!(add_channel(), add_channel());
+    assert_eq!(first.err().xor(second.err()), Some(AlertRefused::NameTaken));
+
+    let channels = vec!["mail".to_owned()];
+    let rule = AlertRule { name: "mine".to_owned(), channels, ..AlertRule::default() };
+    let (saved, removed) = tokio::join!(
+        store.set_alert_rule(&rule, false, Some(&create), &ann),
+        store.remove_channel("mail", &ann)
+    );
+    assert_ne!(saved.unwrap().is_ok(), removed.unwrap().is_ok());
+
+    // An earlier version deleted channels without looking at the rules.
+    store.set_channel(&channel, None, &ann).await.unwrap().unwrap();
+    store.set_alert_rule(&rule, false, None, &ann).await.unwrap().unwrap();
+    assert_eq!(store.alert_rules().await.unwrap()[0].channels, ["mail"]);
+    store.run("DELETE FROM alert_channels").await;
+    assert_eq!(store.alert_rules().await.unwrap()[0].channels, [""; 0]);
 }
 
 async fn a_delivered_alert_can_be_sent_again_with_a_new_summary(backend: Backend) {

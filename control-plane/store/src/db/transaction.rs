@@ -1,6 +1,6 @@
 //! Transactions: lock order, retries after a deadlock, and snapshots for paged reads.
 //!
-//! Transactions lock rows in this order: the log head or the traffic head, a job, the Walrus Sites lock, vaults by ascending ID, blobs, released
+//! Transactions lock rows in this order: the log head or the traffic head, a job, the Walrus Sites lock or the alert settings lock, vaults by ascending ID, blobs, released
 //! content, the webhook subscriptions, the audit head.
 //! The log writer commits several requests at once and can break that order, so transactions are also retried.
 

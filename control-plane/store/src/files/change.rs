@@ -24,6 +24,7 @@ use crate::{
     now_ms, number,
     publishing::scope,
     purge::bulk,
+    s3::private,
     sql, vaults,
     vaults::model::VaultId,
 };
@@ -209,6 +210,11 @@ impl Store {
             if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
                 return Ok(Rollback(Err(FileRefused::NameTaken(file.name.to_string()))));
             }
+            if !is_trashed
+                && let Err(refused) = private::check_destination(&mut tx, id, &file.vault).await?
+            {
+                return Ok(Rollback(Err(refused)));
+            }
             let site_file = deployed::find_one(&mut tx, &file).await?;
             if let Err(refused) = deployed::check(site_file.as_ref(), author) {
                 return Ok(Rollback(Err(refused)));
@@ -308,6 +314,9 @@ async fn prepare_move(
 ) -> Result<Result<(), FileRefused>, StoreError> {
     if brings_unverified_digest_to_site(tx, &file.id, to).await? {
         return Ok(Err(FileRefused::Deployed(UNVERIFIED_FILE_IN_SITE.to_owned())));
+    }
+    if let Err(refused) = private::check_destination(tx, &file.id, to).await? {
+        return Ok(Err(refused));
     }
     if let Err(refused) = last_copy::check(tx, file, Change::MoveTo(to), author).await? {
         return Ok(Err(refused));

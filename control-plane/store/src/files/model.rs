@@ -257,6 +257,8 @@ pub enum FileRefused {
     KeyQuotaExceeded { max_bytes: u64 },
     /// The move would expose other private files.
     QuiltShared,
+    /// The change would put a version with the S3 ACL `private` into a public vault.
+    MarkedPrivate(crate::s3::model::PrivateVersion),
     /// A deploy uses the file. The message names the site and the path.
     Deployed(String),
     /// The change would give up the last stored copy of the file. The message gives the cause and the next step.

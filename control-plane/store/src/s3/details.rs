@@ -79,6 +79,11 @@ impl StoredDetails {
         Self::edit(json, |attributes| attributes.tags = tags.to_vec())
     }
 
+    /// Sets or removes the ACL `private` in `json`.
+    pub(super) fn replace_private(json: &str, is_private: bool) -> String {
+        Self::edit(json, |attributes| attributes.is_private = is_private)
+    }
+
     fn edit(json: &str, change: impl FnOnce(&mut ObjectAttributes)) -> String {
         let mut stored = Self::decode(json).unwrap_or_default();
         change(&mut stored.attributes);

@@ -79,6 +79,9 @@ pub struct ObjectAttributes {
     /// Whether a write asks for server-side encryption, or an object has it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub server_side_encryption: bool,
+    /// Whether the client set the ACL `private`. Such an object is never in a public vault.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_private: bool,
 }
 
 /// A checksum algorithm of S3.
@@ -122,6 +125,14 @@ impl ChecksumAlgorithm {
             Self::Sha256 => "x-amz-checksum-sha256",
         }
     }
+}
+
+/// A version that has the ACL `private`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PrivateVersion {
+    /// The name of its file.
+    pub name: String,
+    pub number: u32,
 }
 
 /// The verified checksum of an object or a part.

@@ -16,7 +16,7 @@ pub(crate) use self::queue::PutQueue;
 use super::{
     details::CORRUPT_OBJECT_ERROR,
     find, markers,
-    model::{ObjectRefused, ObjectWrite, WrittenObject},
+    model::{ObjectRefused, ObjectWrite, PrivateVersion, WrittenObject},
     versions::{DroppedVersions, LiveFile, StoredVersion, load_current_versions, load_live_files},
 };
 use crate::{
@@ -36,7 +36,7 @@ use crate::{
     sql,
     uploads::UploadLease,
     vaults,
-    vaults::model::Vault,
+    vaults::model::{Vault, VaultAccessPolicy},
 };
 
 /// The result of one write.
@@ -106,6 +106,11 @@ impl<'a> AcceptedPut<'a> {
         let reused = reused.filter(|current| current.key_id.as_ref() == key_id);
         let next = existing.map_or(1, |file| file.latest + 1);
         let number = reused.map_or(next, |current| current.number);
+        let is_private = put.write.as_ref().is_some_and(|it| it.details.attributes.is_private);
+        if is_private && vault.settings.access == VaultAccessPolicy::Public {
+            let version = PrivateVersion::new(put.new.name.to_string(), number);
+            return Err(FileRefused::MarkedPrivate(version));
+        }
         let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
         // An import must not destroy versions, or their keys.
         let pruned = existing

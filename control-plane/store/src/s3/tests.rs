@@ -4,6 +4,7 @@ mod absent;
 mod copies;
 mod expiry;
 mod listings;
+mod private;
 mod pruning;
 mod settings;
 mod writes;

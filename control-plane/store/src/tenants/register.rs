@@ -61,7 +61,7 @@ impl Store {
         Ok(())
     }
 
-    /// Adds a row for a name that a vault, an API key or a limit has just begun to use, unless it has one.
+    /// Adds a row for a name that is in use, unless it has one.
     pub async fn register_owner(
         &self,
         name: &str,

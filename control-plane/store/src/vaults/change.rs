@@ -82,6 +82,12 @@ impl Store {
             if exposes_encrypted_site(&mut tx, id, &settings).await? {
                 return Ok(Rollback(Err(VaultRefused::PublicEncryptedSite)));
             }
+            if settings.access == VaultAccessPolicy::Public
+                && before.settings.access != VaultAccessPolicy::Public
+                && let Some(version) = crate::s3::private::find_in_vault(&mut tx, id).await?
+            {
+                return Ok(Rollback(Err(VaultRefused::HasPrivateObject(version))));
+            }
             let mut after =
                 Vault { name, settings, revision: before.revision + 1, ..before.clone() };
             if let Err(error) = write_vault(&mut tx, &before, &after).await {

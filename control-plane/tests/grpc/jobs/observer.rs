@@ -78,7 +78,10 @@ impl Observer<'_> {
             ..AlertRule::default()
         };
         let mut alerts = AlertServiceClient::new(self.channel.clone());
-        alerts.set_rule(self.keyed(SetRuleRequest { rule: Some(rule) })).await.expect(job);
+        alerts
+            .set_rule(self.keyed(SetRuleRequest { rule: Some(rule), precondition: None }))
+            .await
+            .expect(job);
         let has_fired = async || {
             let firing = alerts.list_alerts(self.keyed(ListAlertsRequest::default())).await;
             let firing = firing.expect(job).into_inner().alerts;

@@ -62,7 +62,8 @@ impl Work {
                     least: Severity::Critical.into(),
                     ..AlertChannel::default()
                 };
-                let request = stage.keyed(SetChannelRequest { channel: Some(alert_channel) });
+                let request = stage
+                    .keyed(SetChannelRequest { channel: Some(alert_channel), precondition: None });
                 AlertServiceClient::new(channel).set_channel(request).await.unwrap();
             }
             Self::Block => {

@@ -41,10 +41,10 @@ async fn the_impact_lists_access_until_it_is_revoked() {
     let ann = stage.make("ann", &["*"]).await;
     stage.make("bob", &["files:read"]).await;
     for (path, body) in [
-        ("/keys", json!({"name": "child", "scopes": ["files:read"]})),
+        ("/keys", json!({"name": "child", "scopes": ["files:read"], "allTenants": true})),
         ("/keys/bob/rotate", json!({"grace": "0s"})),
         ("/hooks", json!({"name": "purger"})),
-        ("/webhooks", json!({"name": "cms", "url": receiver.url})),
+        ("/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true})),
         ("/vaults/photos/members", json!({"key": "bob", "role": "viewer"})),
     ] {
         post(&stage, &ann, path, body).await;
@@ -87,7 +87,8 @@ async fn enabling_an_orphaned_webhook_adopts_it_without_widening_it() {
     vault(&stage, "private").await;
     let scopes = ["hooks:admin", "files:read"];
     let ann = key(&stage, json!({"name": "ann", "scopes": scopes, "vaults": ["photos"]})).await;
-    let webhook = json!({"name": "cms", "url": receiver.url, "events": ["custom.*"]});
+    let webhook =
+        json!({"name": "cms", "url": receiver.url, "events": ["custom.*"], "allVaults": true});
     post(&stage, &ann, "/webhooks", webhook).await;
     stage.ask("DELETE", "/keys/ann").send().await;
     assert_eq!(enable(&stage).await.json()["enabled"], true);
@@ -104,12 +105,14 @@ async fn a_tenants_webhook_moves_only_within_the_tenant() {
     let (stage, receiver) = start().await;
     let scopes = ["hooks:admin", "files:read", "keys:admin"];
     let tenant_key = async |name: &str, owner: &str| {
+        stage.ensure_tenant(owner).await;
         key(&stage, json!({"name": name, "scopes": scopes, "owners": [owner]})).await
     };
     let ann = tenant_key("ann", "acme").await;
     let rival = tenant_key("rival", "globex").await;
     tenant_key("bob", "acme").await;
-    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url})).await;
+    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true}))
+        .await;
     stage.ask("DELETE", "/keys/ann").send().await;
     assert_eq!(transfer(&stage, &rival, "rival").await.status, 403);
     assert_eq!(transfer(&stage, &stage.key, "rival").await.status, 400);
@@ -127,7 +130,8 @@ async fn a_transfer_needs_permissions_and_keeps_hooks_working() {
     stage.make("weak", &["hooks:admin", "keys:admin"]).await;
     stage.make("strong", &["*"]).await;
     let hook = Hook::of(&post(&stage, &ann, "/hooks", json!({"name": "purger"})).await);
-    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url})).await;
+    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true}))
+        .await;
     assert_eq!(transfer(&stage, &ann, "strong").await.code(), "BEYOND_CALLER");
     // This key could have the webhook, but not the purge hook, so neither moves.
     assert_eq!(transfer(&stage, &stage.key, "weak").await.status, 400);
@@ -154,7 +158,9 @@ async fn the_impact_includes_secrets_that_revoked_descendants_read() {
     let ann = stage.make("ann", &["*"]).await;
     for name in ["kid", "twin"] {
         let child =
-            post(&stage, &ann, "/keys", json!({"name": name, "scopes": ["*"]})).await.json();
+            post(&stage, &ann, "/keys", json!({"name": name, "scopes": ["*"], "allTenants": true}))
+                .await
+                .json();
         let secret = child["key"].as_str().unwrap();
         stage.ask("GET", "/vaults/photos/link-secret").header("x-api-key", secret).send().await;
     }

@@ -9,7 +9,7 @@ from .generated import schemas
 from .messages import Message
 from .pages import Pages
 from .sign_targets import FileLink, FolderLink
-from .signing import sign_file_offline, sign_folder_offline, sign_url
+from .signing import sign_file_offline, sign_folder_offline
 from .uploads import Progress
 
 __all__ = [
@@ -32,5 +32,4 @@ __all__ = [
     "schemas",
     "sign_file_offline",
     "sign_folder_offline",
-    "sign_url",
 ]

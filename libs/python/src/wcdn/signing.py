@@ -32,7 +32,7 @@ def sign_file_offline(
     - `vault`: the vault's name or ID
     - `path`: the file's name, not percent-encoded
     - `edge`: such as "https://cdn.example.com"; without it, the result is a path for any edge
-    - `expires`: seconds from now, or a time
+    - `expires`: seconds from now, or a time; edges ignore it while the vault is public
     - `network`: the only address or network that may use the URL, such as "203.0.113.0/24"
     - `head_only`: allow only HEAD requests
     - `image`: the only variant that the URL serves, such as `{"width": 128, "format": "auto"}`
@@ -62,23 +62,6 @@ def sign_folder_offline(
     """
     folder = folder_path(path, whole_vault, "whole_vault")
     return _sign(secret, vault, folder, edge, expires, network, head_only, image)
-
-
-def sign_url(
-    secret: LinkSecret,
-    vault: str,
-    path: str,
-    *,
-    edge: str = "",
-    expires: float | datetime = 3600,
-    network: str | None = None,
-    head_only: bool = False,
-) -> str:
-    """Deprecated. Use `sign_file_offline` or `sign_folder_offline`.
-
-    Signs a file, a folder if `path` ends with "/", or the whole vault if `path` is empty.
-    """
-    return _sign(secret, vault, path, edge, expires, network, head_only, None)
 
 
 def _sign(

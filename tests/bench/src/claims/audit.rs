@@ -54,7 +54,10 @@ async fn of_store(store: &str, control_planes: u16, entries: usize) -> anyhow::R
     let (client, url) = (Client::default(), format!("http://{}/api/v1/keys", control_plane.http));
     let making = client.request(Method::POST, &url).header("x-api-key", &control_plane.key);
     let making = making.header("content-type", "application/json");
-    let made = making.body(r#"{"name": "idle", "scopes": ["cache:read"]}"#).send().await;
+    let made = making
+        .body(r#"{"name": "idle", "scopes": ["cache:read"], "allTenants": true}"#)
+        .send()
+        .await;
     ensure!(made.status.is_success(), "cannot create an API key: {}", made.status);
     let operator = Operator::new(control_plane.grpc, &control_plane.key);
     stream::iter(0..entries)

@@ -104,7 +104,9 @@ fn due(began: Instant, n: u64) -> Instant {
 impl Stage<'_> {
     async fn has_webhook(&self) -> anyhow::Result<()> {
         let events = ["custom.*", "system.node_registered"];
-        let webhook = json!({"name": "bench", "url": self.receiver.url(), "events": events});
+        let webhook = json!({
+            "name": "bench", "url": self.receiver.url(), "events": events, "allVaults": true,
+        });
         let url = format!("http://{}/api/v1/webhooks", self.control_plane.http);
         let client = Client::default();
         let asking =

@@ -58,7 +58,6 @@ async fn the_app_shows_an_avatar_and_downloads_a_word_file_from_its_own_domains(
         certificate.serve(topology);
         // The guide's size limit needs split files.
         topology.control.uploads.part_size = ByteSize::mib(4);
-        topology.control.api.require_explicit_targets = true;
         let sites = &mut topology.control.sites;
         // With its own sites domain, the network returns HTTPS URLs without a port.
         sites.domain = "sites.test".to_owned();

@@ -1,4 +1,4 @@
-//! The command line against a control plane with `api.require_explicit_targets`.
+//! The command line with arguments that are omitted or empty.
 
 use serde_json::Value;
 use wcdn_node::config::Only;
@@ -9,7 +9,6 @@ use crate::{cli::transfers::User, uploads::fleet};
 async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
     let (fleet, _) = fleet(|topology| {
         topology.regions = 1;
-        topology.control.api.require_explicit_targets = true;
         // Exports then sign the whole vault.
         topology.edge.content.only = Some(Only::Names);
     })
@@ -54,6 +53,12 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
         "webhooks create w https://hooks.example/ --event=",
         "links upload v/ --max-bytes 1KiB",
         "links upload v/n --max-bytes 1KiB --type=",
+        "links create v// --folder",
+        "vaults create w --tenant=",
+        "sites create w --tenant=",
+        "tenants suspend acne",
+        "alerts silences create --for 1h --reason test --subject=",
+        "alerts rules update errors --channel=",
         "files delete v/",
         "files trash v/d/",
         "upload d/ --vault v --prefix= --delete",

@@ -18,7 +18,11 @@ async fn the_cli_lists_as_many_deliveries_as_requested_across_short_pages() {
         let reply = owner.ask(Method::POST, path, "application/json", body.to_string()).await;
         assert!(reply.status.is_success(), "{reply:?}");
     };
-    post("/webhooks", json!({"name": "cms", "url": receiver.url(), "events": ["custom.*"]})).await;
+    post(
+        "/webhooks",
+        json!({"name": "cms", "url": receiver.url(), "events": ["custom.*"], "allVaults": true}),
+    )
+    .await;
     let event = json!({"name": "large", "data": {"text": "\"".repeat(8_000)}});
     stream::iter(0..80).for_each_concurrent(8, |_| post("/custom-events", event.clone())).await;
     // Deliveries are created in the background.

@@ -31,7 +31,7 @@ impl User {
 
     /// Creates a user whose key can only upload.
     async fn uploading(fleet: &Fleet, operator: &Uploader) -> Self {
-        let key = json!({"name": "ci", "scopes": ["files:upload"]}).to_string();
+        let key = json!({"name": "ci", "scopes": ["files:upload"], "allTenants": true}).to_string();
         let key = operator.ask(Method::POST, "/keys", "application/json", key).await.json();
         Self { key: key["key"].as_str().unwrap().to_owned(), ..Self::of(fleet) }
     }

@@ -22,7 +22,8 @@ async fn uploads_work_over_tls_and_keep_the_client_address() {
     .await;
     let local = Uploader::of(&fleet);
     local.has_vault(json!({"name": "photos"})).await;
-    let settings = json!({"name": "app", "scopes": ["*"], "networks": ["127.0.0.1/32"]});
+    let settings =
+        json!({"name": "app", "scopes": ["*"], "networks": ["127.0.0.1/32"], "allTenants": true});
     let key = local.ask(Method::POST, "/keys", "application/json", settings.to_string()).await;
 
     // The control plane's port is known only now, so a second edge is the proxy.

@@ -56,7 +56,7 @@ async fn a_migrated_store_keeps_names_signed_urls_keys_uploads_audit_log_and_cac
     filled(&fleet, &owner, "private", &[("Grüße.txt", "hello")]).await;
     let target = json!({"vault": "private", "path": "Grüße.txt"});
     let signed = link(&owner, target).await;
-    let key = json!({"name": "ci", "scopes": ["files:read"]}).to_string();
+    let key = json!({"name": "ci", "scopes": ["files:read"], "allTenants": true}).to_string();
     let key = owner.ask(Method::POST, "/keys", "application/json", key).await.json();
     let key = key["key"].as_str().unwrap().to_owned();
     let held = fleet.held_everywhere(0..2).await;

@@ -12,6 +12,7 @@ async fn api(fleet: &DiskFleet, method: Method, path: &str, body: Option<Value>)
     let url = format!("http://{}/api/v1{path}", control_plane.http);
     let mut request = fleet.client.request(method, &url).header("x-api-key", &control_plane.key);
     if let Some(body) = body {
+        request = request.header("if-match", "*");
         request = request.header("content-type", "application/json").body(body.to_string());
     }
     let reply = request.send().await;
@@ -96,7 +97,7 @@ async fn operators_see_disk_contents_hits_and_failures() {
     // The built-in rule, without its delay.
     let mut rule = find(&get("/alert-rules").await["items"], "name", "disk-cache-failing");
     rule["for"] = json!("0s");
-    api(&fleet, Method::POST, "/alert-rules", Some(rule)).await;
+    api(&fleet, Method::PUT, "/alert-rules/disk-cache-failing", Some(rule)).await;
     eventually("the alert fires for the failing disk", || async {
         find(&get("/alerts").await["items"], "rule", "disk-cache-failing")["subject"] == broken
     })

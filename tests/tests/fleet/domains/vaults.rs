@@ -127,6 +127,7 @@ async fn returned_urls_use_a_domain_only_while_it_works() {
     let impact = network.operator.run("keys delete ann --dry-run").await;
     assert!(impact.contains(&format!("domains delete {HOST} --vault vlt_")), "{impact}");
 
+    network.operator.rest.has_tenant("bob").await;
     let transfer =
         network.operator.send(Method::PATCH, "/vaults/ann", json!({"owner": "bob"})).await;
     assert!(transfer.status == 400 && transfer.json().to_string().contains(HOST), "{transfer:?}");

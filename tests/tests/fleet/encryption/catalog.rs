@@ -67,6 +67,7 @@ impl Provider {
         }))
         .await;
         let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
+        operator.rest.has_tenant("ann").await;
         let settings = json!({"name": "ann", "scopes": ["*"], "owners": ["ann"]});
         let key = text(&operator.post("/keys", settings).await["key"]);
         let ann = Account::new(&fleet, &key);

@@ -261,6 +261,7 @@ fn account(cluster: &ProcessCluster, key: &str) -> Account {
 }
 
 async fn tenant(cluster: &ProcessCluster, operator: &Account, name: &str) -> Account {
+    operator.rest.has_tenant(name).await;
     let settings = json!({"name": name, "scopes": ["*"], "owners": [name]});
     account(cluster, &text(&operator.post("/keys", settings).await["key"]))
 }

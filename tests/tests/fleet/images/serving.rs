@@ -102,7 +102,7 @@ async fn signed_and_site_urls_resize_only_with_access_and_the_setting() {
         fleet.get(&format!("{}?width=64&format=png", link["path"].as_str().unwrap())).await;
     assert_eq!(png_size(&signed), [64, 48]);
     // The dashboard signs a whole vault, and adds `v` to bypass the browser's cache.
-    let request = json!({"vault": file["vaultId"], "path": ""}).to_string();
+    let request = json!({"vault": file["vaultId"], "covers": "vault"}).to_string();
     let folder = rest.ask(Method::POST, "/links", JSON, request).await.json();
     let preview = format!("{}a.jpg?v=fil_1.2", folder["path"].as_str().unwrap());
     assert_eq!(fleet.get(&preview).await.body, PHOTO);

@@ -17,6 +17,7 @@ async fn a_role_and_a_site_become_scopes_and_a_listed_restriction() {
     assert_eq!(created["about"]["vaults"], json!(["site-blog"]));
     assert!(!user.run("keys create typo --role ci --site blgo").await.status.success());
 
+    user.succeed("tenants create acme").await;
     user.succeed("keys create ann --role viewer --owner acme").await;
     let (list, _) = user.succeed("keys list").await;
     assert!(list.contains("vault site-blog") && list.contains("tenant acme"), "{list}");

@@ -29,7 +29,9 @@ async fn drains_and_reached_caps_show_in_the_status() {
     let expected = "Region eu-west is drained. Vault media has reached its traffic cap. \
                     2 edges in 2 regions are serving.";
     assert!(printed.contains(expected), "{printed}");
-    let key = operator.post("/keys", json!({"name": "monitor", "scopes": ["nodes:read"]})).await;
+    let key = operator
+        .post("/keys", json!({"name": "monitor", "scopes": ["nodes:read"], "allTenants": true}))
+        .await;
     let limited = Account::new(&fleet, &text(&key["key"])).get("/status").await.to_string();
     assert!(
         limited.contains("A traffic cap is reached") && !limited.contains("media"),

@@ -54,7 +54,8 @@ async fn events_missed_during_an_hour_long_outage_arrive_in_order() {
         false => (StatusCode::OK, "<html>what?"),
     })
     .await;
-    let webhook = json!({"name": "cms", "url": receiver.url(), "events": ["vault.*"]});
+    let webhook =
+        json!({"name": "cms", "url": receiver.url(), "events": ["vault.*"], "allVaults": true});
     change(&owner, Method::POST, "/webhooks", webhook).await;
     let vault = change(&owner, Method::POST, "/vaults", json!({"name": "letters-0"})).await;
     let path = format!("/vaults/{}", vault["id"].as_str().unwrap());

@@ -50,7 +50,7 @@ async fn files_signed_urls_and_s3_redirects_use_the_public_url() {
 
     let (signed, notes) = user.succeed("links create docs/a.txt").await;
     assert_eq!(signed.lines().count(), 1, "{signed}");
-    assert!(notes.contains("expires at"), "{notes}");
+    assert!(notes.contains("does not expire"), "{notes}");
     let signed_path = signed.trim_end().strip_prefix(&public).unwrap();
     assert_eq!(sites::get(&fleet, 0, HOST, signed_path).await.body, "text");
     assert_eq!(json_of(&user, "links secret docs").await["publicUrl"], public);

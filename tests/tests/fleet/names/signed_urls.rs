@@ -139,7 +139,8 @@ async fn signed_url_is_valid_within_its_scope_until_expired_or_revoked() {
         link(&owner, asked).await
     };
     let file = cat(json!({})).await;
-    let folder = link(&owner, json!({"vault": "photos", "path": "trip/"})).await;
+    let folder =
+        link(&owner, json!({"vault": "photos", "path": "trip/", "covers": "folder"})).await;
     assert_leads(&fleet, &file, "a cat").await;
     assert_leads(&fleet, &format!("{folder}deep/dog.txt"), "a dog").await;
 

@@ -19,6 +19,7 @@ async fn get(caller: &Uploader, path: &str) -> Value {
 
 /// Creates a key that is bound to an owner, and limited to files of 1 byte.
 async fn tenant(operator: &Uploader, owner: &str) -> Uploader {
+    operator.has_tenant(owner).await;
     let key = json!({"name": owner, "scopes": ["*"], "owners": [owner], "maxFile": 1});
     let created = operator.ask(Method::POST, "/keys", JSON, key.to_string()).await.json();
     let key = created["key"].as_str().unwrap().to_owned();
@@ -31,7 +32,7 @@ async fn a_signed_url_never_opens_the_next_vault_of_the_same_name() {
     operator.has_vault(json!({"name": "app", "owner": "bob", "access": "private"})).await;
     let old = [
         link(&operator, json!({"vault": "app", "path": "docs/index.html"})).await,
-        link(&operator, json!({"vault": "app", "path": ""})).await + "docs/index.html",
+        link(&operator, json!({"vault": "app", "covers": "vault"})).await + "docs/index.html",
     ];
     for path in ["/vaults/app", "/reserved-names/app"] {
         assert!(operator.ask(Method::DELETE, path, JSON, "").await.status.is_success(), "{path}");
@@ -49,7 +50,7 @@ async fn a_signed_url_never_opens_the_next_vault_of_the_same_name() {
     changed(&fleet, &operator, (Method::POST, "/vaults/app/link-key/rotate"), &json!({})).await;
     assert_leads(&fleet, &own, "ann").await;
     let file = link(&operator, json!({"vault": "app", "path": "docs"})).await;
-    let folder = link(&operator, json!({"vault": "app", "path": ""})).await;
+    let folder = link(&operator, json!({"vault": "app", "covers": "vault"})).await;
     for (from, to) in
         [(file, "/cdn/n/app/docs/".to_owned()), (folder.clone() + "docs", folder + "docs/")]
     {

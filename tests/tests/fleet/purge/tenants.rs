@@ -13,6 +13,7 @@ const JSON: &str = "application/json";
 
 /// Creates a key that is bound to the owner `name`, and a vault with the same name.
 async fn tenant(operator: &Uploader, name: &str) -> Uploader {
+    operator.has_tenant(name).await;
     let key = json!({"name": name, "scopes": ["*"], "owners": [name]});
     let key = operator.ask(Method::POST, "/keys", JSON, key.to_string()).await.json();
     let key = key["key"].as_str().unwrap().to_owned();
@@ -88,7 +89,7 @@ async fn a_block_by_url_hits_the_bytes_that_the_url_serves() {
         let url = fleet.edge(0, path).replace('%', "%25").replace('/', "%2F").replace('?', "%3F");
         owner.ask(Method::GET, &format!("/blobs/{url}/explain"), JSON, "").await
     };
-    let signed = link(&owner, json!({"vault": "www", "path": "blog/"})).await;
+    let signed = link(&owner, json!({"vault": "www", "path": "blog/", "covers": "folder"})).await;
     for (path, file) in [
         ("/cdn/n/www/old.html", 3),
         ("/cdn/n/www/blog", 4),

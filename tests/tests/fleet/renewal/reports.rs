@@ -29,6 +29,7 @@ async fn start() -> (Fleet, Account) {
 
 /// Creates an owner with a key and a renewing vault that have its name.
 async fn tenant(fleet: &Fleet, operator: &Account, name: &str) -> Account {
+    operator.rest.has_tenant(name).await;
     let key =
         operator.post("/keys", json!({"name": name, "scopes": ["*"], "owners": [name]})).await;
     let tenant = Account::new(fleet, &text(&key["key"]));
@@ -148,7 +149,9 @@ async fn a_wallet_that_runs_out_within_60_days_raises_an_alert_with_the_amount_t
         "{health}"
     );
     assert_contains(&health["funding"].to_string(), amount);
-    let key = operator.post("/keys", json!({"name": "monitor", "scopes": ["nodes:read"]})).await;
+    let key = operator
+        .post("/keys", json!({"name": "monitor", "scopes": ["nodes:read"], "allTenants": true}))
+        .await;
     let health = Account::new(&fleet, &text(&key["key"])).get("/status").await["health"].take();
     assert!(health["funding"]["state"] == "unknown" && health["fundedUntil"].is_null(), "{health}");
     let warnings = checks_with_status(&operator, "warn").await;

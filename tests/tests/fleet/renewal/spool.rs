@@ -87,6 +87,7 @@ async fn an_upload_that_fills_the_spool_can_still_extend_its_quilt() {
     let vault = json!({
         "name": "builds", "owner": "ci", "epochs": TERM, "renew": false, "batch": true, "repack": false,
     });
+    operator.rest.has_tenant("ci").await;
     operator.post("/vaults", vault).await;
     let content = bytes(1, 100);
     let id = operator.rest.upload_to("builds", "a.bin", &content).await;

@@ -274,6 +274,7 @@ impl Deployment {
     }
 
     pub(super) async fn create_site(&mut self, site: &str) {
+        self.api.has_tenant("bob").await;
         self.post("/sites", json!({"name": site, "owner": "bob"})).await;
     }
 

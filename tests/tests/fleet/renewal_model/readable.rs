@@ -19,7 +19,9 @@ use crate::support::account::text;
 pub(super) async fn check_files(deployment: &Deployment, expected: &Expected, files: &[File]) {
     let mut folders = BTreeMap::new();
     for vault in &expected.private_vaults {
-        let link = deployment.call(Method::POST, "/links", json!({"vault": vault})).await;
+        let link = deployment
+            .call(Method::POST, "/links", json!({"vault": vault, "covers": "vault"}))
+            .await;
         folders.insert(vault, text(&link["path"]));
     }
     for file in files.iter().filter(|file| file.site().is_none()) {

@@ -41,6 +41,7 @@ impl Users {
             "access": if vault.is_secret { "private" } else { "public" },
             "serverSideEncryption": vault.is_secret,
         });
+        self.deployment.api.has_tenant(vault.owner).await;
         self.deployment.post("/vaults", settings).await;
         if vault.is_secret {
             self.expected.private_vaults.insert(vault.name.to_owned());
@@ -54,6 +55,7 @@ impl Users {
     }
 
     pub(super) async fn set_budget(&mut self, owner: &'static str, frost: u64) {
+        self.deployment.api.has_tenant(owner).await;
         self.deployment.post("/limits", json!({"owner": owner, "maxFrostPerDay": frost})).await;
         self.expected.budgets.insert(owner, frost);
     }

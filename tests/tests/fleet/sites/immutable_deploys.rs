@@ -65,7 +65,8 @@ async fn every_api_rejects_changes_to_a_live_file(database: Database) {
 async fn retained_files_warn_and_force_needs_the_write_scope(database: Database) {
     let network = Network::start(database, |_| {}).await;
     let (user, (id, name)) = (&network.operator, host_page(&network).await);
-    let ci = network.key(json!({"name": "ci", "scopes": ["files:upload"]})).await;
+    let ci =
+        network.key(json!({"name": "ci", "scopes": ["files:upload"], "allTenants": true})).await;
     let overwrite = format!("upload other.html --vault site-blog --name {name} --force");
     for account in [user, &ci] {
         account.cli.write("other.html", "other");

@@ -47,6 +47,7 @@ impl Network {
 
     /// Creates an owner with a key and a vault that have its name.
     pub(crate) async fn tenant(&self, name: &str) -> Account {
+        self.operator.rest.has_tenant(name).await;
         let tenant = self.key(json!({"name": name, "scopes": ["*"], "owners": [name]})).await;
         tenant.rest.has_vault(json!({"name": name})).await;
         tenant

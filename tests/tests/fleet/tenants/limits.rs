@@ -163,6 +163,7 @@ async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
     };
     let (operator, mut vaults) = (&network.operator, Vec::new());
     for owner in ["ann", "bob"] {
+        operator.rest.has_tenant(owner).await;
         let vault = json!({"name": owner, "owner": owner, "epochs": 2, "renew": true});
         vaults.push((text(&operator.post("/vaults", vault).await["id"]), owner));
         assert_eq!(operator.store(owner, "a", "shared").await["endEpoch"], 36);
@@ -200,6 +201,7 @@ async fn owners_and_site_reports_cover_only_the_selected_and_visible_vaults() {
     ann.store("site-shop", "unrelated", "12345").await;
     ann.host("shop", &[("index.html", "1")]).await;
     operator.run("sites limit shop --traffic 1MiB").await;
+    operator.rest.has_tenant("eve").await;
     operator.run("owners limit eve --traffic 1MiB").await;
 
     let listed = operator.run_json("owners list").await;

@@ -88,6 +88,7 @@ async fn the_cli_refreshes_lists_and_preloads_a_site() {
 async fn assert_tenants_are_rejected(fleet: &Fleet) {
     let operator = Uploader::of(fleet);
     let scopes = ["files:read", "files:write", "cache:read", "cache:purge", "cache:preload"];
+    operator.has_tenant("acme").await;
     let key = json!({"name": "tenant", "scopes": scopes, "owners": ["acme"]}).to_string();
     let created = operator.ask(Method::POST, "/keys", JSON, key).await.json();
     let key = created["key"].as_str().unwrap_or_else(|| panic!("{created}")).to_owned();

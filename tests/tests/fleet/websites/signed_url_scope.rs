@@ -23,7 +23,7 @@ async fn rewrites_and_fallback_pages_never_leave_the_signed_folder() {
         ("_redirects", rules),
     ];
     filled(&fleet, &owner, "www", &files).await;
-    let folder = link(&owner, json!({"vault": "www", "path": "guest/"})).await;
+    let folder = link(&owner, json!({"vault": "www", "path": "guest/", "covers": "folder"})).await;
     assert_leads(&fleet, &format!("{folder}shell"), "shell").await;
     assert_leads(&fleet, &format!("{folder}app/users/7"), "shell").await;
     for path in ["", "forced", "spa/x", "missing"] {
@@ -31,7 +31,7 @@ async fn rewrites_and_fallback_pages_never_leave_the_signed_folder() {
     }
     assert_refused(&fleet, folder.trim_end_matches('/'), "NAME_NOT_FOUND").await;
 
-    let whole = link(&owner, json!({"vault": "www"})).await;
+    let whole = link(&owner, json!({"vault": "www", "covers": "vault"})).await;
     assert_leads(&fleet, &format!("{whole}guest/spa/x"), "internal index").await;
 }
 

@@ -3,7 +3,7 @@
 use wcdn_proto::pb::admin::v1::{self as admin, ChannelKind, Severity};
 use wcdn_store::{
     StoreError,
-    alerts::{RowLimitReached, StoredAlertChannel},
+    alerts::{AlertRefused, RemoveChannelRefused, StoredAlertChannel, check_precondition},
 };
 
 use crate::{
@@ -41,7 +41,12 @@ pub async fn set(
         let problem = "is missing; use slack, discord, email, sms, pagerduty or webhook";
         return Err(Refusal::invalid("channel.kind", problem));
     }
-    let existing = find_channel(records, &name).await?.filter(|existing| existing.kind == kind);
+    let precondition = request.precondition.as_ref();
+    let existing = find_channel(records, &name).await?;
+    // The store checks again. Without this check, an update of a deleted channel would report its masked secrets as invalid.
+    check_precondition(precondition, existing.as_ref().map(StoredAlertChannel::revision))
+        .map_err(|refused| to_refusal(refused, &name))?;
+    let existing = existing.filter(|existing| existing.kind == kind);
     let stored_settings =
         existing.as_ref().and_then(|existing| alerting.decrypt_settings(existing));
     let invalid = |violations| Refusal::Invalid { violations };
@@ -67,11 +72,8 @@ pub async fn set(
         created_by,
     };
     let author = caller.author();
-    let set = records.store.set_channel(&channel, &author).await?;
-    set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
-        what: "alert channels",
-        most: limit,
-    })?;
+    let set = records.store.set_channel(&channel, precondition, &author).await?;
+    set.map_err(|refused| to_refusal(refused, &channel.name))?;
     Ok(admin::SetChannelResponse { channel: Some(to_wire(alerting, &channel)) })
 }
 
@@ -82,8 +84,11 @@ pub async fn delete(
 ) -> Result<admin::DeleteChannelResponse, Refusal> {
     let (store, author) = (&records.store, caller.author());
     match store.remove_channel(&request.name, &author).await? {
-        true => Ok(admin::DeleteChannelResponse {}),
-        false => Err(Refusal::NoChannel { channel: request.name }),
+        Ok(()) => Ok(admin::DeleteChannelResponse {}),
+        Err(RemoveChannelRefused::NotFound) => Err(Refusal::NoChannel { channel: request.name }),
+        Err(RemoveChannelRefused::InUse(rules)) => {
+            Err(Refusal::ChannelInUse { name: request.name, rules })
+        }
     }
 }
 
@@ -109,6 +114,16 @@ async fn find_channel(
     Ok(channels.into_iter().find(|channel| channel.name == name))
 }
 
+fn to_refusal(refused: AlertRefused, name: &str) -> Refusal {
+    let name = name.to_owned();
+    match refused {
+        AlertRefused::NameTaken => Refusal::ChannelNameTaken { name },
+        AlertRefused::NotFound => Refusal::NoChannel { channel: name },
+        AlertRefused::Changed => Refusal::ChannelChanged { name },
+        AlertRefused::LimitReached(most) => Refusal::LimitReached { what: "alert channels", most },
+    }
+}
+
 fn to_wire(alerting: &Alerting, channel: &StoredAlertChannel) -> admin::AlertChannel {
     let settings = alerting.decrypt_settings(channel).map(|settings| settings.masked(channel.kind));
     admin::AlertChannel {
@@ -118,5 +133,6 @@ fn to_wire(alerting: &Alerting, channel: &StoredAlertChannel) -> admin::AlertCha
         least: channel.min_severity.into(),
         enabled: channel.enabled,
         problem: channel.problem.clone(),
+        revision: channel.revision(),
     }
 }

@@ -76,11 +76,13 @@ operations! {
     ListAlerts          [AnalyticsRead]              -           -                    [listAlerts];
     AcknowledgeExpiry   [NodesAdmin]                 -           ALERT_ACKNOWLEDGE    [acknowledgeExpiry];
     ListRules           [AnalyticsRead]              -           -                    [listRules];
-    SetRule             [NodesAdmin]                 -           ALERT_RULE_SET       [setRule(409)];
+    SetRule             [NodesAdmin]                 -           ALERT_RULE_SET       [createRule(409),
+                                                                                       updateRule(404, 409, 412, 428)];
     DeleteRule          [NodesAdmin]                 -           ALERT_RULE_DELETE    [deleteRule(404)];
     ListChannels        [AnalyticsRead]              -           -                    [listChannels];
-    SetChannel          [NodesAdmin]                 -           ALERT_CHANNEL_SET    [setChannel(409)];
-    DeleteChannel       [NodesAdmin]                 -           ALERT_CHANNEL_DELETE [deleteChannel(404)];
+    SetChannel          [NodesAdmin]                 -           ALERT_CHANNEL_SET    [createChannel(409),
+                                                                                       updateChannel(404, 412, 428)];
+    DeleteChannel       [NodesAdmin]                 -           ALERT_CHANNEL_DELETE [deleteChannel(404, 409)];
     TestChannel         [NodesAdmin]                 -           -                    [testChannel(404)];
     CreateSilence       [NodesAdmin]                 -           SILENCE_CREATE       [createSilence(404, 409)];
     ListSilences        [AnalyticsRead]              -           -                    [listSilences];

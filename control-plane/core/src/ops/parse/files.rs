@@ -80,11 +80,6 @@ pub fn file_name(text: &str) -> Result<FileName, Refusal> {
     FileName::parse(text).map_err(|error| Refusal::invalid("name", format!("is invalid: {error}")))
 }
 
-/// Validates a display name, such as an owner's.
-pub fn display_name(field: &str, name: String) -> Result<String, Refusal> {
-    Ok(validate::display_name(field, name)?)
-}
-
 /// Validates search terms, given as pairs of field name and value.
 pub fn search_terms<'a>(
     terms: impl IntoIterator<Item = (&'a str, &'a String)>,

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     auth::{Caller, Operation},
-    ops::{explicit::WideTarget, parse},
+    ops::parse,
     records::Records,
     refusal::Refusal,
 };
@@ -190,12 +190,6 @@ async fn purge_files(
         }
     }
     let files = parse::selector(files, caller.accessible_vaults(&records.store).await?)?;
-    if files.vault.is_none() && files.owner.is_none() {
-        WideTarget::PurgeEveryVault.check(records, request.all_vaults)?;
-    }
-    if files.tag.is_none() && files.prefix.is_none() && files.pattern.is_none() {
-        WideTarget::PurgeEveryFile.check(records, request.all_files)?;
-    }
     let token = parse::token(request.idempotency_token)?;
     if request.dry_run {
         let count = records.store.in_time(records.store.count_selected_blobs(&files));

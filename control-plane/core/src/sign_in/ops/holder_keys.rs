@@ -15,8 +15,8 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::AccessControl, ops::owners::Owner, purge::ops::append_as, records::Records,
-    refusal::Refusal, sign_in::SignIn,
+    auth::AccessControl, ops::owners, purge::ops::append_as, records::Records, refusal::Refusal,
+    sign_in::SignIn,
 };
 
 /// Characters of a person's name in the name of their key, which also has the role and may have a number.
@@ -71,9 +71,8 @@ pub(crate) async fn check_roles(records: &Records, sign_in: &SignIn) -> Result<(
 /// [`Refusal::NoRole`] if nobody may be given access to one of its tenants.
 pub(super) async fn role_settings(records: &Records, role: &SsoRole) -> Result<Settings, Refusal> {
     for tenant in &role.tenants {
-        // The key will use the name, so a new tenant gets its row at the next lookup.
-        match Owner::for_access(records, tenant).await {
-            Ok(_unregistered) => {}
+        match owners::check_grant(records, tenant).await {
+            Ok(()) => {}
             Err(Refusal::Invalid { violations }) => {
                 let cause = violations.first().map(|it| it.problem.as_str()).unwrap_or_default();
                 let problem =

@@ -39,8 +39,7 @@ pub async fn create(
     request: admin::CreateTrustRuleRequest,
 ) -> Result<admin::CreateTrustRuleResponse, Refusal> {
     let rule = parse_rule(sign_in, &request)?;
-    let (settings, new_tenants) =
-        keys::ops::check_new_settings(records, access, caller, request.settings).await?;
+    let settings = keys::ops::check_new_settings(records, access, caller, request.settings).await?;
     check_permissions(&rule, &settings, request.all_tenants)?;
     let name = format!("{TRUST_RULE_KEY_PREFIX}{}", rule.name);
     let holder = Holder::TrustRule(rule);
@@ -49,8 +48,7 @@ pub async fn create(
     let Outcome::Created(key) = created else {
         return Err(Refusal::TrustRuleNameTaken { name: request.name });
     };
-    let warning = keys::ops::register_tenants(records, caller, new_tenants).await;
-    Ok(admin::CreateTrustRuleResponse { rule: to_wire(records, access, key).await, warning })
+    Ok(admin::CreateTrustRuleResponse { rule: to_wire(records, access, key).await })
 }
 
 pub async fn list(

@@ -21,7 +21,7 @@ pub use self::{
 };
 use crate::{
     auth::{AccessControl, Caller, Operation},
-    ops::{explicit::WideTarget, parse},
+    ops::parse,
     records::Records,
     refusal::Refusal,
     uploads::UploadPipeline,
@@ -67,9 +67,6 @@ pub async fn create(
     let ttl_ms = request.expires_in_ms.unwrap_or(DEFAULT_TTL_MS);
     if !(1..=MAX_TTL_MS).contains(&ttl_ms) {
         return Err(Refusal::invalid("expires_in_ms", "must be above zero and at most 7 days"));
-    }
-    if request.types.is_empty() {
-        WideTarget::UploadAnyType.check(records, request.any_type)?;
     }
     let token = access.new_upload_token();
     let url = UploadUrl {

@@ -37,9 +37,11 @@ impl Tenant {
             let deployer = Deployer { operator: Operator::new(control_plane.grpc, key) };
             Self { name, rest, deployer }
         };
+        let operator = connect(&control_plane.key);
+        operator.rest.has_tenant(name).await;
         let key =
             json!({ "name": key_name, "scopes": ["files:read", "files:write"], "owners": [name] });
-        let created = connect(&control_plane.key).send(Method::POST, "/keys", Some(key)).await?;
+        let created = operator.send(Method::POST, "/keys", Some(key)).await?;
         Ok(connect(created["key"].as_str().context("the response has no key")?))
     }
 

@@ -1,0 +1,60 @@
+//! Preconditions of writes to alert rules and channels.
+//!
+//! A revision is a hash of the stored settings, so it also changes when a control plane of an earlier version writes them.
+
+use wcdn_proto::pb::admin::v1::AlertPrecondition;
+
+use crate::{StoreError, Tx};
+
+/// The revision of a built-in rule that has its default settings.
+pub const BUILT_IN_REVISION: u64 = 1;
+
+/// Advisory lock ("wcdnalrt") that serializes writes to rules and channels. A row lock cannot cover a name that has no row.
+const SETTINGS_LOCK_KEY: i64 = 0x7763_646e_616c_7274;
+
+/// The reason that a write to a rule or a channel changed nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum AlertRefused {
+    NameTaken,
+    NotFound,
+    /// The revision is not one of the expected ones.
+    Changed,
+    /// The write would exceed this number of rules or channels.
+    LimitReached(i64),
+}
+
+/// Checks a precondition against the current revision, which is `None` if the name is unused.
+///
+/// # Errors
+/// [`AlertRefused::NameTaken`], [`AlertRefused::NotFound`] or [`AlertRefused::Changed`].
+pub fn check_precondition(
+    precondition: Option<&AlertPrecondition>,
+    current: Option<u64>,
+) -> Result<(), AlertRefused> {
+    let Some(AlertPrecondition { exists, revisions }) = precondition else { return Ok(()) };
+    match (exists, current) {
+        (false, Some(_)) => Err(AlertRefused::NameTaken),
+        (true, None) => Err(AlertRefused::NotFound),
+        (true, Some(revision)) if !revisions.is_empty() && !revisions.contains(&revision) => {
+            Err(AlertRefused::Changed)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the revision of stored settings. It has 48 bits, so that JavaScript represents it exactly.
+pub(super) fn revision_of(settings: &[u8]) -> u64 {
+    let mut bytes = [0; 8];
+    bytes[..6].copy_from_slice(&blake3::hash(settings).as_bytes()[..6]);
+    u64::from_le_bytes(bytes) + BUILT_IN_REVISION + 1
+}
+
+/// Blocks other writes to rules and channels until the transaction ends.
+pub(super) async fn lock_settings(tx: &mut Tx) -> Result<(), StoreError> {
+    // SQLite has a single writer.
+    if tx.backend_name() != "SQLite" {
+        let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock($1)");
+        lock.bind(SETTINGS_LOCK_KEY).execute(&mut **tx).await?;
+    }
+    Ok(())
+}
