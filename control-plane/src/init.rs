@@ -114,9 +114,11 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
         saved.as_ref().map(RecoveryFile::recipient).or_else(|| configured_recipient(config_path));
     let new_file_path = args.backups.recovery_path().filter(|_| recipient.is_none());
     let new_file = generate_recovery_file(&keys);
-    if args.backups.recovery_path().is_some() {
-        *control_plane +=
-            &args.backups.render(dir, &recipient.unwrap_or_else(|| new_file.recipient()));
+    let recipient =
+        args.backups.recovery_path().map(|_| recipient.unwrap_or_else(|| new_file.recipient()));
+    *control_plane += &args.backups.render(dir, recipient);
+    if !config_path.exists() {
+        args.backups.require_choice()?;
     }
     let config: Config = toml::from_str(control_plane)?;
     config.check()?;
@@ -327,7 +329,9 @@ fn generate_recovery_file(keys: &[(&str, [u8; 32])]) -> RecoveryFile {
 }
 
 fn configured_recipient(path: &Path) -> Option<String> {
-    toml::from_str::<Config>(&fs::read_to_string(path).ok()?).ok()?.backup.initial_recipient
+    // Not a `Config`, because the file may have settings that this version rejects.
+    let settings: toml::Table = fs::read_to_string(path).ok()?.parse().ok()?;
+    Some(settings.get("backup")?.get("initial_recipient")?.as_str()?.to_owned())
 }
 
 /// Creates a file in `dir` atomically, unless it exists.

@@ -22,6 +22,7 @@ use wcdn_store::{Location, db::backup};
 mod allocator;
 mod init;
 mod recovery;
+mod removed_settings;
 
 /// The file name that means standard input or output.
 const STDIO: &str = "-";
@@ -55,7 +56,8 @@ enum Command {
     ///
     /// Run it as root. It starts no service and never overwrites a file. If it is interrupted, run it again.
     #[command(
-        after_help = "Examples:\n  wcdn-control-plane init --network testnet --host cdn.example.com --agree-to-acme-terms"
+        after_help = "Examples:\n  wcdn-control-plane init --network testnet --host cdn.example.com --agree-to-acme-terms \
+        --backup-to /var/backups/wcdn"
     )]
     Init(init::InitArgs),
     /// Create an API key and print its secret once. A running control plane accepts the key immediately.
@@ -161,7 +163,12 @@ impl HasCommon for Args {
 
 fn main() -> ExitCode {
     wcdn_daemon::run("wcdn-control-plane", |args: Args, signals| async move {
-        let config: Config = config::load(args.common.config.as_deref(), config::variables())?;
+        let path = args.common.config.as_deref();
+        let loaded = config::load::<Config>(path, config::variables());
+        if loaded.is_err() {
+            removed_settings::check(path)?;
+        }
+        let config = loaded?;
         config.check()?;
         match args.command {
             _ if args.common.check_config && args.skip_secrets => Ok(()),
@@ -272,7 +279,7 @@ async fn restore(file: &Path, config: &Config, signals: &Signals) -> Result<(), 
     if !restored.dropped.is_empty() {
         println!("review before you start:\n  {}", restored.dropped.join("\n  "));
     }
-    if config.backup.destination.is_some() {
+    if config.backup.location().is_some() {
         println!(
             "automatic backups may have newer files; check with `recover --dry-run` before you start the control plane"
         );

@@ -88,12 +88,13 @@ pub(crate) async fn write_recovery_file(args: RecoveryFileArgs, config: &Config)
     eprintln!(
         "Created the recovery file. Keep it secret, away from this server and from the backups."
     );
-    match &config.backup.destination {
+    match config.backup.location() {
         Some(destination) => eprintln!(
             "Backups go to {destination}. After a minute, test them with `recover --dry-run`."
         ),
         None => eprintln!(
-            "Nothing is backed up yet. Set backup.destination, and restart the control plane."
+            "The database is not backed up. To back it up, set backup.destination to a directory or a \
+             bucket, and restart the control plane."
         ),
     }
     Ok(())
@@ -105,8 +106,8 @@ pub(crate) async fn recover(args: RecoverArgs, config: &Config, signals: &Signal
             BackupDestination::Directory(std::path::absolute(text)?)
         }
         Some(text) => text.parse().map_err(anyhow::Error::msg).context("--from is invalid")?,
-        None => config.backup.destination.clone().context(
-            "backup.destination is not set; pass --from, or the configuration with --config",
+        None => config.backup.location().cloned().context(
+            "backup.destination names no backups; pass --from, or the configuration with --config",
         )?,
     };
     let config = &with_previous_master_key(config);

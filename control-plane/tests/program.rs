@@ -117,6 +117,32 @@ async fn the_first_start_makes_keys_and_keeps_the_api_key_for_its_owner() {
 }
 
 #[tokio::test]
+async fn only_a_new_database_with_a_publisher_needs_a_choice_about_backups() {
+    let home = tempfile::tempdir().unwrap();
+    let publisher = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let publishers =
+        format!("[[publisher]]\nname = 'own'\nurl = 'http://{}'", publisher.local_addr().unwrap());
+    std::fs::write(home.path().join("wcdn.toml"), publishers).unwrap();
+    let command = || {
+        let mut command = program(home.path());
+        command.arg("--config=wcdn.toml");
+        command
+    };
+    // A rejected start does not make the database an existing one.
+    for _ in 0..2 {
+        let (code, _, error) = said_by(command()).await;
+        assert!(code == 2 && error.contains("backup.destination is not set"), "{code} {error}");
+    }
+    let mut first = command().env("WCDN_BACKUP__DESTINATION", "none").spawn().unwrap();
+    serving(&mut first).await;
+    stopped(first).await;
+
+    let mut existing = command().spawn().unwrap();
+    Log::of(&mut existing).until("backup-choice-needed").await;
+    stopped(existing).await;
+}
+
+#[tokio::test]
 async fn a_copy_can_be_made_while_it_serves_and_brought_back_when_it_does_not() {
     let home = tempfile::tempdir().unwrap();
     let mut child = program(home.path()).spawn().unwrap();

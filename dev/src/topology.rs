@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use wcdn_control_plane::config::BackupChoice;
 use wcdn_daemon::congestion::CongestionControl;
 use wcdn_node::config::OriginSpec;
 use wcdn_proto::{Liveness, Region, Span};
@@ -164,6 +165,9 @@ pub const REGIONS: [(&str, u16); 3] =
 
 impl Default for Topology {
     fn default() -> Self {
+        let mut control = wcdn_control_plane::Config::default();
+        // A development network holds nothing that is worth a backup.
+        control.backup.destination = Some(BackupChoice::Declined);
         Self {
             network: WalrusNetwork::Local,
             regions: REGIONS.len(),
@@ -191,7 +195,7 @@ impl Default for Topology {
             control_ports: None,
             control_ways: Vec::new(),
             origin_ways: Vec::new(),
-            control: wcdn_control_plane::Config::default(),
+            control,
             api_key: None,
             edge: wcdn_node::Config::default(),
         }

@@ -91,7 +91,7 @@ pub async fn add_jobs(
     {
         store.record_recovery_file(initial, &keys).await?;
     }
-    let Some(destination) = config.backup.destination.clone() else {
+    let Some(destination) = config.backup.location().cloned() else {
         jobs.add(Job::new("disable-backups", store.clone(), |store| disable(store).boxed()));
         return Ok(());
     };
@@ -134,7 +134,7 @@ pub async fn add_jobs(
 /// Writes the remaining changes to the catalog during a shutdown. Call it after the background jobs have stopped.
 #[wcdn_boxed::boxed]
 pub async fn write_last_segment(config: &Config, store: &Store) {
-    let Some(destination) = config.backup.destination.clone() else { return };
+    let Some(destination) = config.backup.location().cloned() else { return };
     let job = BackupJob {
         config: config.clone(),
         destination,
@@ -164,7 +164,9 @@ async fn disable(store: &Store) -> Result<Next, StoreError> {
         return Ok(Next::After(Duration::from_secs(60)));
     }
     store.in_time(store.disable_backups()).await?;
-    tracing::warn!("backups have stopped, because backup.destination is no longer set");
+    tracing::warn!(
+        "backups have stopped, because backup.destination no longer names a directory or a bucket"
+    );
     Ok(Next::Done)
 }
 

@@ -13,9 +13,9 @@ use crate::takes_time;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Backup {
-    /// Where backups are stored. Without it, there are none.
+    /// The operator's choice about backups; `None` until there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub destination: Option<BackupDestination>,
+    pub destination: Option<BackupChoice>,
     /// File with the access key for an S3 destination.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials_file: Option<PathBuf>,
@@ -30,9 +30,18 @@ pub struct Backup {
     pub retention: Span,
 }
 
-/// A place for backups.
+/// A value of `backup.destination`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
+pub enum BackupChoice {
+    /// `"none"`: the operator wants no automatic backups.
+    Declined,
+    /// Backups are stored at this destination.
+    To(BackupDestination),
+}
+
+/// A place for backups.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BackupDestination {
     /// An absolute path.
     Directory(PathBuf),
@@ -54,6 +63,16 @@ impl Default for Backup {
 }
 
 impl Backup {
+    /// Returns where backups are stored, or `None` if they are declined or not chosen yet.
+    pub fn location(&self) -> Option<&BackupDestination> {
+        self.destination.as_ref()?.location()
+    }
+
+    /// Returns whether the operator has explicitly chosen no backups.
+    pub fn is_declined(&self) -> bool {
+        self.destination == Some(BackupChoice::Declined)
+    }
+
     pub(crate) fn check(&self, problems: &mut Problems) {
         takes_time(
             problems,
@@ -115,17 +134,49 @@ impl FromStr for BackupDestination {
     }
 }
 
-impl TryFrom<String> for BackupDestination {
-    type Error = &'static str;
+impl BackupChoice {
+    const DECLINED: &str = "none";
+
+    /// Returns where backups are stored, unless they are declined.
+    pub fn location(&self) -> Option<&BackupDestination> {
+        match self {
+            Self::Declined => None,
+            Self::To(destination) => Some(destination),
+        }
+    }
+}
+
+impl FromStr for BackupChoice {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text.trim() == Self::DECLINED {
+            return Ok(Self::Declined);
+        }
+        text.parse().map(Self::To).map_err(|cause| format!("{cause}; for no backups, use none"))
+    }
+}
+
+impl TryFrom<String> for BackupChoice {
+    type Error = String;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         text.parse()
     }
 }
 
-impl From<BackupDestination> for String {
-    fn from(destination: BackupDestination) -> Self {
-        destination.to_string()
+impl From<BackupChoice> for String {
+    fn from(choice: BackupChoice) -> Self {
+        choice.to_string()
+    }
+}
+
+impl fmt::Display for BackupChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Declined => f.write_str(Self::DECLINED),
+            Self::To(destination) => destination.fmt(f),
+        }
     }
 }
 
@@ -141,6 +192,24 @@ impl fmt::Display for BackupDestination {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_word_none_declines_backups() {
+        let parse = |text: &str| toml::from_str::<Backup>(text);
+        for (text, is_declined, has_location) in [
+            ("", false, false),
+            ("destination = 'none'", true, false),
+            ("destination = '/none'", false, true),
+        ] {
+            let config = parse(text).unwrap();
+            assert_eq!(config.is_declined(), is_declined, "{text}");
+            assert_eq!(config.location().is_some(), has_location, "{text}");
+            assert_eq!(parse(&toml::to_string(&config).unwrap()).unwrap(), config);
+        }
+        for text in ["destination = ''", "destination = 'off'"] {
+            assert!(parse(text).unwrap_err().message().contains("use none"), "{text}");
+        }
+    }
 
     #[test]
     fn a_destination_is_a_directory_or_a_bucket() {

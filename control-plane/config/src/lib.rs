@@ -29,7 +29,7 @@ pub use self::{
     alerts::Alerts,
     analytics::Analytics,
     auto_size::AUTO_SIZE,
-    backup::{Backup, BackupDestination},
+    backup::{Backup, BackupChoice, BackupDestination},
     cdn::Cdn,
     encryption::Encryption,
     healing::Healing,

@@ -18,6 +18,11 @@ use wcdn_store::{
 const CATALOG_ALLOWANCE: Duration = Duration::from_secs(5 * 60);
 const SNAPSHOT_ALLOWANCE: Duration = Duration::from_secs(30 * 60);
 
+/// The next step for an operator who has not made a choice about backups.
+pub(crate) const CHOOSE_BACKUPS: &str = "Set backup.destination to a directory or an S3 bucket, restart the control \
+    plane, and run `wcdn-control-plane recovery-file FILE`. If you back up the database and the master key by your own \
+    means, or want no backups, set it to \"none\".";
+
 /// Compares the recorded progress of backups with the configuration.
 #[derive(Debug, Clone)]
 pub struct BackupMonitor {
@@ -29,6 +34,8 @@ pub struct BackupMonitor {
 #[derive(Debug, Default)]
 pub(crate) struct BackupHealth {
     pub(crate) destination: Option<String>,
+    /// Whether backups are off because the operator chose so.
+    pub(crate) is_declined: bool,
     pub(crate) recovery_file: Option<RecoveryFileProblem>,
     /// `None` without a destination or a recovery file.
     catalog: Option<Progress>,
@@ -75,10 +82,10 @@ impl BackupMonitor {
     ) -> BackupHealth {
         let config = &self.config;
         // With PostgreSQL, another replica may be the one that has a destination.
-        let destination = config.destination.as_ref().map(ToString::to_string);
+        let destination = config.location().map(ToString::to_string);
         let destination = destination.or(state.destination.filter(|_| is_postgres));
         if destination.is_none() {
-            return BackupHealth::default();
+            return BackupHealth { is_declined: config.is_declined(), ..BackupHealth::default() };
         }
         if state.recipient.is_none() && config.initial_recipient.is_none() {
             let recovery_file = Some(RecoveryFileProblem::Missing);
@@ -100,6 +107,7 @@ impl BackupMonitor {
         let is_outdated = !missing_keys.is_empty();
         BackupHealth {
             destination,
+            is_declined: false,
             recovery_file: is_outdated.then_some(RecoveryFileProblem::Outdated(missing_keys)),
             catalog: Some(catalog),
             snapshot: (!is_postgres).then_some(snapshot),
@@ -109,6 +117,11 @@ impl BackupMonitor {
 }
 
 impl BackupHealth {
+    /// Returns whether the operator has neither set a destination nor declined backups.
+    pub(crate) fn lacks_choice(&self) -> bool {
+        self.destination.is_none() && !self.is_declined
+    }
+
     pub(crate) fn is_overdue(&self) -> bool {
         self.parts().any(|(_, progress)| progress.is_overdue())
     }
@@ -124,6 +137,9 @@ impl BackupHealth {
 
     /// Returns one line with the ages and all problems.
     pub(crate) fn summary(&self) -> String {
+        if self.is_declined {
+            return "off, because backup.destination is \"none\"".to_owned();
+        }
         if self.destination.is_none() {
             return "off, because backup.destination is not set".to_owned();
         }

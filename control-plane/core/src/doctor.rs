@@ -28,6 +28,7 @@ mod site_renewal;
 pub(crate) mod storage;
 mod storage_nodes;
 mod tenants;
+mod uploads;
 mod wallets;
 mod warm_vaults;
 
@@ -44,7 +45,7 @@ use wcdn_walrus::{HttpClient, HttpOptions};
 use crate::{
     backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, jobs::Jobs,
     master_key::MasterKey, origins::Monitor, refusal::Refusal, renewal::RenewalPlanner,
-    secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
+    secrets::ServerTls, uploads::health::UploadMonitor, walrus_sites::full_nodes::FullNodePool,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
@@ -54,6 +55,7 @@ const MAX_CONCURRENT_RUNS: usize = 2;
 #[derive(Debug)]
 pub struct Doctor {
     pub(crate) backups: BackupMonitor,
+    pub(crate) uploads: UploadMonitor,
     /// The name of this control plane.
     node: NodeId,
     sqlite_path: PathBuf,
@@ -86,6 +88,7 @@ impl Doctor {
         let connect_timeout = public_urls::TIMEOUT;
         Self {
             backups: BackupMonitor::new(&config.backup),
+            uploads: UploadMonitor::new(&config.storing),
             node: config.gossip.node.clone(),
             sqlite_path: config.store.path.clone(),
             runs: Semaphore::new(MAX_CONCURRENT_RUNS),
@@ -169,6 +172,7 @@ impl Doctor {
             regions.tested.iter().map(|edge| storage_nodes::check_blob_metadata(edge, blob)),
         );
         checks.extend(publishers);
+        checks.extend(Box::pin(uploads::check(self.uploads, store)).await);
         checks.extend(renewals);
         checks.extend(Box::pin(site_renewal::check(store)).await);
         checks.extend(Box::pin(domains::check(store)).await);

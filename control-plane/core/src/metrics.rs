@@ -1,7 +1,10 @@
 //! Every number the control plane tells Prometheus.
 
 use std::{
-    sync::{Arc, atomic::AtomicU64},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -11,7 +14,9 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 use wcdn_proto::Position;
-use wcdn_store::log::Committed;
+use wcdn_store::{log::Committed, now_ms};
+
+use crate::refusal::Refusal;
 
 /// The metrics of one control plane.
 #[derive(Debug)]
@@ -35,6 +40,8 @@ pub struct Metrics {
     /// Old frames that were folded into the checkpoint.
     pub(crate) pruned_frames: Counter,
     refused: Family<Reason, Counter>,
+    /// When a client last got `UPLOADS_FULL`; 0 if none has. Not exported.
+    last_upload_rejection_ms: AtomicU64,
     /// Whether the audit log lacks what this control plane has seen of it.
     pub(crate) audit_rewritten: Gauge,
     s3_requests: Family<S3Outcome, Counter>,
@@ -91,6 +98,7 @@ impl Metrics {
             forgotten_receipts: Counter::default(),
             pruned_frames: Counter::default(),
             refused: Family::default(),
+            last_upload_rejection_ms: AtomicU64::new(0),
             audit_rewritten: Gauge::default(),
             s3_requests: Family::default(),
             rejected_connections: Counter::default(),
@@ -188,5 +196,12 @@ impl Metrics {
     /// A call was refused.
     pub fn refused(&self, reason: &'static str) {
         self.refused.get_or_create(&Reason { reason }).inc();
+        if reason == Refusal::SpoolFull.reason() {
+            self.last_upload_rejection_ms.fetch_max(now_ms(), Relaxed);
+        }
+    }
+
+    pub(crate) fn last_upload_rejection_ms(&self) -> u64 {
+        self.last_upload_rejection_ms.load(Relaxed)
     }
 }

@@ -15,6 +15,7 @@ mod checksum;
 mod early_hashing;
 mod encryption;
 mod entries;
+pub mod health;
 mod identity;
 mod media;
 mod multipart;

@@ -21,7 +21,7 @@ use wcdn_core::{
     auth::{Caller, request_id},
     limits::connections::{ExcessConnection, PeerAddress},
     refusal::Refusal,
-    s3::error::{S3Code, S3Result},
+    s3::error::{S3Code, S3Error, S3Result},
     services::Services,
 };
 
@@ -87,6 +87,9 @@ async fn handle(State(server): State<Arc<Server>>, request: Request) -> Response
     let Exchange { request_id, operation, bucket, .. } = exchange;
     // The query and the error message are not logged, because they can contain a signature.
     let code = result.as_ref().err().map(|error| error.code.name());
+    if result.as_ref().is_err_and(S3Error::is_spool_full) {
+        services.metrics.refused(Refusal::SpoolFull.reason());
+    }
     let mut response = result.unwrap_or_else(|error| response::error(&error, &request_id));
     if let Some(cross_origin) = cross_origin {
         cross_origin.allow(&services.s3, &server.cors_lookups, &bucket, &mut response).await;

@@ -19,6 +19,7 @@ use wcdn_core::{
     s3,
     services::Services,
     sites::manifest_job,
+    uploads::{self, health::UploadMonitor},
 };
 use wcdn_daemon::{
     tls::{Certificates, Reloaded},
@@ -87,6 +88,7 @@ pub(super) async fn start(
     healing::add_jobs(&config.healing, healing_deps(services), registry, jobs);
     backups::metrics::export(BackupMonitor::new(&config.backup), store.clone(), registry, jobs);
     master_key::monitor::add_jobs(&config.gossip.node, master_key, store, registry, jobs).await;
+    uploads::health::add_jobs(metrics, store, jobs);
     analytics::add_jobs(store, &config.analytics, jobs);
     services.webhook_sender.add_jobs(store, jobs);
     services.alerting.add_jobs(metric_sources(config, services, certificates), jobs);
@@ -151,6 +153,7 @@ fn metric_sources(
         walrus_sites: services.walrus_sites.clone(),
         planner: services.planner.clone(),
         backups: BackupMonitor::new(&config.backup),
+        uploads: UploadMonitor::new(&config.storing),
         jobs: services.jobs.clone(),
         has_chain: config.walrus.chain().is_some(),
     }

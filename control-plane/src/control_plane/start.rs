@@ -139,6 +139,7 @@ async fn start_components(
     uploads::spool::reject_new_database(&config.uploads, &location)
         .map_err(system_error("with a new database"))?;
     let store = open_with_retry(&location, &shutdown).await?;
+    require_backup_choice(&config, &store).await?;
     let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
     let spool = open_spool.await.map_err(system_error("the spool"))?;
     let first_key = bootstrap::ensure_api_key_exists(&store, &secrets).await?;
@@ -384,6 +385,23 @@ async fn start_components(
     };
     plane.serve(&config, sockets, secrets.tls, registry, shutdown);
     Ok(plane)
+}
+
+/// Rejects a new installation that has a publisher, but no choice about backups. An existing one starts, and alerts instead.
+async fn require_backup_choice(config: &Config, store: &Store) -> Result<(), StartError> {
+    let is_settled =
+        config.backup.destination.is_some() || config.base_pool().publishers.is_empty();
+    // The first successful start creates an API key.
+    if is_settled || store.has_keys().await? {
+        return Ok(());
+    }
+    let mut problems = Problems::default();
+    problems.push(
+        "backup.destination",
+        "is not set, and only the database has the names and keys of uploaded files; set it to a \
+         directory or an S3 bucket, or to \"none\" if you want no automatic backups",
+    );
+    Err(StartError::Config(problems))
 }
 
 /// Returns a closure that wraps an I/O error from starting `what`.

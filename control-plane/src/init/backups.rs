@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context as _, Result, ensure};
 use wcdn_backup::recovery_file::RecoveryFile;
-use wcdn_config::BackupDestination;
+use wcdn_config::{BackupChoice, BackupDestination};
 
 const DEFAULT_RECOVERY_FILE: &str = "wcdn-recovery.txt";
 const CREDENTIALS_FILE: &str = "backup.credentials";
@@ -19,19 +19,34 @@ const HIDDEN_DIRS: [&str; 4] = ["/home", "/root", "/tmp", "/var/tmp"];
 
 #[derive(Debug, clap::Args)]
 pub(super) struct BackupArgs {
-    /// Where to store automatic backups: an absolute directory, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`.
+    /// Where to store automatic backups: an absolute directory, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`, or none
+    /// for no backups. Required, unless the server is already configured.
     #[arg(long, value_name = "DESTINATION")]
-    backup_to: Option<BackupDestination>,
+    backup_to: Option<BackupChoice>,
     /// The recovery file to create. If it exists, the server gets its keys, as a replacement needs before `recover`.
-    /// Default with --backup-to: wcdn-recovery.txt.
+    /// Default: wcdn-recovery.txt if --backup-to is a directory or a bucket.
     #[arg(long, value_name = "FILE")]
     recovery_file: Option<PathBuf>,
 }
 
 impl BackupArgs {
+    /// Rejects a new configuration without a choice about backups.
+    pub(super) fn require_choice(&self) -> Result<()> {
+        ensure!(
+            self.backup_to.is_some(),
+            "--backup-to is missing, so nothing was changed. Only the database has the names and keys of your files; \
+             pass a directory on remote storage or an S3 URL for its backups, or pass --backup-to none"
+        );
+        Ok(())
+    }
+
+    fn location(&self) -> Option<&BackupDestination> {
+        self.backup_to.as_ref()?.location()
+    }
+
     /// Returns the path of the recovery file, if backups are wanted.
     pub(super) fn recovery_path(&self) -> Option<&Path> {
-        let default = self.backup_to.as_ref().map(|_| Path::new(DEFAULT_RECOVERY_FILE));
+        let default = self.location().map(|_| Path::new(DEFAULT_RECOVERY_FILE));
         self.recovery_file.as_deref().or(default)
     }
 
@@ -52,7 +67,7 @@ impl BackupArgs {
 
     /// Rejects a directory that the systemd unit cannot use.
     pub(super) fn check_for_service(&self) -> Result<()> {
-        if let Some(BackupDestination::Directory(path)) = &self.backup_to {
+        if let Some(BackupDestination::Directory(path)) = self.location() {
             let is_plain =
                 !path.to_string_lossy().contains(|c: char| c.is_control() || "\"\\%".contains(c));
             ensure!(
@@ -69,9 +84,11 @@ impl BackupArgs {
     }
 
     /// Returns the `[backup]` section of the configuration.
-    pub(super) fn render(&self, dir: &Path, recipient: &str) -> String {
+    pub(super) fn render(&self, dir: &Path, recipient: Option<String>) -> String {
         let mut settings = toml::Table::new();
-        settings.insert("initial_recipient".to_owned(), recipient.into());
+        if let Some(recipient) = recipient {
+            settings.insert("initial_recipient".to_owned(), recipient.into());
+        }
         if let Some(destination) = &self.backup_to {
             settings.insert("destination".to_owned(), destination.to_string().into());
         }
@@ -93,7 +110,7 @@ impl BackupArgs {
                 .and_then(|_| share(&path, 0o640))
                 .with_context(|| format!("cannot create {}", path.display()))?;
         }
-        if let (Some(BackupDestination::Directory(path)), Some(_)) = (&self.backup_to, group) {
+        if let (Some(BackupDestination::Directory(path)), Some(_)) = (self.location(), group) {
             let allow_writes = || {
                 create_public_directory(path)?;
                 // A directory with other contents keeps its permissions.
@@ -140,18 +157,15 @@ impl BackupArgs {
                 path.display()
             ),
             None => format!(
-                "Back up {}. Encrypted files cannot be read without master.key.",
+                "Keep a copy of {} off this server. Encrypted files cannot be read without master.key and the database.",
                 dir.display()
             ),
         });
-        if self.backup_to.is_none() {
-            lines.push("Warning: the database has no backups, so losing this disk loses every file. See docs/operations/backup.md.".to_owned());
-        }
         lines.join("\n   ")
     }
 
     pub(super) fn uses_bucket(&self) -> bool {
-        matches!(self.backup_to, Some(BackupDestination::S3(_)))
+        matches!(self.location(), Some(BackupDestination::S3(_)))
     }
 
     fn credentials_path(&self, dir: &Path) -> Option<PathBuf> {

@@ -50,6 +50,8 @@ pub(super) fn check(path: &Path, rendered: &str) -> Result<()> {
 fn conflicting_setting(existing: &Table, rendered: &Table) -> Option<String> {
     FLAG_SETTINGS
         .into_iter()
+        // An operator may have chosen backups after a first run without the flags.
+        .filter(|(section, key)| *section != "backup" || lookup(rendered, section, key).is_some())
         .find(|(section, key)| lookup(existing, section, key) != lookup(rendered, section, key))
         .map(|(section, key)| format!("{section}.{key}"))
 }

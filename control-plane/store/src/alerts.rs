@@ -7,6 +7,7 @@ mod metrics;
 pub mod model;
 mod notices;
 mod precondition;
+pub mod uploads;
 
 use prost::Message as _;
 use serde_json::json;

@@ -63,6 +63,7 @@ const UPLOADS: &[Row] = &[
     row("measure-quilts", MissingTable("warm_blobs")),
     row("expire-s3-objects", MissingColumn("vaults", "lifecycle_due_ms")),
     row("sweep-uploads", MissingTable("upload_urls")),
+    row("record-upload-rejections", MissingTable("upload_rejections")).at_startup(),
     row("free-spool", MissingTable("spool_leases")).once_running_with(RELEASED_ENTRY),
     row("read-prices", MissingTable("observed_price")),
     row("take-over-publishing", MissingTable("unconfirmed_purchases")).at_startup(),

@@ -1,7 +1,7 @@
 //! What is wrong, and who hears of it, on a socket of its own.
 
 #[path = "alerts_delivery.rs"]
-mod delivery;
+pub(crate) mod delivery;
 #[path = "alerts_writes.rs"]
 mod writes;
 

@@ -91,7 +91,11 @@ async fn resolve(stage: &Stage, name: &str) {
 }
 
 /// Polls a list until its items meet a condition.
-async fn wait_for_items(stage: &Stage, path: &str, condition: impl Fn(&[Value]) -> bool) {
+pub(crate) async fn wait_for_items(
+    stage: &Stage,
+    path: &str,
+    condition: impl Fn(&[Value]) -> bool,
+) {
     let polling = async {
         while !condition(stage.ask("GET", path).send().await.json()["items"].as_array().unwrap()) {
             sleep(Duration::from_millis(100)).await;

@@ -72,6 +72,7 @@ impl Stage {
         config.limits.drain_delay = "0s".parse().unwrap();
         config.walrus.n_shards = encoding().n_shards();
         config.liveness = Liveness::Relaxed;
+        config.backup.destination = "none".parse().ok();
         wcdn_failure_report::install();
         change(&mut config);
         let shutdown = CancellationToken::new();

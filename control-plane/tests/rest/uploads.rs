@@ -15,7 +15,10 @@ use tokio::{
 use wcdn_control_plane::Config;
 use wcdn_walrus::blob_id;
 
-use crate::stage::{Answer, PATIENCE, Stage};
+use crate::{
+    alerts::delivery::wait_for_items,
+    stage::{Answer, PATIENCE, Stage},
+};
 
 pub(crate) const FORM: &str = "multipart/form-data; boundary=part";
 
@@ -198,6 +201,7 @@ async fn full_vault_or_spool_rejects_uploads_and_keeps_existing_files() {
     let (stage, spool) = with_vault(|config| {
         config.uploads.max_file = "1 MiB".parse().unwrap();
         config.uploads.max_spool = "1 MiB".parse().unwrap();
+        config.alerts.interval = "1s".parse().unwrap();
     })
     .await;
     let small = json!({"name": "small", "maxBytes": 300_000});
@@ -219,6 +223,14 @@ async fn full_vault_or_spool_rejects_uploads_and_keeps_existing_files() {
     assert_eq!((full.status.as_u16(), full.code()), (507, "UPLOADS_FULL".into()));
     until(&spool, |lengths| lengths.iter().sum::<u64>() == 900_000).await;
     assert_eq!(send(&stage, "c.bin", &noise(100_000)).await.status, 201);
+
+    stage.plane.advance_job_clock(Duration::from_secs(5));
+    wait_for_items(&stage, "/alerts", |all| all.iter().any(|it| it["rule"] == "uploads-rejected"))
+        .await;
+    let health = &stage.ask("GET", "/status").send().await.json()["health"];
+    assert!(health["serving"].to_string().contains("An upload was rejected"), "{health}");
+    let diagnosis = stage.ask("POST", "/doctor").json(&json!({})).send().await.json();
+    assert!(diagnosis.to_string().contains("has the most pending uploads, 1 MiB"), "{diagnosis}");
 }
 
 #[tokio::test]

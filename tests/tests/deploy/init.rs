@@ -15,8 +15,10 @@ use wcdn_tests::{
     program::program,
 };
 
-const FLAGS: &str = "--network mainnet --host cdn.example.com --agree-to-acme-terms";
-const LOCAL: &str = "--network local";
+const FLAGS: &str =
+    "--network mainnet --host cdn.example.com --agree-to-acme-terms --backup-to none";
+const LOCAL: &str = "--network local --backup-to none";
+const NO_BACKUPS: &str = "--backup-to none";
 const KEYS: [&str; 4] = ["cluster.key", "signing.key", "master.key", "publisher.jwt"];
 const CONFIGS: [&str; 4] = ["control-plane.toml", "edge.toml", "publisher.env", "network"];
 
@@ -68,9 +70,8 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
         let control_plane = &files["control-plane.toml"];
         assert!(control_plane.contains(&format!("\nmax_frost_per_day = {frost}\n")));
-        for key in ["encrypt_private", "renew_by_default", "batch_by_default", "keep_warm"] {
-            assert!(control_plane.contains(&format!("\n{key} = true\n")), "{key}");
-        }
+        assert!(control_plane.contains("\nkeep_warm = true\n"));
+        assert!(control_plane.ends_with("\n[backup]\ndestination = \"none\"\n"));
         assert!(control_plane.contains("\nmax_blob = \"101 MiB\"\n"));
         assert!(control_plane.contains("\nquilt_delay = \"5m\"\n"));
         assert!(files["publisher.env"].contains("\nPUBLISHER_MAX_BODY=101\n"));
@@ -178,22 +179,22 @@ fn the_files_of_the_first_release_are_kept_unless_a_flag_conflicts() {
             .replace("{dir}", dir.path().to_str().unwrap());
         fs::write(dir.path().join(name), text).unwrap();
     }
-    let before = contents(dir.path());
-    assert_eq!(told(init(dir.path(), FLAGS)), "");
+    let (before, flags) = (contents(dir.path()), FLAGS.replace(NO_BACKUPS, ""));
+    assert_eq!(told(init(dir.path(), &flags)), "");
     assert_eq!(contents(dir.path()), before);
 
     let recovery = format!("--recovery-file {}/recovery.txt", dir.path().display());
     for (flags, setting) in [
-        (FLAGS.replace("cdn.", "www."), "sites.reserved_hosts"),
-        (format!("{FLAGS} --daily-budget 1"), "storing.max_frost_per_day"),
-        (format!("{FLAGS} --public-api"), "uploads.public_url"),
-        (format!("{FLAGS} {recovery} --backup-to /mnt/backups"), "backup.destination"),
-        (format!("{FLAGS} {recovery}"), "backup.initial_recipient"),
+        (flags.replace("cdn.", "www."), "sites.reserved_hosts"),
+        (format!("{flags} --daily-budget 1"), "storing.max_frost_per_day"),
+        (format!("{flags} --public-api"), "uploads.public_url"),
+        (format!("{flags} {recovery} --backup-to /mnt/backups"), "backup.destination"),
+        (format!("{flags} {recovery}"), "backup.initial_recipient"),
     ] {
         assert_rejected(dir.path(), &flags, 1, &format!("another value of {setting},"));
     }
     fs::write(dir.path().join("publisher.env"), "PUBLISHER_NETWORK=testnet\n").unwrap();
-    assert_rejected(dir.path(), FLAGS, 1, "another value of PUBLISHER_NETWORK");
+    assert_rejected(dir.path(), &flags, 1, "another value of PUBLISHER_NETWORK");
 }
 
 #[test]
@@ -234,7 +235,18 @@ fn a_rehearsal_never_shares_a_directory_with_another_network() {
 fn a_rehearsal_rejects_flags_that_involve_other_hosts() {
     let dir = tempfile::tempdir().unwrap();
     for flag in ["--host cdn.example.com", "--public-api", "--backup-to s3://backups"] {
-        assert_rejected(dir.path(), &format!("{LOCAL} {flag}"), 1, "uses only this host");
+        assert_rejected(dir.path(), &format!("--network local {flag}"), 1, "uses only this host");
+    }
+}
+
+#[test]
+fn only_a_new_server_needs_a_choice_about_backups() {
+    for flags in [FLAGS, LOCAL] {
+        let dir = tempfile::tempdir().unwrap();
+        let without_choice = flags.replace(NO_BACKUPS, "");
+        assert_rejected(dir.path(), &without_choice, 1, "--backup-to is missing");
+        assert_eq!(told(init(dir.path(), flags)), "");
+        assert_eq!(told(init(dir.path(), &without_choice)), "");
     }
 }
 

@@ -107,7 +107,7 @@ async fn a_healthy_deployment_passes_with_warnings_about_its_setup_and_pays_noth
     let before = stored().await;
     let report = doctor(&fleet, &[]).await;
     assert_eq!(report.exit_code, 0, "{report:#?}");
-    assert_eq!(report.problems(), ["alert-channels", "exposure", "backups"], "{report:#?}");
+    assert_eq!(report.problems(), ["alert-channels", "exposure"], "{report:#?}");
     report.assert("warn", "alert-channels", "", "nobody is notified");
     report.assert("pass", "wallet", "", "SUI are spendable");
     report.assert("warn", "exposure", "", "anyone can fetch any blob on Walrus");
@@ -139,7 +139,7 @@ async fn edges_that_serve_only_their_own_content_get_no_exposure_warning() {
         .await;
     assert!(created.status.is_success(), "{created:?}");
     let report = doctor(&fleet, &[]).await;
-    assert_eq!(report.problems(), ["backups"], "{report:#?}");
+    assert_eq!(report.problems(), [""; 0], "{report:#?}");
 }
 
 #[tokio::test]

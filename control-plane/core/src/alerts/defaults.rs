@@ -9,7 +9,7 @@ use super::{
     metrics::{AlertMetric, GroupBy},
     rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
 };
-use crate::fleet::lineage;
+use crate::{backups::CHOOSE_BACKUPS, fleet::lineage};
 
 const MINUTE_SECS: u64 = 60;
 const HOUR_SECS: u64 = 3_600;
@@ -217,6 +217,21 @@ fn data_loss_rules() -> Vec<Rule> {
              raise the budget or the publisher's size limit, or delete the files. WCDN retries automatically.",
         ),
         build_rule(
+            "uploads-rejected",
+            Warning,
+            threshold_above(AlertMetric::UploadsRejected, GroupBy::Ungrouped, 0.0, 0),
+            "Clients get UPLOADS_FULL. Run `wcdn doctor` to see which tenant has the most pending uploads, and \
+             `wcdn usage` to check the wallets and budgets. If both are in order, raise uploads.max_spool.",
+        ),
+        build_rule(
+            "uploads-overdue",
+            Warning,
+            // After downtime or `wcdn files retry`, uploads are old until the job catches up.
+            threshold_above(AlertMetric::UploadsOverdue, GroupBy::Ungrouped, 0.0, 5 * MINUTE_SECS),
+            "The control plane has the only copy of these uploads. Run `wcdn usage` to check the wallets and \
+             budgets, and `wcdn files list` to see why they wait.",
+        ),
+        build_rule(
             "epoch-stale",
             Critical,
             // After downtime, the saved epoch is stale until the full node first responds.
@@ -278,6 +293,12 @@ fn data_loss_rules() -> Vec<Rule> {
 /// Returns the rules about losing the database or the master key.
 fn recovery_rules() -> Vec<Rule> {
     vec![
+        build_rule(
+            "backup-choice-needed",
+            Warning,
+            threshold_above(AlertMetric::BackupChoiceNeeded, GroupBy::Ungrouped, 0.0, 0),
+            CHOOSE_BACKUPS,
+        ),
         build_rule(
             "backup-overdue",
             Critical,
@@ -393,7 +414,7 @@ mod tests {
     #[test]
     fn default_rules_are_valid_and_include_a_remedy() {
         let rules = built_in_rules();
-        assert!((10..=40).contains(&rules.len()));
+        assert!((10..=50).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

@@ -120,6 +120,10 @@ figures! {
         "Failed uploads that use spool space until they are retried or deleted";
     UploadsBlocked = "uploads_blocked", Count [] "blocked uploads",
         "Pending uploads that cannot be stored until an operator fixes their error";
+    UploadsRejected = "uploads_rejected", Count [] "rejected uploads",
+        "Whether an upload was rejected in the last 10 minutes, because the spool, its disk or a tenant's share of it was full";
+    UploadsOverdue = "uploads_overdue", Count [] "overdue uploads",
+        "Uploads that are not on Walrus an hour after their batch delay";
     FilesExpiring = "files_expiring", Count [] "files expiring soon",
         "Files that expire within 14 days, in vaults without automatic renewal";
     RenewalsOverdue = "renewals_overdue", Count [] "files at risk of expiry",
@@ -135,6 +139,8 @@ figures! {
         "Wallets in storing.wallets whose balance cannot be read from the Sui full node";
     EpochStale = "epoch_stale", Count [] "stale Walrus epoch",
         "Whether the Walrus epoch has not been confirmed for a day, or is unknown although there are files to renew";
+    BackupChoiceNeeded = "backup_choice_needed", Count [] "missing backup choice",
+        "Whether the deployment has a publisher or a vault, but backup.destination is not set";
     BackupOverdue = "backup_overdue", Count [] "overdue backup",
         "Whether the last snapshot or catalog backup is too old for its configured interval";
     BackupFailing = "backup_failing", Count [] "failing backup",
@@ -192,12 +198,14 @@ impl AlertMetric {
         matches!(
             self,
             Self::UploadsBlocked
+                | Self::UploadsOverdue
                 | Self::RenewalsOverdue
                 | Self::RenewalsFailing
                 | Self::RenewingFilesExpired
                 | Self::BudgetShortfalls
                 | Self::WalletShortfalls
                 | Self::EpochStale
+                | Self::BackupChoiceNeeded
                 | Self::BackupOverdue
                 | Self::BackupFailing
                 | Self::RecoveryFileNeeded

@@ -14,6 +14,7 @@ use crate::{
 pub(super) async fn read_backups(
     monitor: &BackupMonitor,
     store: &Store,
+    has_publisher: bool,
     readings: &mut MetricReadings,
 ) -> Result<(), StoreError> {
     let health = monitor.read(store).await?;
@@ -24,6 +25,11 @@ pub(super) async fn read_backups(
     readings.set_count(AlertMetric::BackupFailing, u64::from(health.is_failing()), Some(failing));
     let problem = health.recovery_file.as_ref().map(RecoveryFileProblem::describe);
     readings.set_count(AlertMetric::RecoveryFileNeeded, u64::from(problem.is_some()), problem);
+    // A deployment that only caches Walrus has no files to lose.
+    let needs_choice =
+        health.lacks_choice() && (has_publisher || store.in_time(store.has_vaults()).await?);
+    let summary = Some(format!("backups are {facts}"));
+    readings.set_count(AlertMetric::BackupChoiceNeeded, u64::from(needs_choice), summary);
     Ok(())
 }
 
@@ -67,6 +73,7 @@ mod tests {
     struct Harness {
         store: Store,
         config: Backup,
+        has_publisher: bool,
         evaluator: AlertEvaluator,
     }
 
@@ -75,6 +82,7 @@ mod tests {
             Self {
                 store: store.clone(),
                 config: Backup::default(),
+                has_publisher: false,
                 evaluator: AlertEvaluator::default(),
             }
         }
@@ -83,7 +91,7 @@ mod tests {
         async fn at(&mut self, minute: u64) -> AlertChanges {
             let mut readings = MetricReadings::default();
             let monitor = BackupMonitor::new(&self.config);
-            read_backups(&monitor, &self.store, &mut readings).await.unwrap();
+            read_backups(&monitor, &self.store, self.has_publisher, &mut readings).await.unwrap();
             read_master_keys(&self.store, &mut readings).await.unwrap();
             let mut result = self.evaluator.evaluate(&EvaluationInput {
                 rules: &built_in_rules(),
@@ -120,6 +128,20 @@ mod tests {
         assert_eq!(overdue.rule, "backup-overdue");
         assert!(overdue.summary.ends_with("last error: timeout."), "{overdue:?}");
         assert_eq!(alerts.at(215).await.fired[0].rule, "backup-failing");
+    }
+
+    #[tokio::test]
+    async fn a_deployment_with_uploads_alerts_until_its_operator_chooses() {
+        let (_fresh, store) = Box::pin(Backend::Sqlite.store()).await;
+        let mut alerts = Harness { has_publisher: true, ..Harness::new(&store) };
+        let alert = alerts.at(1).await.fired.remove(0);
+        assert_eq!(alert.rule, "backup-choice-needed");
+        assert_eq!(alert.summary, "Backups are off, because backup.destination is not set.");
+        assert!(alerts.at(1_000).await.resolved.is_empty());
+
+        alerts.config.destination = "none".parse().ok();
+        assert!(alerts.at(1_001).await.fired.is_empty());
+        assert_eq!(alerts.at(1_002).await.resolved.len(), 1);
     }
 
     #[tokio::test]

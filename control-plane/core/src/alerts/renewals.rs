@@ -8,8 +8,11 @@ use super::{
     metrics::{AlertMetric, GroupBy},
     readings::MetricReadings,
 };
-use crate::renewal::{
-    BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, Wallets, funding, text,
+use crate::{
+    renewal::{
+        BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, Wallets, funding, text,
+    },
+    uploads::health::UploadMonitor,
 };
 
 pub(super) async fn read_losses(
@@ -29,6 +32,18 @@ pub(super) async fn read_blocked_uploads(
     let blocked = store.in_time(store.blocked_uploads()).await?;
     let uploads = blocked.iter().map(|it| it.uploads).sum();
     readings.set_count(AlertMetric::UploadsBlocked, uploads, text::blocked_uploads(&blocked));
+    Ok(())
+}
+
+pub(super) async fn read_upload_health(
+    monitor: UploadMonitor,
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let health = monitor.read_now(store).await?;
+    let rejection = health.describe_rejection();
+    readings.set_count(AlertMetric::UploadsRejected, u64::from(rejection.is_some()), rejection);
+    readings.set_count(AlertMetric::UploadsOverdue, health.overdue, health.describe_overdue());
     Ok(())
 }
 

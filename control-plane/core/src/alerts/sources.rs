@@ -38,6 +38,7 @@ use crate::{
     metrics::Metrics,
     origins::Monitor,
     renewal::RenewalPlanner,
+    uploads::health::UploadMonitor,
     walrus_sites::{EXPIRY_WARNING_MS, WalrusSites},
 };
 
@@ -57,6 +58,7 @@ pub struct MetricSources {
     pub walrus_sites: WalrusSites,
     pub planner: RenewalPlanner,
     pub backups: BackupMonitor,
+    pub uploads: UploadMonitor,
     pub jobs: Jobs,
     /// Whether a Sui full node is configured to report the epoch.
     pub has_chain: bool,
@@ -84,6 +86,7 @@ impl MetricSources {
             AlertMetric::DiskCachesFailing,
             disks.iter().map(|(region, node, failed)| (region.as_str(), node.as_str(), *failed)),
         );
+        let has_publisher = !self.health.pools.now().publishers.is_empty();
         let results = [
             ("edges", self.read_node_metrics(&mut readings).await),
             ("origins", self.read_origin_metrics(&mut readings, now_ms).await),
@@ -94,10 +97,18 @@ impl MetricSources {
             ("expired files", renewals::read_losses(&self.store, &mut readings).await),
             ("blocked uploads", renewals::read_blocked_uploads(&self.store, &mut readings).await),
             (
+                "pending uploads",
+                renewals::read_upload_health(self.uploads, &self.store, &mut readings).await,
+            ),
+            (
                 "renewal plan",
                 renewals::read_outlook(&self.planner, self.has_chain, &mut readings).await,
             ),
-            ("backups", recovery::read_backups(&self.backups, &self.store, &mut readings).await),
+            (
+                "backups",
+                recovery::read_backups(&self.backups, &self.store, has_publisher, &mut readings)
+                    .await,
+            ),
             ("event log", recovery::read_unrelated_edges(&self.store, &mut readings).await),
             ("master keys", recovery::read_master_keys(&self.store, &mut readings).await),
             ("jobs", self.read_job_metrics(&mut readings).await),

@@ -39,6 +39,7 @@ impl Reading<'_> {
             UploadsFailed => self.count("upload", HAS, "failed in the last 24 hours"),
             UploadsRetained => self.count("failed upload", IS, "using spool space"),
             UploadsBlocked => self.count("upload", IS, "blocked by an error"),
+            UploadsOverdue => self.count("upload", HAS, "waited over an hour to be stored"),
             FilesExpiring => self.count("file", WILL, "expire within 14 days without renewal"),
             RenewalsOverdue => self.count("file", IS, "at risk of expiring before renewal"),
             RenewalsFailing => self.count("file", HAS, "failed to renew"),
@@ -67,6 +68,8 @@ impl Reading<'_> {
             WebhooksFailing => self.count("webhook", IS, "failing to deliver events"),
 
             EpochStale => self.flag("the Walrus epoch is", "out of date"),
+            UploadsRejected => self.flag("uploads have", "been rejected for lack of spool space"),
+            BackupChoiceNeeded => self.flag("a choice about backups is", "needed"),
             BackupOverdue => self.flag("the backup is", "overdue"),
             BackupFailing => self.flag("backups are", "failing"),
             RecoveryFileNeeded => self.flag("the recovery file is", "missing or outdated"),

@@ -87,3 +87,15 @@ fn old_problems_do_not_count_without_a_destination() {
     assert!(!health.is_overdue() && !health.is_failing() && health.recovery_file.is_none());
     assert_eq!(health.to_wire().state, "off");
 }
+
+#[test]
+fn declining_is_a_choice_and_does_not_hide_another_replicas_backups() {
+    for (destination, is_postgres, lacks_choice, state) in [
+        (None, false, true, "off"),
+        (Some("none"), false, false, "off"),
+        (Some("none"), true, false, "ok"),
+    ] {
+        let health = monitor(destination).evaluate(saved(0, 0), Vec::new(), is_postgres, NOW_MS);
+        assert_eq!((health.lacks_choice(), &*health.to_wire().state), (lacks_choice, state));
+    }
+}

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::Check;
 use wcdn_store::Store;
 
 use super::check::CheckBuilder;
-use crate::backups::{BackupMonitor, RecoveryFileProblem};
+use crate::backups::{BackupMonitor, CHOOSE_BACKUPS, RecoveryFileProblem};
 
 /// Timeout for inspecting the destination, which may be a network mount that hangs.
 const STAT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -19,9 +19,15 @@ pub(super) async fn check(monitor: &BackupMonitor, store: &Store, sqlite_path: &
         Err(error) => return check.database_error(&error),
     };
     let Some(destination) = &health.destination else {
+        if health.is_declined {
+            return check.pass(format!(
+                "automatic backups are {}; back up the database and the master key by your own means",
+                health.summary()
+            ));
+        }
         return check.warn(
             "automatic backups are off; losing the database loses the names of all files and the keys of encrypted ones",
-            "Set backup.destination, restart the control plane, and run `wcdn-control-plane recovery-file FILE`.",
+            CHOOSE_BACKUPS,
         );
     };
     let summary = health.summary();
@@ -96,6 +102,7 @@ mod tests {
             assert!(result.message.contains(text) || result.next_step.contains(text), "{result:?}");
         };
         expect("", Warn, "Set backup.destination").await;
+        expect("none", Pass, "by your own means").await;
         expect("s3://b", Fail, "`wcdn-control-plane recovery-file FILE`").await;
         store.record_recovery_file("age1", &[]).await.unwrap();
         expect("s3://b", Warn, "no snapshot yet").await;

@@ -76,6 +76,14 @@ impl S3Code {
     }
 }
 
+impl S3Error {
+    /// Returns whether an upload was rejected for lack of spool space. S3 has no code of its own for that.
+    pub fn is_spool_full(&self) -> bool {
+        self.code == S3Code::SlowDown
+            && [Refusal::SpoolFull, Refusal::DiskFull].map(Self::from).contains(self)
+    }
+}
+
 impl From<Refusal> for S3Error {
     fn from(refusal: Refusal) -> Self {
         let code = match &refusal {

@@ -29,7 +29,9 @@ pub async fn get(
 ) -> Result<admin::GetStatusResponse, Refusal> {
     let store = &records.store;
     let pruned = store.pruned().await?;
-    let backups = doctor.backups.read(store).await.map(|it| it.to_wire()).map_err(log_unreadable);
+    let backups = doctor.backups.read(store).await.map_err(log_unreadable);
+    let declines_backups = backups.as_ref().is_ok_and(|it| it.is_declined);
+    let backups = backups.map(|it| it.to_wire());
     let (mut jobs, job_reports) = match jobs.status().await {
         Ok(all) => (all, Ok(())),
         Err(error) => (jobs.local_status(), Err(log_unreadable(error))),
@@ -39,9 +41,9 @@ pub async fn get(
     }
     // Amounts of money and the names of tenants need the scope of the usage summary.
     let sees_usage = caller.for_operation(Operation::GetUsageSummary).is_ok();
-    let serving = Box::pin(sources.serving(store, sees_usage)).await;
+    let serving = Box::pin(sources.serving(store, doctor.uploads, sees_usage)).await;
     let funding = if sees_usage { Some(Box::pin(sources.funding(store)).await) } else { None };
-    let facts = Facts { serving, funding, backups, jobs, job_reports };
+    let facts = Facts { serving, funding, backups, declines_backups, jobs, job_reports };
     let health = report::build(&facts);
 
     let known = sources.nodes.tracker.lock().nodes(Instant::now());

@@ -18,6 +18,8 @@ pub(super) struct Facts {
     /// `None` if the caller may not see it.
     pub(super) funding: Option<Result<FundingFacts, Unreadable>>,
     pub(super) backups: Result<admin::BackupStatus, Unreadable>,
+    /// Whether backups are off because the operator chose so.
+    pub(super) declines_backups: bool,
     pub(super) jobs: Vec<JobStatus>,
     /// An error if `jobs` lacks those of the other control planes.
     pub(super) job_reports: Result<(), Unreadable>,
@@ -38,12 +40,13 @@ pub(super) fn build(facts: &Facts) -> admin::HealthReport {
     let answers = [
         serving::assess(&facts.serving),
         funding::assess(facts.funding.as_ref()),
-        assess_backups(&facts.backups),
+        assess_backups(&facts.backups, facts.declines_backups),
         assess_jobs(&facts.jobs, facts.job_reports),
     ];
     let levels = answers.each_ref().map(Answer::level);
     let [serving, funding, backups, jobs] = levels.map(|level| level as usize);
     let backup_label = match facts.backups {
+        Ok(_) if facts.declines_backups => "backups off by choice",
         Ok(_) => BACKUP_LABELS[backups],
         // The usual label of this level says that the first backup is pending.
         Err(_) => "backup state unknown",
@@ -64,7 +67,7 @@ pub(super) fn build(facts: &Facts) -> admin::HealthReport {
     }
 }
 
-fn assess_backups(backups: &Result<admin::BackupStatus, Unreadable>) -> Answer {
+fn assess_backups(backups: &Result<admin::BackupStatus, Unreadable>, is_declined: bool) -> Answer {
     let mut answer = Answer::default();
     let Some(admin::BackupStatus { state, summary, .. }) = answer.known("backup state", backups)
     else {
@@ -73,6 +76,7 @@ fn assess_backups(backups: &Result<admin::BackupStatus, Unreadable>) -> Answer {
     let (level, message) = match state.as_str() {
         "ok" => (Level::Ok, format!("backups are current: {summary}")),
         "pending" => (Level::Unknown, format!("the first backup is not complete: {summary}")),
+        "off" if is_declined => (Level::Ok, format!("backups are {summary}")),
         "off" => (Level::Warning, format!("backups are {summary}")),
         _ => (Level::Critical, format!("backups are failing: {summary}")),
     };

@@ -1,4 +1,4 @@
-//! Judges whether viewers are served.
+//! Judges whether viewers and uploads are served.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +8,9 @@ use std::{
 use wcdn_proto::{NodeId, pb::edge::v1::StorageProblem};
 
 use super::answer::{Answer, Level, Unreadable};
-use crate::{backups::format_age, doctor::storage, renewal::text::count};
+use crate::{
+    backups::format_age, doctor::storage, renewal::text::count, uploads::health::UploadHealth,
+};
 
 /// Share of failed requests, in percent, from which a region counts as failing. The alert `errors` uses the same.
 const MAX_ERROR_PERCENT: u64 = 5;
@@ -28,6 +30,7 @@ pub(super) struct ServingFacts {
     pub(super) names_caps: bool,
     /// The last minute's traffic of each region.
     pub(super) traffic: BTreeMap<String, Traffic>,
+    pub(super) uploads: Result<UploadHealth, Unreadable>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -104,6 +107,11 @@ pub(super) fn assess(facts: &ServingFacts) -> Answer {
         answer.add(level, format!("{unavailable} of {total} {verb} unhealthy or ejected"));
     }
     assess_caps(facts, &mut answer);
+    if let Some(uploads) = answer.known("state of uploads", &facts.uploads) {
+        for problem in uploads.describe_rejection().into_iter().chain(uploads.describe_overdue()) {
+            answer.add(Level::Warning, problem);
+        }
+    }
     answer
 }
 

@@ -26,6 +26,7 @@ use crate::{
     },
     origins::Monitor,
     renewal::{EpochStatus, Group, RenewalPlanner, funding::funding, text},
+    uploads::health::UploadMonitor,
 };
 
 /// Window of the error rate, in seconds.
@@ -44,7 +45,12 @@ pub struct StatusSources {
 }
 
 impl StatusSources {
-    pub(super) async fn serving(&self, store: &Store, names_caps: bool) -> ServingFacts {
+    pub(super) async fn serving(
+        &self,
+        store: &Store,
+        uploads: UploadMonitor,
+        names_caps: bool,
+    ) -> ServingFacts {
         let drained_regions = store.in_time(store.region_drains()).await.map(|states| {
             let drained = states.iter().filter(|(_, state)| state.drain.is_some());
             drained.map(|(region, _)| region.to_string()).collect()
@@ -54,6 +60,7 @@ impl StatusSources {
             caps.into_iter().filter(|(_, percent)| *percent >= 100).map(|(name, _)| name).collect()
         });
         let aggregators = self.aggregators(store).await;
+        let uploads = uploads.read_now(store).await;
         ServingFacts {
             edges: self.edges(),
             storage_problems: self.traffic.storage_problems(),
@@ -62,6 +69,7 @@ impl StatusSources {
             reached_caps: reached_caps.map_err(log_unreadable),
             names_caps,
             traffic: self.traffic_by_region(),
+            uploads: uploads.map_err(log_unreadable),
         }
     }
 

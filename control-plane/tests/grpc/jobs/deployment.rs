@@ -16,7 +16,7 @@ use tokio_util::task::TaskTracker;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig};
 use wcdn_control_plane::{
     Config,
-    config::{BackupDestination, OriginConfig, WalrusNetwork},
+    config::{BackupChoice, BackupDestination, OriginConfig, WalrusNetwork},
 };
 use wcdn_postgres::Postgres;
 
@@ -52,7 +52,8 @@ pub(super) fn s3(config: &mut Config, _: &Surroundings) {
 /// Enables backups, TLS, a committee file and the rotation of the master key.
 pub(super) fn files(config: &mut Config, it: &Surroundings) {
     fs::create_dir(it.path("backups.intact")).unwrap();
-    config.backup.destination = Some(BackupDestination::Directory(it.link("backups", "intact")));
+    let destination = BackupDestination::Directory(it.link("backups", "intact"));
+    config.backup.destination = Some(BackupChoice::To(destination));
     config.backup.initial_recipient = Some(RECIPIENT.into());
     let tls = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     config.tls.certificate = Some(it.write_linked("tls.crt", &tls.cert.pem()));

@@ -1,5 +1,7 @@
 //! One owner cannot take all of a shared resource, or avoid its quota.
 
+use std::time::Duration;
+
 use http::{Method, Uri};
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
@@ -48,6 +50,13 @@ async fn an_owner_holds_half_of_the_spool_with_any_number_of_keys(database: Data
 
     assert_eq!(xml_text(&send_part(&second, "/ann/c", 100).await, "Code"), "SlowDown");
     assert_eq!(xml_text(&ann.s3(Method::PUT, "/ann/d", "d").await, "Code"), "SlowDown");
+    // So far, only the S3 API has rejected an upload.
+    let operator = network.fleet.operator();
+    network.fleet.cluster.control_plane().unwrap().advance_job_clock(Duration::from_secs(5));
+    eventually("the status shows the rejection", async || {
+        operator.status().await.health.unwrap().serving.unwrap().summary.contains("was rejected")
+    })
+    .await;
     assert_eq!(ann.rest.send_file("ann", "e", b"e").await.status, 507);
     // A folder marker needs no spool space.
     success(ann.s3(Method::PUT, "/ann/dir/", "small").await);

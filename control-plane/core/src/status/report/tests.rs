@@ -6,6 +6,7 @@ use super::*;
 use crate::{
     jobs::JobFailure,
     status::serving::{Aggregators, Edge, EdgeState, Traffic},
+    uploads::health::UploadHealth,
 };
 
 /// 2027-01-15.
@@ -30,6 +31,7 @@ fn healthy() -> Facts {
             reached_caps: Ok(Vec::new()),
             names_caps: true,
             traffic: [("eu".into(), Traffic { requests: 10_000, failures: 499 })].into(),
+            uploads: Ok(UploadHealth::default()),
         },
         funding: Some(Ok(FundingFacts { funding, ..FundingFacts::default() })),
         backups: Ok(admin::BackupStatus {
@@ -37,6 +39,7 @@ fn healthy() -> Facts {
             summary: "catalog 5 s old".into(),
             ..Default::default()
         }),
+        declines_backups: false,
         job_reports: Ok(()),
         jobs: vec![JobStatus { name: "a".into(), control_plane: "b".into(), ..Default::default() }],
     }
@@ -101,6 +104,9 @@ fn serving_covers_edges_drains_origins_errors_and_caps() {
         (|it| it.serving.reached_caps = Ok(vec!["vault a".into()]), "warning", "Vault a has reached its traffic cap."),
         (|it| { it.serving.reached_caps = Ok(vec!["vault a".into()]); it.serving.names_caps = false }, "warning", "A traffic cap is reached;"),
         (|it| it.serving.reached_caps = Err(Unreadable), "unknown", "The traffic caps cannot be read"),
+        (|it| it.serving.uploads.as_mut().unwrap().rejected_ago = Some(Duration::from_secs(5)), "warning", "An upload was rejected 5 s ago"),
+        (|it| it.serving.uploads.as_mut().unwrap().overdue = 2, "warning", "2 uploads have waited over an hour"),
+        (|it| it.serving.uploads = Err(Unreadable), "unknown", "The state of uploads cannot be read"),
     ];
     check(|report| report.serving, cases);
 }
@@ -176,4 +182,13 @@ fn a_long_list_of_problems_is_cut_and_keeps_the_closing_fact() {
         report.serving.unwrap().details[7..],
         ["There are 92 more problems.", "3 edges in 2 regions are serving."]
     );
+}
+
+#[test]
+fn declined_backups_are_no_problem_and_are_not_called_backed_up() {
+    let mut facts = Facts { declines_backups: true, ..healthy() };
+    facts.backups.as_mut().unwrap().state = "off".into();
+    let report = build(&facts);
+    assert_eq!(report.state, "ok");
+    assert_eq!(report.summary, "Serving, funded, backups off by choice, no job failing");
 }

@@ -229,6 +229,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          departed_at_ms forgotten"),
     ("unrelated_edges", STATUS, "node region epoch seen_at_ms"),
     ("master_key_problems", STATUS, "node problem seen_at_ms"),
+    ("upload_rejections", STATUS, "one last_at_ms"),
     ("origin_health", STATUS, "kind name url state since_ms reason score probes record"),
     ("origin_probes", STATUS, "kind name place at_ms asked result reason took_us"),
     ("origin_cells", STATUS, "kind name place quarter good bad"),

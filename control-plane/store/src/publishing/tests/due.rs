@@ -120,7 +120,12 @@ async fn an_upload_is_suspended_while_all_of_its_files_are_in_the_trash(on: Back
     assert_eq!(store.spool_usage("somebody", None, 0, 0).await.unwrap().0, 100);
     let metrics = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!((metrics.uploads_waiting, metrics.uploads_retained), (1, 0));
+    let overdue =
+        async |after_ms| store.count_uploads_pending_since(now_ms() + after_ms).await.unwrap();
+    assert_eq!(overdue(1_000).await, 1);
+    assert_eq!(store.largest_upload_backlog().await.unwrap().unwrap().bytes, 100);
     store.run("UPDATE vaults SET batch_delay_s = 3600").await;
+    assert_eq!([overdue(1_000).await, overdue(3_601_000).await], [0, 1]);
     assert_eq!(store.alert_metrics(now_ms()).await.unwrap().uploads_waiting, 0);
 
     set_trashed("alone", false).await;

@@ -157,7 +157,7 @@ fn text(home: &Path, http: u16, s3: u16, admin: u16, publisher: &str) -> anyhow:
          [store]\npath = \"{}\"\n[cluster]\nkey_file = \"{}\"\nsigning_key_file = \"{}\"\n\
          [keys]\nfixed_key_file = \"{}\"\n[walrus]\nnetwork = \"local\"\n\
          [limits]\ndrain_delay = \"0s\"\nkey_per_minute = 0\n[uploads]\nmax_file = \"{LARGEST} B\"\n\
-         [[publisher]]\nname = \"stand-in\"\nurl = \"{publisher}\"\n",
+         [backup]\ndestination = \"none\"\n[[publisher]]\nname = \"stand-in\"\nurl = \"{publisher}\"\n",
         free_port()?,
         home.join("control-plane.db").display(),
         secret("cluster.key", &"5a".repeat(32))?,
