@@ -1,7 +1,7 @@
 # Three regions, each with two edges and a Redis, and two control planes that share one PostgreSQL database. Edges fetch
 # from the public Walrus testnet:
 #
-#   deploy/keys
+#   deploy/keys --backup-to DESTINATION    # a directory, an S3 URL, or none
 #   docker compose -f deploy/compose.yaml up --detach --wait
 #
 # To use the bundled Walrus simulator instead:
@@ -411,9 +411,8 @@ secrets:
     file: ${WCDN_BACKUP_CREDENTIALS_PATH:-/dev/null}
   cluster.key:
     file: ./secrets/cluster.key
-  # The master keys are optional. deploy/keys sets the first path in .env.
   master.key:
-    file: ${WCDN_MASTER_KEY_PATH:-/dev/null}
+    file: ${WCDN_MASTER_KEY_PATH:?run deploy/keys to create the master key}
   postgres.password:
     file: ./secrets/postgres.password
   previous-master.key:

@@ -80,15 +80,16 @@ keys:
 encryption:
   # -- Name of a Secret that contains `master.key`, the master key of server-side encryption (64 hex digits). If empty, the chart
   # uses the Secret `wcdn-master-key` (for the release `wcdn`), and generates it unless `keys.existingSecret` is set. Argo CD and
-  # `helm template` never generate it, so create the Secret and set this value.
+  # `helm template` never generate it, so create the Secret and set this value. Every control plane needs the same key.
   existingSecret: ""
   # -- Name of a Secret with a second `master.key`, which control planes only decrypt with. Set it during a key rotation.
   previousSecret: ""
 
 backup:
   # -- Where the control plane stores backups: a bucket, such as `s3://BUCKET/PREFIX?endpoint=https://s3.example.com&region=auto`
-  # (omit `endpoint` for AWS), or a directory in the pod, such as `/backup`. Backups start once you create the recovery file; the
-  # release notes show the command. Set intervals and retention in `controlPlane.config.backup`.
+  # (omit `endpoint` for AWS), or a directory in the pod, such as `/backup`. Use `none` for no backups. A new release needs this value
+  # if it has a publisher or uses testnet. Backups start once you create the recovery file; the release notes show the command. Set
+  # intervals and retention in `controlPlane.config.backup`.
   destination: ""
   # -- For a bucket: name of a Secret whose `backup.credentials` entry has the lines `AWS_ACCESS_KEY_ID=ID` and
   # `AWS_SECRET_ACCESS_KEY=SECRET`. If empty, the control plane uses its `AWS_*` environment variables.
@@ -243,8 +244,8 @@ controlPlane:
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
   # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`. To host sites, set
-  # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`. To renew the files of
-  # new vaults and watch the publisher's balance, set `{storing: {renew_by_default: true, wallets: ["0x…"]}}`. For single
+  # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`. To watch the
+  # publisher's balance, set `{storing: {wallets: ["0x…"]}}`. For single
   # sign-on, set `sso`, and mount the client secret with `controlPlane.extraVolumes` and `controlPlane.extraVolumeMounts`.
   config: {}
   # -- Resource requests and limits.

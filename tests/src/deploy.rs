@@ -102,6 +102,7 @@ impl Deployment {
     /// When that fails.
     pub fn keys(&self) {
         let mut keys = Command::new(self.path("keys"));
+        keys.args(["--backup-to", "none"]);
         let output = keys.arg(program("wcdn-control-plane")).output().expect("bash runs it");
         assert_eq!(told(output), "");
     }

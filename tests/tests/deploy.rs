@@ -62,3 +62,5 @@ mod release;
 mod scanner;
 #[path = "deploy/units.rs"]
 mod units;
+#[path = "deploy/upgrade.rs"]
+mod upgrade;

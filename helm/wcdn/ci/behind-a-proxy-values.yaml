@@ -8,3 +8,4 @@ edge:
   ingress: {enabled: true, className: nginx, hosts: [cdn.example.com], tlsSecret: cdn}
   gateway: {enabled: true, parentRefs: [{name: public}], hostnames: [cdn.example.com]}
 redis: {urls: ["rediss://redis.example.com:6390"], username: wcdn, existingSecret: redis, ca: true}
+backup: {destination: none}

@@ -9,19 +9,14 @@ controlPlane:
     proxy: {trusted: [10.244.0.0/16]}
     cors: {origins: ["https://app.example.com"]}
     uploads: {max_file: 150 MiB, allow: ["image/*", "video/*"]}
-    api:
-      require_explicit_targets: true
-    tenants:
-      reject_unknown: true
     storing:
       # Storage budget of 20 WAL per day.
       max_frost_per_day: 20000000000
-      # New vaults renew their storage and batch small files, unless the request says otherwise.
-      renew_by_default: true
-      batch_by_default: true
       # To see until when renewals are funded, list the addresses of the publisher's wallets. Without quotes, YAML reads
       # an address as a number.
       # wallets: ["0x…", "0x…"]
+# A bucket for backups, and the Secret with its credentials. Use `destination: none` for no backups.
+backup: {destination: "s3://my-backups/wcdn", existingSecret: wcdn-backup}
 networkPolicy:
   controlPlaneFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]
 publisher: {enabled: true}

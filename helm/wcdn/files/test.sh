@@ -139,7 +139,7 @@ purge() {
 
 # With renewal, the file's single epoch would be bought again at once.
 create_vault() {
-  api /vaults --header 'Content-Type: application/json' --data "{\"name\":\"$VAULT\",\"renew\":false,\"batch\":false}" >/dev/null
+  api /vaults --header 'Content-Type: application/json' --data "{\"name\":\"$VAULT\",\"access\":\"public\",\"renew\":false,\"batch\":false}" >/dev/null
 }
 
 # The content is always the same, so it costs WAL only if Walrus does not have it.

@@ -282,8 +282,10 @@
 {{- end }}
 {{- end }}
 
-{{- with and $plane.enabled (include "wcdn.backup.problem" .) }}
+{{- range $subject := $plane.enabled | ternary (list "removedSettings" "masterKey" "backup") (list "removedSettings") }}
+{{- with include (printf "wcdn.%s.problem" $subject) $ }}
 {{- $wrong = append $wrong . }}
+{{- end }}
 {{- end }}
 
 {{- if eq (int .Values.valkey.replicas) 2 }}

@@ -12,7 +12,7 @@ use wcdn_tests::{
     program::program,
 };
 
-use crate::chart_regions::regions;
+use crate::{chart_regions::regions, master_key::render_online};
 
 const BUCKET: &str = "s3://backups/wcdn?endpoint=http://10.0.0.9:3900&region=garage";
 
@@ -43,6 +43,7 @@ fn recovery_file(cluster_key: &str) -> NamedTempFile {
 /// Runs `deploy/keys`, and returns its error.
 fn run_keys(deployment: &Deployment, flag: &str, value: &str) -> String {
     let mut keys = Command::new(deployment.path("keys"));
+    keys.args(["--backup-to", "none"]);
     told(keys.args([flag, value]).arg(program("wcdn-control-plane")).output().unwrap())
 }
 
@@ -81,6 +82,8 @@ fn chart_mounts_the_backup_claim_for_maintenance_but_not_for_the_config_check() 
     let release = Release::with(&[
         "--set=region=us-west,controlPlane.maintenance=true",
         "--set=backup.destination=/backup/,backup.existingClaim=offsite",
+        // Offline, the check cannot know that the master key's Secret exists, and would skip secrets for that reason.
+        "--set=controlPlane.config.encryption.master_key_file=/keys/master.key",
     ]);
     let workload = release.find("StatefulSet", "wcdn-control-plane").unwrap().to_string();
     assert!(workload.contains(r#""mountPath":"/backup""#) && workload.contains("offsite"));
@@ -102,6 +105,44 @@ fn chart_rejects_a_destination_that_cannot_hold_backups() {
         let error = helm::template(3, &[&values]).unwrap_err();
         assert!(error.contains(cause) && !error.contains("hunter2"), "{error}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_new_release_that_accepts_uploads_needs_a_choice() {
+    const NEEDS_CHOICE: &str = "backup.destination is empty";
+    for values in ["publisher.enabled=true", "network=testnet"] {
+        let error = helm::template(4, &["--set=region=us-west", "--set", values]).unwrap_err();
+        assert!(error.contains(NEEDS_CHOICE), "{values}: {error}");
+    }
+    let own_keys = "--set=region=us-west,publisher.enabled=true,keys.existingSecret=keys,\
+                    encryption.existingSecret=wcdn-master-key";
+    assert!(render_online(true, &[own_keys]).await.unwrap_err().contains(NEEDS_CHOICE));
+    assert_eq!(render_online(true, &[own_keys, "--is-upgrade"]).await.err(), None);
+    assert_eq!(helm::template(4, &[own_keys]).err(), None, "Argo CD always renders an install");
+
+    let declined = helm::template(4, &[own_keys, "--set=backup.destination=none"]).unwrap();
+    assert!(declined.contains("destination = \"none\""), "{declined}");
+}
+
+#[test]
+fn only_a_new_compose_deployment_needs_a_choice() {
+    let deployment = Deployment::make();
+    assert_eq!(deployment.variables()["WCDN_BACKUP__DESTINATION"], "none");
+    let run = || {
+        told(
+            Command::new(deployment.path("keys"))
+                .arg(program("wcdn-control-plane"))
+                .output()
+                .unwrap(),
+        )
+    };
+    let variables = fs::read_to_string(deployment.path(".env")).unwrap();
+    fs::write(deployment.path(".env"), variables.replace("WCDN_BACKUP__DESTINATION=none", ""))
+        .unwrap();
+    assert_eq!(run(), "");
+    fs::remove_file(deployment.path(".env")).unwrap();
+    assert!(run().contains("--backup-to is missing"));
+    assert!(!deployment.path(".env").exists());
 }
 
 #[test]

@@ -49,7 +49,10 @@ fn valid_configurations_pass_on_a_first_install() {
 fn an_invalid_value_fails_the_check_with_its_cause() {
     for (values, cause) in [
         ("edge.config.verify.mode=strikt", "strikt"),
-        ("edge.config.verify.mode=strikt,keys.existingSecret=created-later", "strikt"),
+        (
+            "edge.config.verify.mode=strikt,keys.existingSecret=later,encryption.existingSecret=later",
+            "strikt",
+        ),
         ("edge.config.cluster.previous_key_file=/missing", "cluster.previous_key_file"),
         ("edge.extraEnv[0].name=WCDN_CACHE__MEMORY,edge.extraEnv[0].value=plenty", "plenty"),
         ("controlPlane.config.audit.retention=soon", "soon"),

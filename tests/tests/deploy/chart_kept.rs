@@ -72,7 +72,7 @@ async fn another_region_is_refused_where_edges_have_volumes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn other_volumes_of_a_stateful_set_are_refused_before_anything_is_changed() {
-    let all = "region=us-west,publisher.enabled=true,scanner.enabled=true";
+    let all = "region=us-west,publisher.enabled=true,backup.destination=none,scanner.enabled=true";
     let cluster = Cluster::with(installed(all, "StatefulSet")).await;
     assert!(cluster.template(&format!("{all},edge.persistence.size=1024Mi")).is_ok());
     for (part, change) in [

@@ -57,7 +57,7 @@ async fn session_is(fleet: &Fleet, is_open: bool) {
 async fn the_log_lists_each_step_and_names_the_one_that_failed() {
     let (mut fleet, blob) =
         joined(Fleet::with(|topology| topology.control_plane = true).await).await;
-    let (passed, log) = helm_test(&fleet, &blob, "publisher.enabled=true");
+    let (passed, log) = helm_test(&fleet, &blob, "publisher.enabled=true,backup.destination=none");
     assert!(passed && log.matches("PASS  ").count() == 10, "{log}");
 
     let unknown = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA".parse().unwrap();
@@ -100,7 +100,9 @@ async fn with_content_only_the_test_expects_the_blob_to_be_rejected() {
             topology.control_plane = true;
         });
         let (fleet, blob) = joined(fleet.await).await;
-        let values = format!("publisher.enabled=true,edge.config.content.only={value}");
+        let values = format!(
+            "publisher.enabled=true,backup.destination=none,edge.config.content.only={value}"
+        );
         let (passed, log) = helm_test(&fleet, &blob, &values);
         assert_eq!(passed, only.is_some(), "{only:?}: {log}");
         let verdict = if passed { "PASS" } else { "FAIL" };

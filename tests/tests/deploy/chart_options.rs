@@ -88,7 +88,7 @@ fn congestion_control_is_rendered_only_if_set_because_older_images_reject_it() {
 
 #[test]
 fn the_global_registry_applies_to_every_image_without_its_own() {
-    let all = "global.imageRegistry=mirror.example,publisher.enabled=true,scanner.enabled=true";
+    let all = "global.imageRegistry=mirror.example,publisher.enabled=true,backup.destination=none,scanner.enabled=true";
     let manifests = json!(with(all).manifests()).to_string();
     let images: Vec<_> = manifests.split("\"image\":\"").skip(1).collect();
     assert!(images.len() > 5 && images.iter().all(|image| image.starts_with("mirror.example/")));
@@ -106,7 +106,11 @@ fn values_that_an_older_release_lacks_are_optional() {
                   edge.podLabels=null,edge.podDisruptionBudget=null,edge.podSecurityContext=null,\
                   controlPlane.postgres.keepEpochOnFailover=null,edge.tls.sitesSecret=null,\
                   controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null,backup=null";
-    let without_keys = ["--set=region=us-west,keys.existingSecret=keys", "--set", absent];
+    let without_keys = [
+        "--set=region=us-west,keys.existingSecret=keys,encryption.existingSecret=key",
+        "--set",
+        absent,
+    ];
     for major in MAJORS {
         let defaults = helm::template(major, &without_keys[..1]).unwrap();
         assert_eq!(helm::template(major, &without_keys).unwrap(), defaults);
@@ -153,6 +157,7 @@ fn a_replaced_control_plane_is_found_without_waiting_for_dns() {
 fn network_policies_allow_the_test_pod_and_private_walrus_servers() {
     let release = with(
         "networkPolicy.metricsFrom=null,edge.config.walrus.storage_nodes={https://10.0.0.1:9185},\
+         backup.destination=none,\
          controlPlane.config.publisher[0].name=own,controlPlane.config.publisher[0].url=http://10.0.0.2:31416",
     );
     let rules = |name, direction| {
@@ -255,7 +260,7 @@ fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     for words in ["--timeout 600s", "edge.url is empty", "wcdn doctor", "exec -i", "api\\.key"] {
         assert!(four.contains(words), "{words} is not in {four}");
     }
-    assert!(four.contains("WARNING: backup.destination is empty"), "{four}");
+    assert!(!notes("backup.destination=none").contains("recovery-file"));
     let complete = "edge.url=https://cdn.example.com,backup.destination=s3://backups";
     let text = notes(complete);
     assert!(!text.contains("WARNING") && text.contains("recovery-file - >"), "{text}");
@@ -314,7 +319,7 @@ fn http_routes_get_default_timeouts_only_with_envoy_gateway() {
 fn egress_to_dependencies_selects_pods_in_any_namespace() {
     let release = with(
         "redis.urls={redis://redis.data:6380},controlPlane.postgres.url=postgres://db.data/wcdn,\
-         publisher.enabled=true,publisher.fullNode=http://sui.data:9000",
+         publisher.enabled=true,backup.destination=none,publisher.fullNode=http://sui.data:9000",
     );
     for (name, port) in
         [("wcdn-edge", 6380), ("wcdn-control-plane", 5432), ("wcdn-publisher", 9000)]

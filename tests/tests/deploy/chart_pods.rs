@@ -284,6 +284,8 @@ fn keys_are_made_before_the_first_install_alone() {
     let release = Release::with(&["--set=region=us-west"]);
     let keys = release.all("Secret").next().unwrap();
     assert_eq!(keys["metadata"]["annotations"]["helm.sh/hook"], "pre-install");
-    let given = Release::with(&["--set=region=us-west,keys.existingSecret=mine"]);
+    let given = Release::with(&[
+        "--set=region=us-west,keys.existingSecret=mine,encryption.existingSecret=key",
+    ]);
     assert_eq!(given.all("Secret").count(), 0);
 }

@@ -5,7 +5,7 @@ use toml::Table;
 use wcdn_tests::helm::{self, Cluster, Release, programs};
 
 /// What makes a release with a publisher.
-const PUBLISHER: &str = "region=us-west,publisher.enabled=true";
+const PUBLISHER: &str = "region=us-west,publisher.enabled=true,backup.destination=none";
 
 fn example() -> Release {
     Release::of(&helm::file("wcdn/examples/uploads.yaml"))

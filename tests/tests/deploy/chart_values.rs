@@ -224,8 +224,10 @@ fn every_key_of_the_programs_can_be_set_and_no_other() {
             .filter(|key| !open.contains(*key) && !set.contains(*key) && !elsewhere(key))
             .collect();
         assert!(missing.is_empty(), "values.schema.json lacks, in {part}: {missing:?}");
+        // A template rejects the removed settings, because a schema cannot give the upgrade steps.
+        let is_expected = |key: &str| key == "tls.hsts" || crate::upgrade::REMOVED.contains(&key);
         let unknown: Vec<_> =
-            open.iter().filter(|key| !known.contains(*key) && *key != "tls.hsts").collect();
+            open.iter().filter(|key| !known.contains(*key) && !is_expected(key)).collect();
         assert!(unknown.is_empty(), "values.schema.json has, in {part}: {unknown:?}");
     }
 }

@@ -8,8 +8,9 @@ use wcdn_tests::helm::{self, Cluster, Release, programs};
 
 use crate::chart_regions::regions;
 
-const PLAIN: &str = "region=us-west,keys.existingSecret=keys";
-const WARM: &str = "region=us-west,keys.existingSecret=keys,warmNewInstall=true";
+const PLAIN: &str = "region=us-west,keys.existingSecret=keys,encryption.existingSecret=key";
+const WARM: &str =
+    "region=us-west,keys.existingSecret=keys,encryption.existingSecret=key,warmNewInstall=true";
 const DOMAIN: [&str; 2] = ["--domain", "cdn.example.com"];
 
 async fn installed(values: &str) -> Cluster {

@@ -143,7 +143,7 @@ fn all_edges_confirm_a_change(lab: &Lab) {
 fn create_site_and_vaults(lab: &Lab) {
     all_edges_confirm_a_change(lab);
     let script = format!(
-        "{WCDN} vaults create plain
+        "{WCDN} vaults create plain --access public
         {WCDN} vaults create encrypted --server-side-encryption --access public
         mkdir /tmp/site
         printf {PAGE} >/tmp/site/index.html

@@ -12,19 +12,28 @@ use wcdn_tests::{
 const GENERATED: &str = "\n  master.key: ";
 const MOUNTED: &str = "secretName: wcdn-master-key";
 
-/// Renders the chart against a Kubernetes API that can list Secrets, and has at most the master key.
-async fn render_online(has_key: bool, values: &str) -> String {
+/// Renders the chart against a Kubernetes API that can list Secrets, and has at most the master key. With `--is-upgrade`,
+/// it also has a control plane that is configured with that key.
+pub(crate) async fn render_online(has_key: bool, options: &[&str]) -> Result<String, String> {
+    let is_installed = options.contains(&"--is-upgrade");
     let api = ScriptedOrigin::start(move |head: &str| {
         let (status, body) = match head.split([' ', '?']).nth(1).unwrap_or_default() {
             "/api/v1" | "/apis/apps/v1" | "/apis/autoscaling/v2" => {
                 let secrets = json!({"name": "secrets", "kind": "Secret", "namespaced": true});
-                ("200 OK", json!({"kind": "APIResourceList", "resources": [secrets]}))
+                let configs =
+                    json!({"name": "configmaps", "kind": "ConfigMap", "namespaced": true});
+                ("200 OK", json!({"kind": "APIResourceList", "resources": [secrets, configs]}))
             }
             "/api/v1/namespaces/wcdn/secrets" => {
                 ("200 OK", json!({"apiVersion": "v1", "kind": "SecretList", "items": []}))
             }
-            "/api/v1/namespaces/wcdn/secrets/wcdn-master-key" if has_key => {
-                ("200 OK", json!({"apiVersion": "v1", "kind": "Secret"}))
+            "/api/v1/namespaces/wcdn/secrets/wcdn-master-key" if has_key => (
+                "200 OK",
+                json!({"apiVersion": "v1", "kind": "Secret", "data": {"master.key": "AA=="}}),
+            ),
+            "/api/v1/namespaces/wcdn/configmaps/wcdn-control-plane" if is_installed => {
+                let data = json!({"control-plane.toml": "/run/secrets/master-key/master.key"});
+                ("200 OK", json!({"apiVersion": "v1", "kind": "ConfigMap", "data": data}))
             }
             _ => ("404 Not Found", json!({})),
         };
@@ -35,7 +44,7 @@ async fn render_online(has_key: bool, values: &str) -> String {
     })
     .await;
     let url = api.url();
-    helm::template(3, &["--dry-run=server", "--kube-apiserver", &url, "--set", values]).unwrap()
+    helm::template(3, &[&["--dry-run=server", "--kube-apiserver", &url], options].concat())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,11 +53,10 @@ async fn chart_generates_a_key_only_if_the_cluster_has_none() {
         (false, "region=us-west", true, true),
         (false, "region=us-west,encryption=null", true, true),
         (true, "region=us-west", false, true),
-        (false, "region=us-west,keys.existingSecret=shared", false, false),
         (true, "region=us-west,keys.existingSecret=shared", false, true),
         (false, "region=us-west,encryption.existingSecret=mine", false, false),
     ] {
-        let manifests = render_online(has_key, values).await;
+        let manifests = render_online(has_key, &["--set", values]).await.unwrap();
         let actual = (manifests.contains(GENERATED), manifests.contains(MOUNTED));
         assert_eq!(actual, (generated, mounted), "{has_key}, {values}");
     }
@@ -56,8 +64,7 @@ async fn chart_generates_a_key_only_if_the_cluster_has_none() {
 
 #[test]
 fn offline_render_never_generates_a_key() {
-    let values = "--set=region=us-west,controlPlane.config.uploads.encrypt_private=true";
-    let manifests = helm::template(4, &[values]).unwrap();
+    let manifests = helm::template(4, &["--set=region=us-west"]).unwrap();
     assert!(!manifests.contains(GENERATED) && manifests.contains(MOUNTED));
 }
 

@@ -201,6 +201,8 @@ fn units_of_the_package_find_their_programs_and_users() {
     let depends = Command::new("dpkg-deb").arg("--field").arg(&package).arg("Depends").output();
     assert!(String::from_utf8(depends.unwrap().stdout).unwrap().contains("ca-certificates"));
     assert_eq!(fs::read_dir(root.join("etc/wcdn")).unwrap().count(), 0);
+    let preinst = Command::new("dpkg-deb").arg("--info").arg(&package).arg("preinst").output();
+    assert_eq!(preinst.unwrap().stdout, fs::read(file("debian/preinst")).unwrap());
     let setup = Command::new(root.join("usr/libexec/wcdn/master-key")).output().unwrap();
     assert!(told(setup).contains("usage: master-key"));
 

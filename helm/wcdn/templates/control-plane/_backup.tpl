@@ -1,7 +1,23 @@
 {{/* The backup values, or none without a destination. After `--reuse-values` from an older chart, `backup` is absent. */}}
 {{- define "wcdn.backup" -}}
 {{- $values := .Values.backup | default dict -}}
-{{- if and .Values.controlPlane.enabled $values.destination }}{{ toJson $values }}{{ else }}{}{{ end -}}
+{{- if and .Values.controlPlane.enabled $values.destination (not (include "wcdn.backup.isDeclined" .)) }}{{ toJson $values }}{{ else }}{}{{ end -}}
+{{- end }}
+
+{{/* Whether the operator has chosen no backups. */}}
+{{- define "wcdn.backup.isDeclined" -}}
+{{- if eq (dig "destination" "" (.Values.backup | default dict) | toString) "none" }}yes{{ end -}}
+{{- end }}
+
+{{/*
+Whether this is a new release that accepts uploads. Argo CD and `helm template` always render an install, and need
+keys.existingSecret. With them, the control plane decides instead, because it can see whether its database is new.
+*/}}
+{{- define "wcdn.backup.needsChoice" -}}
+{{- $hasPublisher := or .Values.publisher.enabled .Values.controlPlane.config.publisher (eq .Values.network "testnet") -}}
+{{- if and $hasPublisher .Release.IsInstall -}}
+{{- if or (not .Values.keys.existingSecret) (lookup "v1" "Secret" .Release.Namespace "") }}yes{{ end -}}
+{{- end -}}
 {{- end }}
 
 {{/* The URL of an S3 destination's server, for the egress policy. AWS has private addresses behind a VPC endpoint. */}}
@@ -17,7 +33,12 @@
 {{- define "wcdn.backup.problem" -}}
 {{- $values := .Values.backup | default dict -}}
 {{- $destination := $values.destination | default "" -}}
-{{- if hasPrefix "/" $destination -}}
+{{- if not $destination -}}
+{{- if include "wcdn.backup.needsChoice" . -}}
+backup.destination is empty, and only the database has the names and keys of uploaded files; set it to s3://BUCKET/PREFIX or a directory, or to none if you want no automatic backups
+{{- end -}}
+{{- else if include "wcdn.backup.isDeclined" . -}}
+{{- else if hasPrefix "/" $destination -}}
 {{- $directory := printf "%s/" (clean $destination | trimSuffix "/") -}}
 {{- $isMounted := $values.existingClaim -}}
 {{- range .Values.controlPlane.extraVolumeMounts -}}
@@ -34,9 +55,9 @@ backup.destination is the directory {{ $destination }}, but no volume is mounted
 {{- end -}}
 {{- else if regexMatch "://[^/?&]*@" $destination -}}
 backup.destination contains credentials; put them in the Secret named by backup.existingSecret
-{{- else if and $destination (not (hasPrefix "s3://" $destination)) -}}
-backup.destination is {{ $destination }}; use an absolute directory, or s3://BUCKET/PREFIX?endpoint=https://s3.example.com&region=REGION
-{{- else if and $destination $values.existingClaim -}}
+{{- else if not (hasPrefix "s3://" $destination) -}}
+backup.destination is {{ $destination }}; use an absolute directory, none, or s3://BUCKET/PREFIX?endpoint=https://s3.example.com&region=REGION
+{{- else if $values.existingClaim -}}
 backup.existingClaim is set, but backup.destination is a bucket; remove the claim, or use a directory such as /backup
 {{- end -}}
 {{- end }}

@@ -161,6 +161,7 @@
 {{- $_ := set $own "backup" (dict "destination" .destination) -}}
 {{- if .existingSecret }}{{ $_ := set $own.backup "credentials_file" "/run/secrets/backup/backup.credentials" }}{{ end -}}
 {{- end -}}
+{{- if include "wcdn.backup.isDeclined" . }}{{ $_ := set $own "backup" (dict "destination" "none") }}{{ end -}}
 {{- if include "wcdn.isWarmInstall" . -}}
 {{- $volume := include "wcdn.bytes" (include "wcdn.edge.diskCache" . | fromJson).size | int64 -}}
 {{- /* `merge` would overwrite an explicit false or 0. */ -}}
