@@ -79,7 +79,7 @@ pub(crate) enum TeamCommand {
     #[command(after_long_help = examples(&[
         "wcdn team offboard ann@example.com --dry-run",
         "wcdn team offboard ann@example.com --reason 'left the team'",
-        "wcdn team offboard --key old-ci --revoke child_key --revoke signed_urls",
+        "wcdn team offboard --key old-ci --revoke child_key --revoke signing_secret",
     ]) + OFFBOARD_HELP)]
     Offboard(OffboardArgs),
 }
@@ -102,7 +102,7 @@ pub(crate) enum SessionsCommand {
     /// List your valid sessions, or everyone's if you may manage API keys
     #[command(after_long_help = examples(&["wcdn team sessions list"]))]
     List,
-    /// Revoke a session on every control plane
+    /// Revoke a session, and the CLI logins that it approved, on every control plane
     #[command(alias = "revoke")]
     #[command(after_long_help = examples(&["wcdn team sessions delete ses_01jd8m5x2q9v7k3w4r6t8y0z"]))]
     Delete {
@@ -128,7 +128,7 @@ pub(crate) enum TrustCommand {
         "wcdn team trust create lab --site blog --issuer https://gitlab.com --claim sub=SUBJECT",
     ]))]
     Create(Box<NewTrustRuleArgs>),
-    /// Delete a trust rule, and end its sessions
+    /// Delete a trust rule, and end its sessions and their signed URLs
     #[command(after_long_help = examples(&["wcdn team trust delete blog"]))]
     Delete {
         /// Name of the rule
@@ -162,9 +162,13 @@ pub(crate) struct NewTrustRuleArgs {
     /// Permission to grant; can be repeated [default: sites:deploy]
     #[arg(long = "scope", value_name = "SCOPE", value_parser = scope)]
     pub(crate) scopes: Vec<String>,
-    /// Branch whose jobs the rule accepts [default for GitHub, without a `ref` or `environment` claim: main]
+    /// Branch whose jobs the rule accepts [default for GitHub, without a `ref` claim: main]
     #[arg(long, value_name = "BRANCH", value_parser = branch)]
     pub(crate) branch: Option<String>,
+    /// Accept the jobs of every branch and tag. Requires an `environment` claim, for an environment that the CI system
+    /// protects
+    #[arg(long, conflicts_with_all = ["branch", "previews_only"])]
+    pub(crate) any_branch: bool,
     /// Issuer of the jobs' tokens
     #[arg(long, value_name = "URL", default_value = GITHUB_ISSUER)]
     pub(crate) issuer: String,

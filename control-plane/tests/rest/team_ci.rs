@@ -70,10 +70,15 @@ async fn only_the_job_that_a_rule_describes_gets_a_session() {
 async fn a_rule_that_would_trust_too_much_is_rejected() {
     let (stage, issuer) = start().await;
     let any_branch = json!({"repository_id": "74", "repository_owner_id": "9"});
+    let environment =
+        json!({"repository_id": "74", "repository_owner_id": "9", "environment": "live"});
     for (field, value, problem) in [
+        ("claims", environment.clone(), "set anyBranch"),
+        ("claims", json!({"project_id": "5", "environment": "live"}), "set anyBranch"),
+        ("anyBranch", json!(true), "requires the environment claim"),
         ("claims", json!({}), "must include project_id or sub"),
         ("claims", json!({"repository_id": "ann/blog", "ref": "a"}), "numeric repository_id"),
-        ("claims", any_branch.clone(), "must include ref or environment"),
+        ("claims", any_branch.clone(), "must include ref"),
         ("claims", json!({"project_id": "5", "ref": "main"}), "ref_path for GitLab"),
         ("claims", json!({"sub": "repo:ann/*"}), "must match exactly"),
         ("claims", json!({"sub": ""}), "is empty"),
@@ -93,6 +98,16 @@ async fn a_rule_that_would_trust_too_much_is_rejected() {
     success(&send(&stage, &stage.key, "POST /trust-rules", previews.clone()).await);
     let again = send(&stage, &stage.key, "POST /trust-rules", previews).await;
     assert_eq!(again.code(), "TRUST_RULE_NAME_TAKEN");
+
+    assert_eq!(stage.ask("DELETE", "/trust-rules/blog").send().await.status, 204);
+    let mut protected = rule(&issuer);
+    protected["claims"] = environment;
+    protected["anyBranch"] = json!(true);
+    success(&send(&stage, &stage.key, "POST /trust-rules", protected).await);
+    let mut release = job();
+    release["ref"] = json!("refs/tags/v1");
+    release["environment"] = json!("live");
+    success(&exchange(&stage, &issuer.sign(&release)).await);
 }
 
 #[tokio::test]

@@ -69,7 +69,7 @@ pub struct NewTrustRule {
     audience: String,
     /// Up to 20 claims, by name or JSON pointer, with their exact values. They must include `repository_id` and
     /// `repository_owner_id` for GitHub, and otherwise `project_id` or `sub`. A rule for a repository or project that allows
-    /// more than previews also needs `ref` (`ref_path` for GitLab) or `environment`.
+    /// more than previews also needs `ref` (`ref_path` for GitLab), unless `anyBranch` is set.
     #[schema(example = json!({"repository_id": "0", "repository_owner_id": "0"}))]
     claims: BTreeMap<String, String>,
     /// Scopes to grant.
@@ -84,6 +84,10 @@ pub struct NewTrustRule {
     /// Whether sessions are unrestricted. Required if `vaults` and `owners` are empty.
     #[serde(default)]
     all_tenants: bool,
+    /// Whether the jobs of every branch and tag are accepted. Requires the `environment` claim, and is only safe if the CI
+    /// system protects that environment.
+    #[serde(default)]
+    any_branch: bool,
     /// IP ranges that sessions can be used from. Empty for any address.
     #[serde(default)]
     networks: Vec<String>,
@@ -142,6 +146,7 @@ impl NewTrustRule {
             claims: claims.collect(),
             settings: Some(settings),
             all_tenants: self.all_tenants,
+            any_branch: self.any_branch,
         })
     }
 }

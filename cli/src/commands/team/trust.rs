@@ -133,6 +133,7 @@ fn plan(args: &NewTrustRuleArgs, audience: &str) -> Plan {
                 ..KeySettings::default()
             }),
             all_tenants: args.all_tenants,
+            any_branch: args.any_branch,
         }
     };
     let previews = |name: String| {
@@ -142,14 +143,15 @@ fn plan(args: &NewTrustRuleArgs, audience: &str) -> Plan {
     if args.previews_only {
         return vec![previews(args.name.clone())];
     }
-    let selects_jobs = !is_github || has("ref") || has("environment");
-    let branch = args.branch.as_deref().or((!selects_jobs).then_some("main"));
+    let defaults_to_main = is_github && !has("ref") && !args.any_branch;
+    let branch = args.branch.as_deref().or(defaults_to_main.then_some("main"));
     let git_ref = branch.map(|branch| format!("refs/heads/{branch}"));
     if !args.scopes.is_empty() {
         return vec![(rule(args.name.clone(), args.scopes.clone(), git_ref.as_deref()), None)];
     }
     let live = rule(args.name.clone(), vec!["sites:deploy".to_owned()], git_ref.as_deref());
-    match git_ref.filter(|_| !selects_jobs) {
+    // The printed workflow names no environment.
+    match git_ref.filter(|_| defaults_to_main && !has("environment")) {
         Some(git_ref) => vec![
             (live, Some(Job::Live { rule: args.name.clone(), git_ref })),
             previews(format!("{}{PREVIEW_SUFFIX}", args.name)),
@@ -210,6 +212,8 @@ mod tests {
             (github, "--previews-only", "a sites:preview -"),
             (github, "--scope cache:purge", "a cache:purge refs/heads/main"),
             (github, "--claim ref=refs/tags/v1", "a sites:deploy refs/tags/v1"),
+            (github, "--claim environment=live", "a sites:deploy refs/heads/main"),
+            (github, "--claim environment=live --any-branch", "a sites:deploy -"),
             (gitlab, "--branch main", "a sites:deploy refs/heads/main"),
         ] {
             let line = format!("wcdn team trust create a --site a {issuer} {options}");

@@ -39,8 +39,9 @@ pub async fn create(
     request: admin::CreateTrustRuleRequest,
 ) -> Result<admin::CreateTrustRuleResponse, Refusal> {
     let rule = parse_rule(sign_in, &request)?;
-    let settings = keys::ops::check_new_settings(records, access, caller, request.settings).await?;
-    check_permissions(&rule, &settings, request.all_tenants)?;
+    let settings =
+        keys::ops::check_new_settings(records, access, caller, request.settings.clone()).await?;
+    check_permissions(&rule, &settings, &request)?;
     let name = format!("{TRUST_RULE_KEY_PREFIX}{}", rule.name);
     let holder = Holder::TrustRule(rule);
     let created =
@@ -144,14 +145,13 @@ fn parse_rule(
 fn check_permissions(
     rule: &TrustRule,
     settings: &Settings,
-    all_tenants: bool,
+    request: &admin::CreateTrustRuleRequest,
 ) -> Result<(), Refusal> {
     let has = |claim: &str| rule.claims.contains_key(claim);
     let is_id = |claim: &str| rule.claims.get(claim).is_some_and(|id| id.parse::<u64>().is_ok());
     let is_github = rule.issuer.starts_with(GITHUB_ISSUER) || has("repository_id");
     // GitLab's `ref` is the same for a branch and for a tag with its name.
     let names_branch = if is_github { has("ref") } else { has("ref_path") || has("sub") };
-    let trusts_any_branch = !names_branch && !has("environment");
     let previews: Scopes = [Scope::SitesPreview].into_iter().collect();
     let (field, problem) = if is_github && !(is_id("repository_id") && is_id("repository_owner_id"))
     {
@@ -162,12 +162,16 @@ fn check_permissions(
             "claims",
             "must include project_id or sub, or the rule would trust all of the issuer's jobs",
         )
-    } else if trusts_any_branch && previews.lacks(settings.scopes).is_some() {
+    } else if request.any_branch && (names_branch || !has("environment")) {
+        ("any_branch", "requires the environment claim, and no claim that names a branch")
+    } else if !names_branch && !request.any_branch && previews.lacks(settings.scopes).is_some() {
+        // An environment is no substitute, because a job on any branch can name one that is not protected.
         (
             "claims",
-            "must include ref or environment (ref_path for GitLab), or allow only sites:preview",
+            "must include ref (ref_path for GitLab), or allow only sites:preview; for a protected \
+             environment, set anyBranch (--any-branch) instead",
         )
-    } else if settings.is_bound() == all_tenants {
+    } else if settings.is_bound() == request.all_tenants {
         (
             "all_tenants",
             "must be set exactly if the rule is not restricted to sites, vaults or tenants",
