@@ -181,7 +181,17 @@ impl Client {
 
     /// A connection of its own to the control plane that is asked, or to the next that can be reached.
     pub(crate) async fn another(&self) -> Result<Self, Failure> {
-        let (ways, key, call_timeout) = (self.ways.clone(), self.key.clone(), self.call_timeout);
+        self.with_key(self.key.clone()).await
+    }
+
+    /// Returns the API key or session token that requests are sent with.
+    pub(crate) fn key(&self) -> &ApiKey {
+        &self.key
+    }
+
+    /// Like [`Self::another`], with another API key.
+    pub(crate) async fn with_key(&self, key: ApiKey) -> Result<Self, Failure> {
+        let (ways, call_timeout) = (self.ways.clone(), self.call_timeout);
         let (at, admin) = any(&ways, self.at, &key).await?;
         Ok(Self { admin, ways, at, key, call_timeout })
     }

@@ -86,6 +86,8 @@ pub(crate) enum Failure {
     OffboardsItself { leaver: String },
     #[error("{failed} of {of} {what}")]
     NotAll { failed: usize, of: usize, what: &'static str },
+    #[error("cannot print the new secret ({error}), so it was saved in {}", path.display())]
+    SecretNotPrinted { path: std::path::PathBuf, error: io::Error },
     #[error("cannot write the output")]
     Output(#[from] io::Error),
 }
@@ -123,6 +125,7 @@ impl Failure {
             | Self::Fetch(_)
             | Self::Secrecy(_)
             | Self::Verify(_)
+            | Self::SecretNotPrinted { .. }
             | Self::Nonsense { .. }
             | Self::Declined { .. }
             | Self::NotAll { .. }

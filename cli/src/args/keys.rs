@@ -8,7 +8,7 @@ use wcdn_json::keys::roles::KEY_ROLES;
 use wcdn_proto::{ByteSize, Scope, Span};
 
 use super::{
-    WaitArgs,
+    TokenArgs, WaitArgs,
     help::{self, examples},
 };
 use crate::text::{self, Moment};
@@ -71,6 +71,8 @@ pub(crate) enum KeysCommand {
         settings: SettingsArgs,
     },
     /// Replace an API key's secret, and print the new one, which is shown only once
+    ///
+    /// If you rotate the key that you are logged in with, the login gets the new secret.
     #[command(after_long_help = examples(&["wcdn keys rotate ci --grace 1h"]))]
     Rotate {
         /// API key name or ID
@@ -83,11 +85,14 @@ pub(crate) enum KeysCommand {
         /// grace period ends [default: now]
         #[arg(long, value_name = "TIME", value_parser = text::parse_moment)]
         at: Option<Moment>,
+        #[command(flatten)]
+        token: TokenArgs,
     },
     /// Permanently revoke an API key on all control planes and edges
     ///
-    /// First lists what stops with the key, such as its webhooks, and the access that stays valid, such as its signed
-    /// URLs, with the commands that revoke that access. `wcdn team offboard --key` also runs those commands.
+    /// First lists what stops with the key, such as its webhooks and signed URLs, and the access that stays valid, such
+    /// as the keys that it created, with the commands that revoke that access. `wcdn team offboard --key` also runs
+    /// those commands.
     #[command(name = "delete", alias = "revoke")]
     #[command(after_long_help = examples(&[
         "wcdn keys delete ann --dry-run",

@@ -2,15 +2,13 @@
 
 pub(super) mod offboarding;
 mod s3;
+mod secret;
 
 use std::collections::HashSet;
 
 use serde::Serialize;
 use tonic_types::FieldViolation;
-use wcdn_json::{
-    keys::{Key, roles::KEY_ROLES},
-    time,
-};
+use wcdn_json::keys::{Key, roles::KEY_ROLES};
 use wcdn_proto::{
     ByteSize, Scopes,
     pb::admin::v1::{
@@ -42,13 +40,6 @@ struct Document {
     keys: Vec<Key>,
 }
 
-/// A key with its text, which is told this once.
-#[derive(Debug, Serialize)]
-struct MadeDocument {
-    key: String,
-    about: Key,
-}
-
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -65,10 +56,11 @@ pub(super) async fn run(
             show(output, key)
         }
         Some(KeysCommand::Set { key, settings }) => set(client, output, key, settings).await,
-        Some(KeysCommand::Rotate { key, grace, at }) => {
+        Some(KeysCommand::Rotate { key, grace, at, token }) => {
             let grace_ms = grace.map(|grace| text::millis(grace.duration()));
             let at_ms = at.map_or(0, Moment::unix_ms);
-            rotate(client, output, RotateKeyRequest { key, grace_ms, at_ms }).await
+            let request = RotateKeyRequest { key, grace_ms, at_ms };
+            secret::rotate(client, output, request, token.text()).await
         }
         Some(KeysCommand::Revoke(args)) => offboarding::delete(client, output, args).await,
         Some(KeysCommand::Transfer { key, to, dry_run }) => {
@@ -227,7 +219,7 @@ async fn create(
     })?;
     let key = client.present(KEY, made.key, "no key")?;
     note_combined_access(&key);
-    print_made(output, made.text, key)
+    secret::print(output, &made.text, key)
 }
 
 async fn get(client: &mut Client, key: String) -> Result<ApiKey, Failure> {
@@ -257,23 +249,6 @@ async fn set(
     note_lost_scopes(&former_scopes, &key);
     note_combined_access(&key);
     show(output, key)
-}
-
-async fn rotate(
-    client: &mut Client,
-    output: &Output,
-    question: RotateKeyRequest,
-) -> Result<CommandOutcome, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.keys.rotate_key(request).await;
-    let is_at_once = question.grace_ms == Some(0);
-    let made = client.call(KEY, question, rpc).await?;
-    let key = client.present(KEY, made.key, "no key")?;
-    let name = key.name.clone();
-    let done = print_made(output, made.text, key)?;
-    if is_at_once {
-        name_those_made_by(client, name).await;
-    }
-    Ok(done)
 }
 
 /// Whoever had a key that is ended may have made others with it, and others with those.
@@ -314,20 +289,6 @@ fn applied(args: SettingsArgs, before: KeySettings) -> KeySettings {
         rotate_every_days: args.rotate_every.or(before.rotate_every_days),
         ends_if_not_rotated: args.ends_if_not_rotated.or(before.ends_if_not_rotated),
     }
-}
-
-fn print_made(output: &Output, key: String, about: ApiKey) -> Result<CommandOutcome, Failure> {
-    if output.is_json() {
-        output.document(&MadeDocument { key, about: key_document(about) })?;
-        return Ok(CommandOutcome::Done);
-    }
-    output.line(&key)?;
-    let until = Some(about.previous_until_ms).filter(|until| *until > Moment::now().unix_ms());
-    if let Some(until) = until.and_then(time) {
-        output.remark(&format!("the previous secret stays valid until {until}"))?;
-    }
-    output.remark("save this API key now; it will not be shown again")?;
-    Ok(CommandOutcome::Done)
 }
 
 fn show(output: &Output, key: ApiKey) -> Result<CommandOutcome, Failure> {

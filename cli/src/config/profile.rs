@@ -66,7 +66,7 @@ impl Profile {
         let text = set_profile_settings_in_toml(text, &self.name, &settings).ok_or_else(|| {
             ConfigError::ProfileLayout { name: self.name.clone(), path: self.path.clone() }
         })?;
-        let key_path = self.path.with_file_name("").join(&key_file);
+        let key_path = self.key_path();
         // Keep a symbolic link, such as one into a dotfiles repository.
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         // Stage both files first, so that a failed write cannot pair the new key with the old endpoint.
@@ -107,8 +107,33 @@ impl Profile {
 
     /// Returns whether [`Self::save`] wrote a session's token, and not an API key.
     pub(crate) fn has_session(&self) -> bool {
-        let path = self.path.with_file_name("").join(key_file_path(&self.name));
-        fs::read_to_string(path).is_ok_and(|key| key.starts_with(SESSION_TOKEN_PREFIX))
+        fs::read_to_string(self.key_path()).is_ok_and(|key| key.starts_with(SESSION_TOKEN_PREFIX))
+    }
+
+    /// Returns the profiles for which [`Self::save`] wrote `key`.
+    pub(crate) fn logged_in_with(
+        key: &ApiKey,
+        env_var: impl Fn(&str) -> Option<OsString>,
+    ) -> Vec<Self> {
+        let file = Self::locate(DEFAULT_PROFILE, &env_var).and_then(|it| it.read_config_file());
+        let names = file.unwrap_or_default().1.profile.into_keys();
+        let has_key = |profile: &Self| {
+            let saved = fs::read(profile.key_path());
+            saved.is_ok_and(|saved| saved.trim_ascii() == key.header().as_bytes())
+        };
+        names.filter_map(|name| Self::locate(&name, &env_var).ok()).filter(has_key).collect()
+    }
+
+    /// Atomically replaces the key that [`Self::save`] wrote.
+    pub(crate) fn replace_key(&self, key: &ApiKey) -> Result<(), ConfigError> {
+        let path = self.key_path();
+        write_temp_file(&path, key.header().as_bytes())
+            .and_then(|staged| staged.persist(&path).map(drop).map_err(|failed| failed.error))
+            .map_err(write_error_mapper(&path))
+    }
+
+    fn key_path(&self) -> PathBuf {
+        self.path.with_file_name("").join(key_file_path(&self.name))
     }
 
     fn read_config_file(&self) -> Result<(String, ConfigFile), ConfigError> {

@@ -11,6 +11,7 @@ mod keyring;
 mod operation;
 mod reach;
 mod roles;
+mod rotation;
 pub mod s3;
 mod tagged_token;
 pub(crate) mod upload_url;

@@ -142,7 +142,7 @@ async fn patched(
 
 /// Revoke an API key
 ///
-/// Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
+/// Permanently disables the key, its purge hooks and its signed URLs. Revoking a key does not revoke API keys that it
 /// created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
 /// and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
 #[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",
@@ -213,6 +213,9 @@ pub(crate) async fn transfer(
 /// Rotate an API key
 ///
 /// Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
+///
+/// Send a random `Idempotency-Key` of at least 32 characters, such as a UUID. A retry then returns the same secret. For
+/// one hour, the retry is also accepted with the secret that the rotation replaced.
 #[utoipa::path(post, path = "/keys/{id}/rotate", tag = "keys", operation_id = "rotateKey",
     params(("id" = String, Path, description = "API key ID or name."),
         ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),

@@ -2,6 +2,8 @@
 
 #[path = "keys/offboarding.rs"]
 mod offboarding;
+#[path = "keys/rotation.rs"]
+mod rotation;
 
 use serde_json::{Value, json};
 

@@ -10,6 +10,7 @@ use hyper_util::{
     rt::TokioExecutor,
 };
 use serde_json::Value;
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 use tempfile::TempDir;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -91,6 +92,13 @@ impl Stage {
         let listeners = Listeners::bind(&self.config.listen).unwrap();
         self.plane = start(self.config.clone(), listeners, self.shutdown.clone()).await.unwrap();
         self
+    }
+
+    /// Changes the database directly, to stand for the passing of time.
+    pub(crate) async fn run_sql(&self, statement: &'static str) {
+        let options = SqliteConnectOptions::new().filename(&self.config.store.path);
+        let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+        sqlx::query(statement).execute(&mut database).await.unwrap();
     }
 
     /// A request with the first key, of a path under `/api/v1`.

@@ -14,7 +14,7 @@ use wcdn_store::{
     },
     base32,
     keys::{
-        api_key,
+        api_key::{self, ApiKeyHash},
         holder::Holder,
         model::{Key, Presented},
     },
@@ -131,12 +131,21 @@ impl AccessControl {
         operation: Operation,
     ) -> (Result<Caller, Refusal>, AuditDraft) {
         let mut author = unidentified_author(headers, address);
-        let authenticated = self.authenticate(records, headers, address, &mut author).await;
+        let seed = self.rotation_seed(headers, operation);
+        let usable_seed = seed.as_ref().ok().and_then(Option::as_ref);
+        let authenticated =
+            self.authenticate(records, headers, address, usable_seed, &mut author).await;
         let budget = match operation {
             Operation::UploadFile | Operation::GetUpload => Budget::Upload,
             _ => Budget::Api,
         };
-        self.authorize(authenticated, author, address, operation, budget).await
+        let (admitted, draft) =
+            self.authorize(authenticated, author, address, operation, budget).await;
+        let admitted = admitted.and_then(|caller| {
+            let rotation_seed = seed?;
+            Ok(Caller { grant: caller.grant.map(|it| Grant { rotation_seed, ..it }), ..caller })
+        });
+        (admitted, draft)
     }
 
     /// Applies the rate limit and the scopes of an authenticated key, and builds the audit entry for the attempt.
@@ -151,8 +160,13 @@ impl AccessControl {
         let admitted = match authenticated {
             Ok((presented, key_changes)) => {
                 let Presented { key, hash, until_ms } = &*presented;
-                let grant =
-                    Grant { hash: *hash, until_ms: *until_ms, changes: key_changes, operation };
+                let grant = Grant {
+                    hash: *hash,
+                    until_ms: *until_ms,
+                    changes: key_changes,
+                    operation,
+                    rotation_seed: None,
+                };
                 let (key, request_id) = (Arc::clone(key), author.request_id.clone());
                 let budget = self.limiter.charge(budget, &key.id, key.settings.per_minute).await;
                 let grant = Some(grant);
@@ -184,6 +198,7 @@ impl AccessControl {
         records: &Records,
         headers: &HeaderMap,
         address: Option<IpAddr>,
+        rotation_seed: Option<&ApiKeyHash>,
         author: &mut Author,
     ) -> Result<(Arc<Presented>, u64), Refusal> {
         let Some(shown) = shown(headers) else {
@@ -204,7 +219,11 @@ impl AccessControl {
         let limit_attempt =
             || self.limiter.attempt(address).map_err(|wait| Refusal::TooManyFailures { wait });
         let found = self.keyring.find(&records.store, key_changes, shown, limit_attempt).await?;
-        let presented = found.ok_or(Refusal::KeyUnknown)?;
+        let mut presented = found.ok_or(Refusal::KeyUnknown)?;
+        if let Some(seed) = rotation_seed {
+            let retry = self.resolve_rotation_retry(records, presented, seed, address);
+            presented = Box::pin(retry).await?;
+        }
         self.record_use(&presented, address, author)?;
         Ok((presented, key_changes))
     }

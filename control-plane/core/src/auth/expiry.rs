@@ -19,6 +19,8 @@ pub struct Grant {
     pub changes: u64,
     /// What it asked for.
     pub operation: Operation,
+    /// The seed of the new secret, if the request rotates a key and has an idempotency key.
+    pub rotation_seed: Option<ApiKeyHash>,
 }
 
 /// The longest sleep: clocks are set.

@@ -107,7 +107,13 @@ impl AccessControl {
         check_key_valid(&narrowed, address, now_ms()).map_err(|_| ACCESS_ENDED)?;
 
         let Presented { key, hash, until_ms } = narrowed;
-        let grant = Some(Grant { hash, until_ms, changes, operation: Operation::UploadFile });
+        let grant = Some(Grant {
+            hash,
+            until_ms,
+            changes,
+            operation: Operation::UploadFile,
+            rotation_seed: None,
+        });
         let request_id = request_id.to_owned();
         Ok(Caller { key, address, request_id, budget: None, deadline: None, grant })
     }

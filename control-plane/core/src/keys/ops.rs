@@ -196,8 +196,14 @@ pub async fn rotate_if(
         check_has_secret(&key)?;
         // Its end may move: nobody gives more time than they have, nor takes it.
         within(records, access, caller, &key.settings.clone().rotated(now_ms()))?;
-        let made = ApiKey::renew(&key.id);
+        let seed = caller.grant.and_then(|grant| grant.rotation_seed);
+        let made = seed.map_or_else(|| ApiKey::renew(&key.id), |it| ApiKey::derive(&key.id, &it));
         let (id, text) = (key.id.clone(), access.keyring.hashes(made.expose()));
+        if seed.is_some() && rotation::is_retry(records, &text.hash, until_ms).await? {
+            let key = Some(as_it_is(records, access, key).await);
+            let text = made.expose().to_owned();
+            return Ok(admin::RotateKeyResponse { key, text, change: None });
+        }
         let seen = seen(&key, &replaces)?;
         let (rotated_at_ms, revision) = (now_ms(), key.revision + 1);
         let known = Key { rotated_at_ms, previous_until_ms: until_ms, revision, ..key };
@@ -208,6 +214,8 @@ pub async fn rotate_if(
             Err(Refusal::KeyChanged { .. }) => {}
             done => {
                 let (change, key) = (Some(done?), Some(as_written(records, access, known).await));
+                // The holder of a leaked secret may have exhausted the address's limit for invalid keys.
+                access.keyring.recognise([text.hash]);
                 let text = made.expose().to_owned();
                 return Ok(admin::RotateKeyResponse { key, text, change });
             }

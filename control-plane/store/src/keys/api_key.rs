@@ -55,8 +55,19 @@ impl ApiKey {
         Self::of(id.to_string())
     }
 
+    /// Returns the secret of the key `id` that follows from an unguessable seed.
+    pub fn derive(id: &KeyId, seed: &ApiKeyHash) -> Self {
+        let mut hasher = blake3::Hasher::new_derive_key("wcdn 2027 secret of a rotated API key");
+        hasher.update(seed.as_bytes()).update(id.as_str().as_bytes());
+        Self::with_secret(id.to_string(), hasher.finalize().as_bytes())
+    }
+
     fn of(id: String) -> Self {
-        let body = format!("{PREFIX}{id}_{}", base32::encode(&rand::random::<[u8; 32]>()));
+        Self::with_secret(id, &rand::random())
+    }
+
+    fn with_secret(id: String, secret: &[u8; 32]) -> Self {
+        let body = format!("{PREFIX}{id}_{}", base32::encode(secret));
         let text = format!("{body}{}", checksum(&body));
         Self { id, text }
     }

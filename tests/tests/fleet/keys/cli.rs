@@ -1,7 +1,10 @@
-//! Creating and listing keys with the CLI. The manual's examples cover their deletion.
+//! Creating, listing and rotating keys with the CLI. The manual's examples cover their deletion.
+
+use std::{fs, io, os::unix::fs::PermissionsExt as _, process::Stdio};
 
 use serde_json::{Value, json};
-use wcdn_tests::Fleet;
+use tokio::process::Command;
+use wcdn_tests::{Fleet, program::program};
 
 use crate::cli::transfers::User;
 
@@ -57,4 +60,40 @@ async fn surprising_or_invalid_flags_are_explained() {
         assert_eq!(output.status.code(), Some(2), "{error}");
         assert!(error.starts_with(start) && error.ends_with("(INVALID_REQUEST)\n"), "{error}");
     }
+}
+
+#[tokio::test]
+async fn rotating_your_own_key_keeps_the_login_and_never_loses_the_secret() {
+    let fleet = Fleet::single(|topology| topology.control_plane = true).await;
+    let grpc = fleet.cluster.control_plane().unwrap().grpc;
+    let (first, _) = User::of(&fleet).succeed("keys create ann --scope keys:admin -q").await;
+    let ann = User::at(grpc, first.trim());
+    ann.succeed(&format!("login http://{grpc}")).await;
+    let run_logged_in = async |line: &str, stdout: Stdio| {
+        let mut command = Command::new(program("wcdn"));
+        command.args(line.split(' ')).env_clear();
+        command.env("HOME", ann.home.path()).env("TMPDIR", ann.home.path());
+        let child = command.stdout(stdout).stderr(Stdio::piped()).spawn().unwrap();
+        let output = child.wait_with_output().await.unwrap();
+        (output.status.code(), String::from_utf8(output.stderr).unwrap())
+    };
+
+    // The second run stands for a retry after a lost response: WCDN_API_KEY still has the replaced secret.
+    let rotate = format!("keys rotate ann --grace 0s -q --idempotency-token {:032x}", 7);
+    let (second, notes) = ann.succeed(&rotate).await;
+    assert!(notes.contains("saved the new secret in profile \"default\""), "{notes}");
+    assert!(ann.succeed(&rotate).await.0 == second);
+    assert_eq!(run_logged_in("whoami", Stdio::null()).await.0, Some(0));
+
+    let (reader, closed) = io::pipe().unwrap();
+    drop(reader);
+    let (code, error) = run_logged_in("keys rotate ann --grace 0s", closed.into()).await;
+    assert_eq!(code, Some(1), "{error}");
+    let (_, path) = error.trim_end().rsplit_once("so it was saved in ").unwrap();
+    assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600);
+    let third = fs::read_to_string(path).unwrap();
+    assert!(!error.contains(third.trim()));
+    assert_eq!(fleet.operator().why_refused(third.trim()).await, "");
+    assert_eq!(fleet.operator().why_refused(second.trim()).await, "API_KEY_ROTATED");
+    assert_eq!(run_logged_in("whoami", Stdio::null()).await.0, Some(0));
 }

@@ -93,7 +93,7 @@ operations! {
     ListKeys            [KeysAdmin]                  -           -                    [listKeys];
     GetKey              [KeysAdmin]                  -           -                    [getKey(304, 404)];
     UpdateKey           [KeysAdmin]                  -           KEY_UPDATE           [updateKey(404, 409, 412, 428)];
-    RotateKey           [KeysAdmin]                  -           KEY_ROTATE           [rotateKey(404, 409, 412)];
+    RotateKey           [KeysAdmin]                  -           KEY_ROTATE           [rotateKey(404, 409, 412) + idempotent];
     RevokeKey           [KeysAdmin]                  -           KEY_REVOKE           [revokeKey(404, 409, 412)];
     GetKeyImpact        [KeysAdmin]                  -           -                    [getKeyImpact(404)];
     TransferKey         [KeysAdmin]                  -           KEY_TRANSFER         [transferKey(404, 409)];

@@ -1,15 +1,21 @@
-//! Parsing of an API key's rotation schedule.
+//! The schedule of an API key's rotations, and their retries.
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    keys::model::{Rotation, Settings},
+    keys::{
+        api_key::ApiKeyHash,
+        model::{Rotation, Settings},
+    },
     now_ms,
 };
 
-use crate::refusal::Refusal;
+use crate::{records::Records, refusal::Refusal};
 
 /// Maximum rotation interval: ten years.
 const MAX_DAYS: u32 = 3_650;
+
+/// Allowance for the clock of another replica, which may have handled a rotation's first attempt.
+const CLOCK_SKEW_MS: u64 = 5_000;
 
 /// Applies the request's rotation schedule to `settings`. Fields that an older client omits keep their previous values.
 ///
@@ -40,6 +46,25 @@ pub(super) fn apply_schedule(
         }
         _ => settings.rotated(now_ms()),
     })
+}
+
+/// Returns whether an earlier request has already made this derived secret the key's current one. `until_ms` is the end of the
+/// requested grace period.
+///
+/// # Errors
+/// The secret has ended since, or the earlier request asked for a longer grace period.
+pub(super) async fn is_retry(
+    records: &Records,
+    derived: &ApiKeyHash,
+    until_ms: u64,
+) -> Result<bool, Refusal> {
+    let store = &records.store;
+    let Some(earlier) = store.in_time(store.presented(derived)).await? else { return Ok(false) };
+    if earlier.until_ms.is_some() || earlier.key.previous_until_ms > until_ms + CLOCK_SKEW_MS {
+        let problem = "was already used for another rotation of this key; use a new one";
+        return Err(Refusal::invalid("Idempotency-Key", problem));
+    }
+    Ok(true)
 }
 
 #[cfg(test)]
