@@ -130,8 +130,8 @@ pub(crate) enum LinksCommand {
     /// file in it, so relative links in HTML pages and playlists work. In a public vault, edges ignore a signed URL's
     /// expiry and restrictions, because the files are public anyway.
     ///
-    /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
-    /// all signed URLs of a vault.
+    /// Signed URLs are not stored, so you cannot list or revoke them individually. They stop working when your API key is
+    /// revoked. `wcdn links rotate VAULT` revokes all signed URLs of a vault.
     #[command(after_long_help = examples(&[
         "wcdn links create photos/cat.jpg --expires 7d",
         "wcdn links create films/2026/ --folder --region eu-west",

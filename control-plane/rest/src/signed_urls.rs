@@ -15,7 +15,8 @@ use crate::server::{error::Problem, id::Id, paths::HOME, read, request::ApiCall}
 /// Create a signed URL
 ///
 /// Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
-/// store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
+/// store signed URLs. A signed URL is valid until it expires, your API key is revoked, or the vault's signing secret is
+/// rotated.
 ///
 /// If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
 /// Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.

@@ -27,7 +27,8 @@ pub(crate) async fn list_sessions(call: ApiCall) -> Result<Json<Page<Session>>, 
 
 /// Revoke a session
 ///
-/// People can revoke their own sessions. A caller who may list API keys can revoke any.
+/// Also ends the CLI logins that the session approved. People can revoke their own sessions. A caller who may list API
+/// keys can revoke any.
 #[utoipa::path(delete, path = "/sessions/{id}", tag = "team", operation_id = "revokeSession",
     params(("id" = String, Path, description = "Session ID, or `current` for the session of this request.")),
     responses((status = 204)))]

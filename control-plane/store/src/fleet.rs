@@ -41,6 +41,7 @@ from_row! {
         /// By the database's clock.
         lost_for_ms: Option<i64>,
         lease_ms: i64,
+        checks_signers: i64,
         /// None unless it left on purpose.
         forgotten: Option<i64>,
     }
@@ -58,6 +59,7 @@ impl Row {
                 edge_url: self.edge_url,
                 strict: self.strict != 0,
                 lease: Duration::from_millis(number(self.lease_ms)),
+                checks_signers: self.checks_signers != 0,
             },
             applied: Position { epoch: number(self.epoch), seq: number(self.seq) },
             lost_ago: self.lost_for_ms.map(|ms| Duration::from_millis(number(ms.max(0)))),
@@ -86,7 +88,7 @@ impl Store {
                 let mut upsert = Statement::new(
                     &tx,
                     "INSERT INTO nodes (node, region, incarnation, version, edge_url, strict, \
-                     epoch, seq, lease_ms) VALUES ",
+                     epoch, seq, lease_ms, checks_signers) VALUES ",
                 );
                 upsert.rows(registered, |row, (who, applied)| {
                     let lease_ms = u64::try_from(who.lease.as_millis()).unwrap_or(u64::MAX);
@@ -98,14 +100,15 @@ impl Store {
                         .bind(i64::from(who.strict))
                         .bind(sql(applied.epoch))
                         .bind(sql(applied.seq))
-                        .bind(sql(lease_ms));
+                        .bind(sql(lease_ms))
+                        .bind(i64::from(who.checks_signers));
                 });
                 upsert.push(
                     " ON CONFLICT (node) DO UPDATE SET region = excluded.region, \
                      incarnation = excluded.incarnation, version = excluded.version, \
                      edge_url = excluded.edge_url, strict = excluded.strict, \
                      epoch = excluded.epoch, seq = excluded.seq, lease_ms = excluded.lease_ms, \
-                     lost_at_ms = NULL",
+                     checks_signers = excluded.checks_signers, lost_at_ms = NULL",
                 );
                 upsert.build().execute(&mut *tx).await?;
             }
@@ -150,12 +153,24 @@ impl Store {
         .await
     }
 
+    /// Returns whether every edge accepts signed URLs that name their API key. A lost edge counts while it is remembered,
+    /// because it may still serve viewers.
+    pub async fn all_edges_check_signers(&self) -> Result<bool, StoreError> {
+        let older = sqlx::query(
+            "SELECT node FROM nodes WHERE checks_signers = 0 AND (lost_at_ms IS NULL \
+             OR (COALESCE(departed_at_ms, 0) <> lost_at_ms \
+             AND lost_at_ms > CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1)) LIMIT 1",
+        );
+        Ok(older.bind(sql(REMEMBERED_MS)).fetch_optional(&self.readers).await?.is_none())
+    }
+
     /// Nodes that are remembered.
     pub async fn nodes(&self) -> Result<Vec<PersistedNode>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT node, region, incarnation, version, edge_url, strict, epoch, seq, \
              CAST(unixepoch('subsec') * 1000 AS BIGINT) - lost_at_ms AS lost_for_ms, \
-             lease_ms, CASE WHEN departed_at_ms = lost_at_ms THEN forgotten END AS forgotten \
+             checks_signers, lease_ms, \
+             CASE WHEN departed_at_ms = lost_at_ms THEN forgotten END AS forgotten \
              FROM nodes ORDER BY lost_at_ms IS NOT NULL, node LIMIT $1",
         )
         .bind(MOST)
@@ -187,7 +202,32 @@ async fn depart(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Backend, on_both};
+    use crate::testing::{Backend, StoreExt as _, on_both};
+
+    on_both!(an_older_edge_counts_until_it_is_upgraded_or_gone);
+
+    async fn an_older_edge_counts_until_it_is_upgraded_or_gone(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let node: NodeId = "a".parse().unwrap();
+        let old =
+            NodeRegistration::unnamed(node.clone(), "r".parse().unwrap(), false, Duration::ZERO);
+        let upgraded = NodeRegistration { checks_signers: true, ..old.clone() };
+        let register = async |who: &NodeRegistration| {
+            store.remember(&[(who.clone(), Position::ORIGIN)], &[], &[]).await.unwrap();
+        };
+        let are_current = async || store.all_edges_check_signers().await.unwrap();
+        register(&upgraded).await;
+        assert!(are_current().await);
+        register(&old).await;
+        assert!(!are_current().await);
+        store.remember(&[], &[node], &[]).await.unwrap();
+        assert!(!are_current().await, "a lost edge may still serve");
+        store.run("UPDATE nodes SET lost_at_ms = 1").await;
+        assert!(are_current().await);
+        register(&old).await;
+        store.remember(&[], &[], &[(old, NodeDepartureKind::Stopped)]).await.unwrap();
+        assert!(are_current().await);
+    }
 
     on_both!(a_departure_lasts_until_the_node_registers_again);
 

@@ -314,6 +314,13 @@ pub(crate) async fn states(tx: &mut Tx) -> Result<Vec<KeyState>, StoreError> {
     keys.into_iter().map(state).collect()
 }
 
+/// Returns the IDs of all revoked keys.
+pub(crate) async fn revoked_ids(tx: &mut Tx) -> Result<Vec<KeyId>, StoreError> {
+    let select = sqlx::query_scalar("SELECT id FROM api_keys WHERE revoked_at_ms > 0");
+    let ids: Vec<String> = select.fetch_all(&mut **tx).await?;
+    ids.iter().map(|id| id.parse().map_err(|_| StoreError::Damaged { what: "API key" })).collect()
+}
+
 fn stored(hash: Vec<u8>) -> Result<ApiKeyHash, StoreError> {
     Ok(ApiKeyHash::new(bytes(hash)?))
 }

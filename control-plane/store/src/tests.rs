@@ -357,6 +357,7 @@ async fn nodes_are_remembered_with_their_lease_and_since_when_they_are_lost(on: 
         edge_url: "http://a".to_owned(),
         strict: n.is_multiple_of(2),
         lease: Duration::from_secs(n.into()),
+        checks_signers: n.is_multiple_of(2),
     };
     let applied = wcdn_proto::Position { epoch: 3, seq: 4 };
     // More than one statement takes.

@@ -225,6 +225,7 @@ pub(crate) fn register(name: &str, applied: Option<Position>) -> Register {
         keys: false,
         cordons: false,
         pending_files: true,
+        checks_signers: true,
         content_only: 0,
         followed_log: None,
     }

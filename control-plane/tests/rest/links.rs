@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use wcdn_proto::link::{
-    Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope,
+    Link, LinkRefused, LinkSecret, LinkToken, SignedLink, SignedUrlRequest, SignedUrlScope,
 };
 
 use crate::stage::{Answer, Stage};
@@ -87,6 +87,28 @@ async fn only_a_url_that_will_expire_has_an_expiry() {
         assert_eq!(link["public"], is_public, "{link}");
         assert_eq!(link["until"].is_null(), is_public, "{link}");
     }
+}
+
+#[tokio::test]
+async fn a_url_names_its_api_key_unless_an_older_edge_would_reject_it() {
+    let stage = stage().await;
+    let signer = async || {
+        let made = link(&stage, &stage.key, json!({"vault": "photos", "path": "a"})).await.json();
+        let token = made["path"].as_str().unwrap().split('/').nth(3).unwrap();
+        LinkToken::unverified(token).unwrap().signer.map(|id| id.to_string())
+    };
+    let remains =
+        async || stage.ask("GET", "/keys/first/impact").send().await.json()["remains"].take();
+    let me = stage.ask("GET", "/me").send().await.json();
+    assert_eq!(signer().await.as_deref(), me["key"]["id"].as_str());
+    assert_eq!(remains().await, json!([]));
+
+    // An older version registers an edge without the column.
+    let register = "INSERT INTO nodes (node, region, incarnation, version, edge_url, strict, epoch, seq) \
+                    VALUES ('old', 'eu', 1, '0.1.0', '', 0, 1, 0)";
+    stage.run_sql(register).await;
+    assert_eq!(signer().await, None);
+    assert_eq!(remains().await[0]["command"], "wcdn links rotate photos");
 }
 
 #[tokio::test]

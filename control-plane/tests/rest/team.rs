@@ -18,6 +18,64 @@ async fn code_of_me(stage: &Stage, token: &str) -> String {
     send(stage, token, "GET /me", Value::Null).await.code()
 }
 
+/// Logs a CLI in with the approval of a session, and returns the login's token.
+async fn log_in(stage: &Stage, approver: &str) -> String {
+    let login = success(&stage.ask("POST", "/sign-in/device").without("x-api-key").send().await);
+    let approval = format!("POST /logins/{}/approval", text(&login["userCode"]));
+    assert_eq!(send(stage, approver, &approval, json!({"approve": true})).await.status, 204);
+    let device = json!({"deviceCode": login["deviceCode"]});
+    text(&success(&post_public(stage, "/sign-in/device/poll", &device).await)["token"])
+}
+
+#[tokio::test]
+async fn revoking_a_session_or_signing_out_ends_the_logins_that_it_approved() {
+    let (stage, issuer) = start().await;
+    let stolen = sign_in(&stage, &issuer, "ann", "ann").await;
+    let own = sign_in(&stage, &issuer, "ann", "ann").await;
+    let thief = log_in(&stage, &stolen).await;
+    let laptop = log_in(&stage, &own).await;
+    let desktop = log_in(&stage, &own).await;
+    let me = success(&send(&stage, &stolen, "GET /me", Value::Null).await);
+    assert_eq!(code_of_me(&stage, &thief).await, "");
+    let revoke = format!("DELETE /sessions/{}", text(&me["session"]["id"]));
+    assert_eq!(send(&stage, &stage.key, &revoke, Value::Null).await.status, 204);
+    assert_eq!(code_of_me(&stage, &thief).await, "SESSION_ENDED");
+
+    assert_eq!(send(&stage, &laptop, "DELETE /sessions/current", Value::Null).await.status, 204);
+    assert_eq!(code_of_me(&stage, &desktop).await, "");
+    assert_eq!(send(&stage, &own, "DELETE /sessions/current", Value::Null).await.status, 204);
+    assert_eq!(code_of_me(&stage, &desktop).await, "SESSION_ENDED");
+}
+
+#[tokio::test]
+async fn sessions_end_when_their_role_is_narrowed_or_their_issuer_is_replaced() {
+    let (mut stage, issuer) = start().await;
+    let ann = sign_in(&stage, &issuer, "ann", "ann").await;
+    let bob = sign_in(&stage, &issuer, "bob", "bob").await;
+    let bobs_cli = log_in(&stage, &bob).await;
+    sign_in(&stage, &issuer, "eve", "admin").await;
+    success(&send(&stage, &stage.key, "POST /people/eve@example.com/offboard", json!({})).await);
+
+    stage.config.sso.roles[0].groups.push("guests".to_owned());
+    stage.config.sso.roles[1].groups = vec!["others".to_owned()];
+    let mut stage = stage.restart().await;
+    for (token, code) in [(&ann, ""), (&bob, "SESSION_ENDED"), (&bobs_cli, "SESSION_ENDED")] {
+        assert_eq!(code_of_me(&stage, token).await, code);
+    }
+
+    let successor = Issuer::start().await.unwrap();
+    configure(&mut stage.config, &successor);
+    let mut stage = stage.restart().await;
+    assert_eq!(code_of_me(&stage, &ann).await, "SESSION_ENDED");
+    let (claims, callback) = begin(&stage, "eve", &["admin"]).await;
+    assert_eq!(finish(&stage, callback, &successor.sign(&claims)).await.code(), "NO_ROLE");
+    let ann = sign_in(&stage, &successor, "ann", "ann").await;
+    assert_eq!(code_of_me(&stage, &ann).await, "");
+
+    stage.config.sso = Default::default();
+    assert_eq!(code_of_me(&stage.restart().await, &ann).await, "SESSION_ENDED");
+}
+
 #[tokio::test]
 async fn a_bad_sign_in_is_rejected_and_audited_and_creates_nothing() {
     let (stage, issuer) = start().await;

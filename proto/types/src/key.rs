@@ -40,6 +40,8 @@ pub struct KeyState {
     pub secrets: Vec<KeySecret>,
     /// Requests a minute; 0 for what a node gives every key.
     pub per_minute: u32,
+    /// Whether the key was revoked, which also revokes the signed URLs that name it.
+    pub is_revoked: bool,
 }
 
 /// A text that is good for a key.
@@ -72,6 +74,7 @@ impl KeyState {
             id: self.id.to_string(),
             secrets: self.secrets.iter().map(secret).collect(),
             per_minute: self.per_minute,
+            revoked: self.is_revoked,
         }
     }
 
@@ -84,7 +87,12 @@ impl KeyState {
             Ok(KeySecret { hash, until_ms: secret.until_ms })
         };
         let secrets: Result<Vec<_>, InvalidKey> = key.secrets.iter().map(secret).collect();
-        Ok(Self { id: key.id.parse()?, secrets: secrets?, per_minute: key.per_minute })
+        Ok(Self {
+            id: key.id.parse()?,
+            secrets: secrets?,
+            per_minute: key.per_minute,
+            is_revoked: key.revoked,
+        })
     }
 }
 

@@ -7,6 +7,7 @@
 //! 1798761600~1~f~vq5…                one file, until that time, under the vault's key 1
 //! 1798761600~1~d2~h~n10.0.0.0_8~x7…  everything under the first two segments; HEAD only; from that network
 //! 1798761600~1~f~i_w128_webp~k2…     one file, and only this variant of the image
+//! 1798761600~1~f~k4f8k2m9q1r~p9…     one file, unless that API key is revoked
 //! ```
 //!
 //! The signature is the HMAC-SHA-256 of `wcdn link 1`, the preceding fields and the covered path, joined by newlines
@@ -19,7 +20,7 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use ipnet::IpNet;
 use sha2::Sha256;
 
-use crate::image::ImageOptions;
+use crate::{KeyId, image::ImageOptions};
 
 /// All fields of a signed URL, without the signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +29,8 @@ pub struct LinkToken {
     pub link: Link,
     /// The only variant of an image that the URL serves. Such a URL never serves an original.
     pub image: Option<ImageOptions>,
+    /// The API key that requested the URL, whose revocation ends it. A URL that was signed offline has none.
+    pub signer: Option<KeyId>,
 }
 
 /// The fields of a signed URL that say who may read which paths, and until when.
@@ -81,7 +84,7 @@ pub enum LinkRefused {
         "the signature does not match; the signed URL was modified or was issued for a different file"
     )]
     Changed,
-    /// The signing key is no longer valid.
+    /// The signing key is no longer valid, or the API key that requested the URL was revoked.
     #[error("the signed URL has been revoked; request a new one")]
     Withdrawn,
     /// The URL has expired.
@@ -116,7 +119,7 @@ const SIGNATURE_CONTEXT: &str = "wcdn link 1";
 const SECRET_DERIVATION_CONTEXT: &str = "wcdn 2026 secret of links";
 
 /// Maximum number of fields in a token, including the signature.
-const MAX_TOKEN_FIELDS: usize = 7;
+const MAX_TOKEN_FIELDS: usize = 8;
 
 impl LinkSecret {
     /// Derives the secret of a vault's signing key from the pepper that nodes receive in a session (`ApiKeys.pepper`).
@@ -180,9 +183,11 @@ impl LinkToken {
 impl fmt::Display for LinkToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.link)?;
-        let Some(image) = &self.image else { return Ok(()) };
-        f.write_str("~")?;
-        image.write_token_field(f)
+        if let Some(image) = &self.image {
+            f.write_str("~")?;
+            image.write_token_field(f)?;
+        }
+        self.signer.iter().try_for_each(|signer| write!(f, "~k{signer}"))
     }
 }
 
@@ -199,7 +204,7 @@ impl FromStr for LinkToken {
 impl Link {
     /// Signs a token without image options. See [`LinkToken::sign`].
     pub fn sign(&self, secret: &LinkSecret, path: &str) -> String {
-        LinkToken { link: self.clone(), image: None }.sign(secret, path)
+        LinkToken { link: self.clone(), image: None, signer: None }.sign(secret, path)
     }
 }
 
@@ -239,14 +244,16 @@ fn parse(fields: &str) -> Option<LinkToken> {
     };
     let mut link = Link { until_s, key, covers, is_head_only: false, network: None };
     let mut image = None;
+    let mut signer = None;
     for part in parts {
-        match part.strip_prefix('n') {
-            Some(network) => link.network = Some(network.replace('_', "/").parse().ok()?),
-            None if part == "h" => link.is_head_only = true,
-            None => image = Some(ImageOptions::from_token_field(part)?),
+        match part.split_at_checked(1)? {
+            ("h", "") => link.is_head_only = true,
+            ("n", network) => link.network = Some(network.replace('_', "/").parse().ok()?),
+            ("k", id) => signer = Some(id.parse().ok()?),
+            _ => image = Some(ImageOptions::from_token_field(part)?),
         }
     }
-    Some(LinkToken { link, image })
+    Some(LinkToken { link, image, signer })
 }
 
 impl SignedUrlScope {

@@ -20,7 +20,7 @@ use wcdn_store::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
     },
-    signed_urls::model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY},
+    signed_urls::model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, AUDIT_UNATTRIBUTED_EXPIRY},
 };
 
 /// What waits to be written down.
@@ -70,7 +70,7 @@ struct Counted {
 }
 
 /// Fields of the detail that survive merging, so that a short-lived signed URL cannot hide a long-lived one.
-const MAXIMIZED_FIELDS: [&str; 2] = [AUDIT_EXPIRY, AUDIT_SIGNING_KEY];
+const MAXIMIZED_FIELDS: [&str; 3] = [AUDIT_EXPIRY, AUDIT_SIGNING_KEY, AUDIT_UNATTRIBUTED_EXPIRY];
 
 /// Entries that wait; what comes beyond is counted, and that is written down.
 const MAX_WAITING: usize = 10_000;

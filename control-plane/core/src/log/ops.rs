@@ -76,9 +76,14 @@ fn events_after(
 /// Of a key only which, and until when its texts are good: their hashes and its rate are for edges.
 fn without_hashes(change: &Change) -> Cow<'_, Change> {
     match change {
-        Change::Key(KeyState { id, secrets, .. }) => {
+        Change::Key(KeyState { id, secrets, is_revoked, .. }) => {
             let secrets = secrets.iter().map(|it| KeySecret { hash: [0; 32], ..*it }).collect();
-            Cow::Owned(Change::Key(KeyState { id: id.clone(), secrets, per_minute: 0 }))
+            Cow::Owned(Change::Key(KeyState {
+                id: id.clone(),
+                secrets,
+                per_minute: 0,
+                is_revoked: *is_revoked,
+            }))
         }
         other => Cow::Borrowed(other),
     }

@@ -302,6 +302,7 @@ pub fn register(register: edge::Register) -> Result<(NodeRegistration, Position)
         edge_url,
         strict: register.strict,
         lease,
+        checks_signers: register.checks_signers,
     };
     Ok((who, applied))
 }

@@ -18,7 +18,10 @@ use wcdn_store::{
     },
     keys::{api_key::ApiKey, model::Key},
     now_ms,
-    sign_in::sessions::{MAX_SESSIONS_PER_KEY, NewSession, Proof, SessionKind, SessionRefused},
+    sign_in::{
+        conditions::RoleConditions,
+        sessions::{MAX_SESSIONS_PER_KEY, NewSession, Proof, SessionKind, SessionRefused},
+    },
 };
 
 use crate::{
@@ -33,6 +36,7 @@ struct SessionPlan<'a> {
     kind: SessionKind,
     expires_at_ms: u64,
     proof: Proof,
+    conditions: Option<RoleConditions>,
     /// A JSON object with further facts for the audit entry.
     detail: Value,
 }
@@ -44,16 +48,17 @@ async fn start_session(
     caller: &Caller,
     plan: SessionPlan<'_>,
 ) -> Result<(String, admin::Session), Refusal> {
-    let SessionPlan { key, kind, expires_at_ms, proof, detail } = plan;
+    let SessionPlan { key, kind, expires_at_ms, proof, conditions, detail } = plan;
     let token = ApiKey::generate_session_token();
     let hash = access.keyring.hashes(token.expose()).hash;
-    let new = NewSession { key, hash, kind, expires_at_ms, proof, detail };
+    let new = NewSession { key, hash, kind, expires_at_ms, proof, conditions, detail };
     let session = records.store.add_session(&new, &client_of(caller)).await?;
     let session = session.map_err(|refused| match refused {
         SessionRefused::Replayed => {
             Refusal::sign_in_rejected("replayed", "the token was already used; request a new one")
         }
         SessionRefused::Offboarded => offboarded(),
+        SessionRefused::ApproverEnded => Refusal::LoginDenied,
         SessionRefused::TooMany => Refusal::LimitReached {
             what: "sessions of one role or trust rule",
             most: MAX_SESSIONS_PER_KEY,
@@ -91,7 +96,9 @@ fn client_of(caller: &Caller) -> Author {
 }
 
 fn offboarded() -> Refusal {
-    Refusal::NoRole { problem: "you were offboarded; ask the operator for access".to_owned() }
+    let problem =
+        "you were offboarded, or another account with your name was; ask the operator for access";
+    Refusal::NoRole { problem: problem.to_owned() }
 }
 
 fn expiry_after(lifetime: Span) -> u64 {

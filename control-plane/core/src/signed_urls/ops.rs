@@ -19,7 +19,7 @@ use wcdn_store::{
     now_ms,
     signed_urls::{
         SigningKeyRefused,
-        model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, MAX_LINK_KEYS},
+        model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, AUDIT_UNATTRIBUTED_EXPIRY, MAX_LINK_KEYS},
     },
     vaults::model::{Vault, VaultAccessPolicy},
 };
@@ -39,7 +39,7 @@ const DEFAULT_TTL: Duration = Duration::from_secs(3_600);
 const MAX_TTL: Duration = Duration::from_secs(3_653 * 86_400);
 
 /// Maximum lifetime for callers who cannot revoke signed URLs: one day, plus five minutes for clock skew. It is short
-/// because a URL outlives a revoked key or a removed membership.
+/// because a URL outlives a removed membership.
 const MAX_UNREVOCABLE_TTL: Duration = Duration::from_secs(86_400 + 300);
 
 pub async fn create(
@@ -72,14 +72,21 @@ pub async fn create(
     let (key, secret) = current_signing_key(records, access, &vault).await?;
     let link =
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
-    let signed = LinkToken { link, image }.sign(&secret, &path);
+    // An older edge would reject a URL that names its signer as malformed.
+    let names_signer = records.store.in_time(records.store.all_edges_check_signers()).await?;
+    let signer = names_signer.then(|| caller.key.id.clone());
+    let signed = LinkToken { link, image, signer }.sign(&secret, &path);
     let covered_path = match coverage(covers) {
         LinkCoverage::Folder => format!("{path}/"),
         _ => path.clone(),
     };
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
     let until_ms = expires_at_s.saturating_mul(1_000);
-    let detail = json!({AUDIT_EXPIRY: until_ms, AUDIT_SIGNING_KEY: key});
+    let detail = json!({
+        AUDIT_EXPIRY: until_ms,
+        AUDIT_SIGNING_KEY: key,
+        AUDIT_UNATTRIBUTED_EXPIRY: if names_signer { 0 } else { until_ms },
+    });
     record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault, detail);
     let bases = view.base_urls();
     let host = records.store.in_time(records.store.url_host(&vault.id)).await?;

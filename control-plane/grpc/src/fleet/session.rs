@@ -237,17 +237,20 @@ impl Session {
 
     /// Tells of every key; events tell of the rest.
     async fn tell_keys(&self) -> Result<(), Refusal> {
-        let (position, keys): (_, Vec<_>) = {
+        let (position, keys, revoked): (_, Vec<_>, Vec<_>) = {
             let state = self.services.records.log.state().read();
-            (state.position(), state.keys().map(KeyState::to_wire).collect())
+            let revoked = state.revoked_keys().iter().map(ToString::to_string).collect();
+            (state.position(), state.keys().map(KeyState::to_wire).collect(), revoked)
         };
         let pepper = Bytes::copy_from_slice(self.services.access.keyring.edge_pepper().as_bytes());
         let mut parts = keys.chunks(KEYS).peekable();
+        let mut revoked_parts = revoked.chunks(KEYS).peekable();
         loop {
             let keys = parts.next().unwrap_or_default().to_vec();
-            let more = parts.peek().is_some();
+            let revoked = revoked_parts.next().unwrap_or_default().to_vec();
+            let more = parts.peek().is_some() || revoked_parts.peek().is_some();
             let (position, pepper) = (Some(position.into()), pepper.clone());
-            self.send(Down::Keys(edge::ApiKeys { position, pepper, keys, more })).await?;
+            self.send(Down::Keys(edge::ApiKeys { position, pepper, keys, more, revoked })).await?;
             if !more {
                 return Ok(());
             }

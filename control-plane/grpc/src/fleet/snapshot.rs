@@ -40,7 +40,7 @@ async fn send(
     log: &Log,
     sender: &ResponseSender<edge::GetSnapshotResponse>,
 ) -> Result<(), Refusal> {
-    let Copied { head, removed, blocked, pinned } = copy(log);
+    let Copied { head, removed, blocked, pinned, revoked_keys } = copy(log);
     part(sender, edge::get_snapshot_response::Part::Head(head)).await?;
     for removed in removed.chunks(SLOTS) {
         let (slots, seqs) = removed.iter().copied().unzip();
@@ -55,6 +55,10 @@ async fn send(
         let pinned = edge::PinnedIds { ids: ids.to_vec() };
         part(sender, edge::get_snapshot_response::Part::Pinned(pinned)).await?;
     }
+    for ids in revoked_keys.chunks(IDS) {
+        let revoked = edge::RevokedKeys { ids: ids.to_vec() };
+        part(sender, edge::get_snapshot_response::Part::RevokedKeys(revoked)).await?;
+    }
     Ok(())
 }
 
@@ -64,6 +68,7 @@ struct Copied {
     removed: Vec<(u32, u64)>,
     blocked: Vec<Bytes>,
     pinned: Vec<Bytes>,
+    revoked_keys: Vec<String>,
 }
 
 /// All of one position: the lock is held for the copy, not while it is sent.
@@ -78,7 +83,8 @@ fn copy(log: &Log) -> Copied {
     };
     let blocked = state.blocks().iter().map(|id| id.to_vec().into()).collect();
     let pinned = state.pins().iter().map(|id| id.as_bytes().to_vec().into()).collect();
-    Copied { head, removed: state.removed().collect(), blocked, pinned }
+    let revoked_keys = state.revoked_keys().iter().map(ToString::to_string).collect();
+    Copied { head, removed: state.removed().collect(), blocked, pinned, revoked_keys }
 }
 
 async fn part(

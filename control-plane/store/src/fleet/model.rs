@@ -19,6 +19,8 @@ pub struct NodeRegistration {
     pub strict: bool,
     /// How long the node treats a confirmed head as current; zero if not reported.
     pub lease: Duration,
+    /// Whether it accepts signed URLs that name their API key.
+    pub checks_signers: bool,
 }
 
 /// A node's record, persisted by an earlier run of the control plane.
@@ -45,6 +47,15 @@ impl NodeRegistration {
     /// Creates a partial identity for a node that confirms the head before it has registered.
     pub fn unnamed(node: NodeId, region: Region, strict: bool, lease: Duration) -> Self {
         let (version, edge_url) = (String::new(), String::new());
-        Self { node, region, incarnation: 0, version, edge_url, strict, lease }
+        Self {
+            node,
+            region,
+            incarnation: 0,
+            version,
+            edge_url,
+            strict,
+            lease,
+            checks_signers: false,
+        }
     }
 }

@@ -8,7 +8,10 @@ use super::{
     rotation,
     row::{encode_networks, encode_vault_binding},
 };
-use crate::{StoreError, Tx, audit::author::Author, members, number, purge::hooks, sql, webhooks};
+use crate::{
+    StoreError, Tx, audit::author::Author, members, number, purge::hooks, sign_in::sessions, sql,
+    webhooks,
+};
 
 /// Texts of before that a key may have at once: each is another one that is good.
 const MAX_PREVIOUS: i64 = 4;
@@ -99,11 +102,7 @@ pub(crate) async fn change(
             }
         }
         KeyChange::EndSessions { session, .. } => {
-            let end = sqlx::query(
-                "UPDATE sessions SET expires_at_ms = 0 WHERE key = $1 AND ($2 = '' OR id = $2)",
-            );
-            let session = session.as_deref().unwrap_or_default();
-            end.bind(id.as_str()).bind(session).execute(&mut **tx).await?;
+            sessions::revoke(tx, id, session.as_deref()).await?;
         }
         KeyChange::Revoke { .. } => {
             revoke(tx, id, now).await?;
@@ -295,7 +294,8 @@ pub(super) async fn state(tx: &mut Tx, id: &KeyId, now: i64) -> Result<KeyState,
     .fetch_all(&mut **tx)
     .await?;
     let texts = if revoked == 0 { texts } else { Vec::new() };
-    key_state(id.clone(), per_minute, expires, texts, now)
+    let state = key_state(id.clone(), per_minute, expires, texts, now)?;
+    Ok(KeyState { is_revoked: revoked > 0, ..state })
 }
 
 /// What nodes are told of a key, by its texts and until when each is good: -1 for the present one.
@@ -316,5 +316,6 @@ pub(super) fn key_state(
     };
     let good = texts.into_iter().filter(|(_, until)| *until < 0 || *until > now);
     let secrets: Result<Vec<_>, StoreError> = good.map(secret).collect();
-    Ok(KeyState { id, secrets: secrets?, per_minute: u32::try_from(per_minute).unwrap_or(0) })
+    let per_minute = u32::try_from(per_minute).unwrap_or(0);
+    Ok(KeyState { id, secrets: secrets?, per_minute, is_revoked: false })
 }

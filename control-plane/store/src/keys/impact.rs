@@ -20,10 +20,13 @@ pub enum ImpactKind {
     Session,
     /// Unused upload URLs for a vault.
     UploadUrls,
+    /// Signed URLs that name the key.
+    SignedUrls,
     ChildKey,
     TrustRule,
     AlertChannel,
-    SignedUrls,
+    /// Signed URLs that do not name the key, because they were signed before every edge was upgraded.
+    UnattributedUrls,
     SigningSecret,
     /// The secret or S3 credentials of another API key.
     KeySecret,
@@ -238,7 +241,7 @@ const QUERIES: &[(ImpactKind, &str)] = &[
 /// Returns the kinds that [`Store::key_impact`] looks for.
 pub fn reported_kinds() -> impl Iterator<Item = ImpactKind> {
     let queried = QUERIES.iter().map(|(kind, _)| *kind);
-    queried.chain([ImpactKind::SignedUrls, ImpactKind::SigningSecret])
+    queried.chain([ImpactKind::SignedUrls, ImpactKind::UnattributedUrls, ImpactKind::SigningSecret])
 }
 
 impl Store {

@@ -118,6 +118,7 @@ impl Store {
         for key in keys::states(&mut tx).await? {
             state.restore_key(key);
         }
+        state.restore_revoked_keys(keys::revoked_ids(&mut tx).await?);
         tx.rollback().await?;
         Ok(state)
     }

@@ -19,6 +19,7 @@ pub struct LogState {
     blocks: BTreeSet<ContentId>,
     pins: BTreeSet<BlobId>,
     keys: BTreeMap<KeyId, KeyState>,
+    revoked_keys: BTreeSet<KeyId>,
 }
 
 /// Events that do not follow what is folded.
@@ -33,8 +34,8 @@ impl LogState {
     /// Nothing but what is known of the time before `position`.
     pub fn new(position: Position, floor: u64) -> Self {
         let slots = vec![0; REMOVAL_SLOTS as usize].into_boxed_slice();
-        let (blocks, pins, keys) = Default::default();
-        Self { earlier_purges_end: None, position, floor, slots, blocks, pins, keys }
+        let (blocks, pins, keys, revoked_keys) = Default::default();
+        Self { earlier_purges_end: None, position, floor, slots, blocks, pins, keys, revoked_keys }
     }
 
     /// Everything up to here is in it, nothing beyond.
@@ -126,8 +127,21 @@ impl LogState {
         self.keys.values()
     }
 
+    /// Returns the revoked API keys, whose signed URLs edges reject.
+    pub fn revoked_keys(&self) -> &BTreeSet<KeyId> {
+        &self.revoked_keys
+    }
+
+    /// Replaces the revoked API keys.
+    pub(crate) fn restore_revoked_keys(&mut self, ids: Vec<KeyId>) {
+        self.revoked_keys = ids.into_iter().collect();
+    }
+
     /// This is what nodes know of a key.
     pub(crate) fn restore_key(&mut self, key: KeyState) {
+        if key.is_revoked {
+            self.revoked_keys.insert(key.id.clone());
+        }
         match key.secrets.is_empty() {
             true => drop(self.keys.remove(&key.id)),
             false => drop(self.keys.insert(key.id.clone(), key)),

@@ -67,6 +67,9 @@ impl From<Row> for Person {
 
 impl Store {
     /// Adds a person, or records their new name and sign-in. An offboarded person is returned unchanged.
+    ///
+    /// A new person who has the name of an offboarded one starts as offboarded, because a new issuer or registration gives the
+    /// same people new subjects.
     pub async fn save_person(
         &self,
         issuer: &str,
@@ -77,7 +80,9 @@ impl Store {
             let now = now_ms();
             sqlx::query(
                 "INSERT INTO people (id, issuer, subject, name, signed_in_at_ms, \
-                 offboarded_at_ms) VALUES ($1, $2, $3, $4, $5, 0) ON CONFLICT (issuer, subject) \
+                 offboarded_at_ms) VALUES ($1, $2, $3, $4, $5, COALESCE((SELECT \
+                 MAX(p.offboarded_at_ms) FROM people p WHERE LOWER(p.name) = LOWER($4)), 0)) \
+                 ON CONFLICT (issuer, subject) \
                  DO UPDATE SET name = $4, signed_in_at_ms = $5 WHERE people.offboarded_at_ms = 0",
             )
             .bind(PersonId::new(now).as_str())

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use wcdn_proto::{KeyId, pb::admin::v1 as admin};
 
+use super::conditions::RoleConditions;
 use crate::{
     Commit, Rollback, Store, StoreError, Tx,
     audit::{
@@ -44,8 +45,8 @@ pub enum SessionKind {
 pub enum Proof {
     /// A verified OpenID Connect token, by its hash. It cannot be verified after `expires_at_ms`.
     Token { hash: [u8; 32], expires_at_ms: u64 },
-    /// The ID of an approved login.
-    Login(String),
+    /// The ID of a login, and of the session that approved it.
+    Login { id: String, approved_by: String },
 }
 
 /// A session to start.
@@ -56,6 +57,8 @@ pub struct NewSession<'a> {
     pub kind: SessionKind,
     pub expires_at_ms: u64,
     pub proof: Proof,
+    /// The conditions of the role that a person has just met. A login inherits those of the session that approved it.
+    pub conditions: Option<RoleConditions>,
     /// A JSON object with further facts for the audit entry.
     pub detail: Value,
 }
@@ -66,6 +69,8 @@ pub enum SessionRefused {
     /// The proof has been used before.
     Replayed,
     Offboarded,
+    /// The session that approved the login has ended.
+    ApproverEnded,
     /// The key has [`MAX_SESSIONS_PER_KEY`] sessions.
     TooMany,
 }
@@ -149,6 +154,17 @@ impl Store {
             if let Err(refused) = admit(&mut tx, new, now).await? {
                 return Ok(Rollback(Err(refused)));
             }
+            let (approved_by, conditions) = match &new.proof {
+                Proof::Token { .. } => {
+                    ("", new.conditions.as_ref().map(RoleConditions::encode).unwrap_or_default())
+                }
+                Proof::Login { approved_by, .. } => {
+                    let Some(inherited) = lock_approver(&mut tx, approved_by, now).await? else {
+                        return Ok(Rollback(Err(SessionRefused::ApproverEnded)));
+                    };
+                    (approved_by.as_str(), inherited)
+                }
+            };
             let row = Row {
                 id: SessionId::new(now).to_string(),
                 key_id: new.key.id.to_string(),
@@ -161,7 +177,8 @@ impl Store {
             };
             sqlx::query(
                 "INSERT INTO sessions (id, hash, key, kind, address, created_at_ms, \
-                 expires_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7)",
+                 expires_at_ms, approved_by, conditions) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
             )
             .bind(&row.id)
             .bind(&new.hash.as_bytes()[..])
@@ -170,6 +187,8 @@ impl Store {
             .bind(&row.address)
             .bind(row.created_at_ms)
             .bind(row.expires_at_ms)
+            .bind(approved_by)
+            .bind(conditions)
             .execute(&mut *tx)
             .await?;
             let author =
@@ -217,18 +236,53 @@ impl Store {
         Ok(rows.into_iter().map(Session::from).collect())
     }
 
-    /// Returns whether a key has a session that has not ended.
-    pub async fn has_sessions(&self, key: &KeyId) -> Result<bool, StoreError> {
-        let select =
-            sqlx::query("SELECT id FROM sessions WHERE key = $1 AND expires_at_ms > $2 LIMIT 1");
-        let select = select.bind(key.as_str()).bind(sql(now_ms()));
-        Ok(select.fetch_optional(&self.readers).await?.is_some())
+    /// Returns the distinct conditions on which a key's valid sessions were granted, with `None` for unknown ones.
+    pub async fn session_conditions(
+        &self,
+        key: &KeyId,
+    ) -> Result<Vec<Option<RoleConditions>>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT DISTINCT conditions FROM sessions WHERE key = $1 AND expires_at_ms > $2",
+        );
+        let stored: Vec<String> =
+            select.bind(key.as_str()).bind(sql(now_ms())).fetch_all(&self.readers).await?;
+        Ok(stored.iter().map(|text| RoleConditions::decode(text)).collect())
     }
 
     /// Finds one valid session.
     pub async fn session(&self, filter: SessionFilter<'_>) -> Result<Option<Session>, StoreError> {
         Ok(self.sessions(filter, 1).await?.pop())
     }
+}
+
+/// Revokes one session of a key, or all of them, and the logins that they approved.
+pub(crate) async fn revoke(
+    tx: &mut Tx,
+    key: &KeyId,
+    session: Option<&str>,
+) -> Result<(), StoreError> {
+    let end = sqlx::query(
+        "UPDATE sessions SET expires_at_ms = 0 WHERE key = $1 AND ($2 = '' OR id = $2)",
+    );
+    end.bind(key.as_str()).bind(session.unwrap_or_default()).execute(&mut **tx).await?;
+    // A separate statement also sees a login that was committed while the first one waited for its approver's lock.
+    loop {
+        let end_logins = sqlx::query(
+            "UPDATE sessions SET expires_at_ms = 0 WHERE key = $1 AND expires_at_ms > 0 \
+             AND approved_by IN (SELECT id FROM sessions WHERE key = $1 AND expires_at_ms = 0)",
+        );
+        if end_logins.bind(key.as_str()).execute(&mut **tx).await?.rows_affected() == 0 {
+            return Ok(());
+        }
+    }
+}
+
+/// Locks a valid session against its revocation, and returns its stored conditions.
+async fn lock_approver(tx: &mut Tx, id: &str, now_ms: u64) -> Result<Option<String>, StoreError> {
+    let lock = sqlx::query_scalar(
+        "UPDATE sessions SET kind = kind WHERE id = $1 AND expires_at_ms > $2 RETURNING conditions",
+    );
+    Ok(lock.bind(id).bind(sql(now_ms)).fetch_optional(&mut **tx).await?)
 }
 
 /// Uses up the proof, and checks that the key may have another session.
@@ -243,7 +297,7 @@ async fn admit(
         )
         .bind(hash.to_vec())
         .bind(sql(*expires_at_ms)),
-        Proof::Login(id) => sqlx::query("DELETE FROM logins WHERE id = $1").bind(id.clone()),
+        Proof::Login { id, .. } => sqlx::query("DELETE FROM logins WHERE id = $1").bind(id.clone()),
     };
     if use_up.execute(&mut **tx).await?.rows_affected() == 0 {
         return Ok(Err(SessionRefused::Replayed));

@@ -21,6 +21,7 @@ on_both!(
     a_proof_starts_one_session_which_a_new_log_epoch_ends,
     an_offboarded_person_gets_no_session,
     a_login_is_answered_once_and_one_client_cannot_fill_the_table,
+    a_revoked_session_ends_the_logins_that_descend_from_it,
 );
 
 fn author() -> Author {
@@ -52,6 +53,7 @@ async fn start(store: &Store, key: &Key, token: u8, proof: Proof) -> Result<(), 
         kind: SessionKind::Dashboard,
         expires_at_ms: now_ms() + 3_600_000,
         proof,
+        conditions: None,
         detail: json!({}),
     };
     store.add_session(&new, &author()).await.unwrap().map(drop)
@@ -59,6 +61,23 @@ async fn start(store: &Store, key: &Key, token: u8, proof: Proof) -> Result<(), 
 
 fn proof(byte: u8) -> Proof {
     Proof::Token { hash: [byte; 32], expires_at_ms: now_ms() }
+}
+
+/// Returns the ID of the valid session whose token has the hash `[token; 32]`.
+async fn session_id(store: &Store, token: u8) -> Option<String> {
+    let hash = ApiKeyHash::new([token; 32]);
+    store.session(SessionFilter::Token(&hash)).await.unwrap().map(|session| session.wire.id)
+}
+
+async fn add_login(store: &Store, code: i64, client: &str, expires_at_ms: u64) -> bool {
+    let login = NewLogin {
+        id: code.to_string(),
+        user_code: code.to_string(),
+        address: client.to_owned(),
+        client: client.to_owned(),
+        expires_at_ms,
+    };
+    store.add_login(&login).await.unwrap()
 }
 
 #[test]
@@ -99,22 +118,19 @@ async fn an_offboarded_person_gets_no_session(on: Backend) {
     assert_eq!(start(&store, &key, 1, proof(1)).await, Err(SessionRefused::Offboarded));
     let renamed = store.save_person(&person.issuer, "ann", "other").await.unwrap();
     assert_eq!((renamed.name.as_str(), renamed.offboarded_at_ms), ("ann", 1));
+    let offboarded_at = async |subject, name| {
+        store.save_person("https://new.test", subject, name).await.unwrap().offboarded_at_ms
+    };
+    assert_eq!(offboarded_at("1", "Ann").await, 1, "the same name at another issuer");
+    assert_eq!(offboarded_at("2", "bob").await, 0);
+    assert_eq!(offboarded_at("2", "ann").await, 0, "a known person keeps their state");
     store.set_offboarded(&person, 0, "", &author()).await.unwrap();
     start(&store, &key, 1, proof(1)).await.unwrap();
 }
 
 async fn a_login_is_answered_once_and_one_client_cannot_fill_the_table(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let add = async |code: i64, client: &str, expires_at_ms| {
-        let login = NewLogin {
-            id: code.to_string(),
-            user_code: code.to_string(),
-            address: client.to_owned(),
-            client: client.to_owned(),
-            expires_at_ms,
-        };
-        store.add_login(&login).await.unwrap()
-    };
+    let add = async |code, client: &str, expiry| add_login(&store, code, client, expiry).await;
     let later = now_ms() + 600_000;
     assert!(add(-1, "a", 1).await);
     assert_eq!(store.login_approval("-1").await.unwrap(), None);
@@ -133,7 +149,32 @@ async fn a_login_is_answered_once_and_one_client_cannot_fill_the_table(on: Backe
         assert_eq!(store.login_approval(code).await.unwrap(), Some(expected));
     }
     let key = person_key(&store, "ann").await;
-    start(&store, &key, 1, Proof::Login("0".to_owned())).await.unwrap();
-    let again = start(&store, &key, 2, Proof::Login("0".to_owned())).await;
-    assert_eq!(again, Err(SessionRefused::Replayed));
+    start(&store, &key, 1, proof(1)).await.unwrap();
+    let approved_by = session_id(&store, 1).await.unwrap();
+    let login = Proof::Login { id: "0".to_owned(), approved_by };
+    start(&store, &key, 2, login.clone()).await.unwrap();
+    assert_eq!(start(&store, &key, 3, login).await, Err(SessionRefused::Replayed));
+}
+
+async fn a_revoked_session_ends_the_logins_that_descend_from_it(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let key = person_key(&store, "ann").await;
+    let log_in = async |token: u8, approved_by: String| {
+        assert!(add_login(&store, token.into(), "a", now_ms() + 600_000).await);
+        start(&store, &key, token, Proof::Login { id: token.to_string(), approved_by }).await
+    };
+    for token in [1, 2] {
+        start(&store, &key, token, proof(token)).await.unwrap();
+    }
+    for (token, approver) in [(3, 1), (4, 3), (5, 2)] {
+        log_in(token, session_id(&store, approver).await.unwrap()).await.unwrap();
+    }
+    let revoked = session_id(&store, 1).await.unwrap();
+    let mut tx = store.write().await.unwrap();
+    super::sessions::revoke(&mut tx, &key.id, Some(&revoked)).await.unwrap();
+    tx.commit().await.unwrap();
+    for (token, is_valid) in [(1, false), (2, true), (3, false), (4, false), (5, true)] {
+        assert_eq!(session_id(&store, token).await.is_some(), is_valid, "{token}");
+    }
+    assert_eq!(log_in(6, revoked).await, Err(SessionRefused::ApproverEnded));
 }

@@ -24,6 +24,9 @@ pub const MAX_LINK_KEYS: usize = 8;
 /// The field of an audit entry's detail that holds the latest expiry of its signed URLs, in Unix milliseconds.
 pub const AUDIT_EXPIRY: &str = "expiresAtMs";
 
+/// Like [`AUDIT_EXPIRY`], for the URLs that do not name their API key; 0 if all of them do. Entries of earlier versions lack it.
+pub const AUDIT_UNATTRIBUTED_EXPIRY: &str = "unattributedExpiresAtMs";
+
 /// The field of an audit entry's detail that holds the number of the newest signing key that was used or read.
 pub const AUDIT_SIGNING_KEY: &str = "signingKey";
 

@@ -57,10 +57,10 @@ async fn the_impact_lists_access_until_it_is_revoked() {
     stage.ask("GET", "/vaults/photos/link-secret").header("x-api-key", &ann).send().await;
 
     let impact = stage.ask("GET", "/keys/ann/impact").send().await.json();
-    assert_eq!(column(&impact["stops"], "name"), ["cms", "purger"]);
+    assert_eq!(column(&impact["stops"], "name"), ["cms", "purger", "photos"]);
+    assert_eq!(impact["stops"][2]["kind"], "signed_urls");
     let commands = [
         "wcdn keys delete child",
-        "wcdn links rotate photos",
         "wcdn links rotate photos",
         "wcdn keys rotate bob --grace 1h",
         "wcdn webhooks rotate cms",
@@ -68,7 +68,7 @@ async fn the_impact_lists_access_until_it_is_revoked() {
     ];
     assert_eq!(column(&impact["remains"], "command"), commands);
     let expiry: jiff::Timestamp =
-        impact["remains"][1]["expiresAt"].as_str().unwrap().parse().unwrap();
+        impact["stops"][2]["expiresAt"].as_str().unwrap().parse().unwrap();
     assert!(expiry.as_second() > jiff::Timestamp::now().as_second() + 364 * 86_400, "{impact}");
 
     for path in ["/keys/ann", "/keys/child", "/keys/bob"] {
@@ -169,4 +169,19 @@ async fn the_impact_includes_secrets_that_revoked_descendants_read() {
     }
     let impact = stage.ask("GET", "/keys/ann/impact").send().await.json();
     assert_eq!(column(&impact["remains"], "command"), ["wcdn links rotate photos"]);
+}
+
+#[tokio::test]
+async fn an_expired_descendant_is_listed_while_its_signed_urls_are_valid() {
+    let (stage, _) = start().await;
+    let ann = stage.make("ann", &["*"]).await;
+    let kid = post(&stage, &ann, "/keys", json!({"name": "kid", "scopes": ["*"]})).await.json();
+    let link = json!({"vault": "photos", "path": "a", "expiresIn": "365d"});
+    post(&stage, kid["key"].as_str().unwrap(), "/links", link).await;
+    stage.run_sql("UPDATE api_keys SET expires_at_ms = 1 WHERE name = 'kid'").await;
+    let remains =
+        async || stage.ask("GET", "/keys/ann/impact").send().await.json()["remains"].take();
+    assert_eq!(column(&remains().await, "command"), ["wcdn keys delete kid"]);
+    assert_eq!(stage.ask("DELETE", "/keys/kid").send().await.status, 202);
+    assert_eq!(remains().await, json!([]));
 }

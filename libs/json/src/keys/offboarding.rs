@@ -26,10 +26,11 @@ pub struct KeyImpact {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyImpactItem {
-    /// In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
-    /// "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
-    /// "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
-    #[schema(example = "signed_urls")]
+    /// In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+    /// "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
+    /// "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
+    /// Later versions may add kinds.
+    #[schema(example = "signing_secret")]
     pub kind: String,
     /// Name of the resource, or of its vault if it has none.
     #[schema(example = "photos")]

@@ -305,7 +305,10 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
     };
     told(&names, &question, at(5), 5);
     assert_eq!(reads(), NameResolution::Found(u64::MAX));
-    names.log.keys.hear(&KeyState { id: id.clone(), secrets: vec![], per_minute: 0 }, at(6));
+    names.log.keys.hear(
+        &KeyState { id: id.clone(), secrets: vec![], per_minute: 0, is_revoked: true },
+        at(6),
+    );
     assert_eq!(reads(), NameResolution::Unknown);
     told(&names, &question, at(6), 5);
     assert_eq!(reads(), NameResolution::Found(u64::MAX));

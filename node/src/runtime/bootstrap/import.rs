@@ -137,6 +137,7 @@ impl Importer {
                 snapshot.pinned.push(id);
             }
         }
+        snapshot.revoked_keys = kept.revoked_keys.into_iter().map(|(id, _)| id).collect();
         snapshot
     }
 }

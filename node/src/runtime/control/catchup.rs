@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use wcdn_gossip::seam::{Catchup, CatchupError, CaughtUp};
 use wcdn_types::{
-    BlobId, ContentId, MAX_BLOCKS, MAX_PINS, Position, REMOVAL_SLOTS,
+    BlobId, ContentId, KeyId, MAX_BLOCKS, MAX_PINS, Position, REMOVAL_SLOTS,
     pb::edge::v1::{
         GetSnapshotRequest, GetSnapshotResponse, ListRoutesRequest, ReplayRequest, SnapshotHead,
         edge_service_client::EdgeServiceClient, get_snapshot_response::Part,
@@ -226,8 +226,8 @@ async fn collect(
             collected.add(part)?;
         }
     }
-    let Collected { position, removals, blocked, pinned } = collected;
-    Ok((head, Snapshot { position: Some(position), removals, blocked, pinned }))
+    let Collected { position, removals, blocked, pinned, revoked_keys } = collected;
+    Ok((head, Snapshot { position: Some(position), removals, blocked, pinned, revoked_keys }))
 }
 
 /// A snapshot so far.
@@ -237,6 +237,7 @@ struct Collected {
     removals: Option<Removals>,
     blocked: Vec<ContentId>,
     pinned: Vec<BlobId>,
+    revoked_keys: Vec<KeyId>,
 }
 
 impl Collected {
@@ -247,7 +248,13 @@ impl Collected {
             floor: head.floor_seq,
             slots: Vec::new(),
         });
-        Self { position, removals, blocked: Vec::new(), pinned: Vec::new() }
+        Self {
+            position,
+            removals,
+            blocked: Vec::new(),
+            pinned: Vec::new(),
+            revoked_keys: Vec::new(),
+        }
     }
 
     fn add(&mut self, part: Part) -> Result<(), Trouble> {
@@ -289,6 +296,13 @@ impl Collected {
                 }
                 if self.pinned.len() > MAX_PINS {
                     return Err(Trouble::Malformed("exceeds the limit on pinned blobs"));
+                }
+            }
+            Part::RevokedKeys(revoked) => {
+                for id in &revoked.ids {
+                    let id =
+                        id.parse().map_err(|_| Trouble::Malformed("revokes an invalid key ID"));
+                    self.revoked_keys.push(id?);
                 }
             }
         }

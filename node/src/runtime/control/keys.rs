@@ -2,7 +2,7 @@
 
 use wcdn_types::{KeyState, Position, pb::edge::v1 as edge};
 
-use crate::event_log::keys::ApiKeys;
+use crate::event_log::{Log, keys::ApiKeys};
 
 /// Parts that have come, until the last one has.
 #[derive(Debug, Default)]
@@ -31,6 +31,15 @@ impl ToldKeys {
     }
 }
 
+/// Adds the revoked keys of a part, unless the edge has moved on to a later log epoch, in which they may be valid.
+pub(super) fn add_revoked_keys(part: &edge::ApiKeys, log: &Log) {
+    let at = Position::from(part.position);
+    if at.epoch >= log.removed.epoch() {
+        let ids = part.revoked.iter().filter_map(|id| id.parse().ok());
+        ids.for_each(|id| log.revoked_keys.insert(id, at));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use wcdn_types::pb::event::v1::{self as event, Key};
@@ -42,14 +51,30 @@ mod tests {
             let hash = blake3::keyed_hash(&[1; 32], id.as_bytes());
             let hash = hash.as_bytes().to_vec().into();
             let secrets = vec![event::KeySecret { hash, until_ms: 0 }];
-            Key { id: (*id).to_owned(), secrets, per_minute: 0 }
+            Key { id: (*id).to_owned(), secrets, ..Key::default() }
         };
         edge::ApiKeys {
             position: Some(event::Position { epoch: 1, seq: 1 }),
             pepper: vec![1; 32].into(),
             keys: ids.iter().map(key).collect(),
             more,
+            revoked: Vec::new(),
         }
+    }
+
+    #[test]
+    fn a_session_adds_the_revocations_of_the_current_log_epoch() {
+        let log = Log::none();
+        let add = |id: &str| {
+            add_revoked_keys(
+                &edge::ApiKeys { revoked: vec![id.to_owned()], ..part(&[], false) },
+                &log,
+            );
+            log.revoked_keys.contains(&id.parse().unwrap())
+        };
+        assert!(add("0000000001"));
+        log.removed.begin(2);
+        assert!(!add("0000000002"));
     }
 
     #[test]

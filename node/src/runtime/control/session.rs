@@ -35,7 +35,7 @@ use super::{
     inspect::Inspector,
     join_failure::JoinFailure,
     join_status::{FailureReporter, JoinStatus},
-    keys::ToldKeys,
+    keys::{ToldKeys, add_revoked_keys},
     origins::PoolSelection,
     report::{Marks, Reporter, Sources},
 };
@@ -313,6 +313,7 @@ impl Session {
                             Some(Down::Ask(ask)) => asks.push(inspector.answer(ask)),
                             Some(Down::Preload(piece)) => preloads.take(piece),
                             Some(Down::Keys(part)) => {
+                                add_revoked_keys(&part, &sources.log);
                                 keys.take(part, &sources.log.keys);
                                 self.context.names.request_save();
                             }

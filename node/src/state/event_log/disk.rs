@@ -1,7 +1,7 @@
 //! The event log state that survives a crash: a checkpoint, `events.state`, and a journal of later events.
 //!
-//! The checkpoint holds the position, purges, blocks, pins and origins. It is replaced at most once a second, and a
-//! large one less often. `journal` describes the journal, and `recovery` combines the two.
+//! The checkpoint holds the position, purges, blocks, revoked API keys, pins and origins. It is replaced at most once a
+//! second, and a large one less often. `journal` describes the journal, and `recovery` combines the two.
 //!
 //! ```text
 //! events.state    = "wcdn events 2\n" | epoch | seq | floor | pool length u32, pool as JSON
@@ -11,7 +11,7 @@
 //! committee       = the message wcdn.edge.v1.Committee
 //! node            = the node's name, a space, the number of its latest start
 //! record (64)     = kind u8 | id (37) | epoch | seq | 0 u16 | first 8 bytes of the BLAKE3 of these
-//! kind            = 1 blob blocked, 2 file blocked, 3 blob no more, 4 file no more
+//! kind            = 1 blob blocked, 2 file blocked, 3 blob no more, 4 file no more, 5 API key revoked
 //! ```
 //!
 //! Numbers are little-endian, and 64 bits unless stated. A version 1 checkpoint has no pins, so only its blocks and
@@ -42,7 +42,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use wcdn_types::{Backoff, BlobId, ContentId, NodeId, Position};
+use wcdn_types::{Backoff, BlobId, ContentId, KeyId, NodeId, Position};
 
 use self::journal::{Journal, Record};
 pub(crate) use self::{owner::by_clock, recovery::History};
@@ -65,6 +65,8 @@ pub struct Kept {
     pub words: Vec<(ContentId, Word)>,
     /// What is pinned, and what no longer is.
     pub pins: Vec<(BlobId, Word)>,
+    /// The revoked API keys.
+    pub revoked_keys: Vec<(KeyId, Position)>,
     /// The origins, if the control plane gave some.
     pub origins: Option<Origins>,
 }

@@ -65,7 +65,7 @@ impl ApiKeys {
             position: Some(listed_at.max(applied).into()),
             pepper: known.pepper?.to_vec().into(),
             keys: valid.map(|(_, key)| key.to_wire()).collect(),
-            more: false,
+            ..edge::ApiKeys::default()
         })
     }
 
@@ -154,7 +154,12 @@ mod tests {
             until_ms: *until_ms,
         };
         let id = format!("000000000{n}").parse().unwrap();
-        KeyState { id, secrets: texts.iter().map(secret).collect(), per_minute: n.into() }
+        KeyState {
+            id,
+            secrets: texts.iter().map(secret).collect(),
+            per_minute: n.into(),
+            is_revoked: false,
+        }
     }
 
     fn at(seq: u64) -> Position {

@@ -6,6 +6,7 @@
 //! - [`pins`]: blobs to keep cached
 //! - `warm`: blobs of warm vaults and sites
 //! - [`keys`]: API keys
+//! - [`revoked_keys`]: API keys whose signed URLs are rejected
 //! - [`words`]: the latest event for each ID
 //! - [`positions`]: the known log position, and when the head was last confirmed
 //! - `lineage`: which database the log comes from
@@ -25,6 +26,7 @@ pub mod pins;
 pub mod positions;
 pub(crate) mod proof;
 pub mod removed;
+pub mod revoked_keys;
 pub(crate) mod warm;
 pub mod words;
 
@@ -52,6 +54,7 @@ use self::{
     pins::Pins,
     positions::Positions,
     removed::Removed,
+    revoked_keys::RevokedKeys,
     warm::WarmSet,
 };
 
@@ -66,6 +69,8 @@ pub struct Log {
     pub pins: Pins,
     /// API keys.
     pub keys: ApiKeys,
+    /// API keys whose signed URLs are rejected.
+    pub revoked_keys: RevokedKeys,
     /// This node's progress through the log.
     pub positions: Positions,
     /// Metrics for events and their effects.
@@ -124,6 +129,7 @@ impl Log {
     pub fn new(follows: LogFollowMode, saved: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
         let position = saved.map_or(Position::ORIGIN, |saved| saved.position);
         let (removed, blocked, pins) = (Removed::default(), Blocked::default(), Pins::default());
+        let revoked_keys = RevokedKeys::default();
         if let Some(saved) = saved {
             removed.begin(position.epoch);
             removed.merge(&saved.removals);
@@ -132,6 +138,9 @@ impl Log {
             }
             for (id, event) in &saved.pins {
                 pins.hear(&[*id], *event);
+            }
+            for (id, at) in &saved.revoked_keys {
+                revoked_keys.insert(id.clone(), *at);
             }
         }
         // Purges are saved out of order. Anything fetched from now on is newer than all of them.
@@ -147,6 +156,7 @@ impl Log {
             blocked,
             pins,
             keys: ApiKeys::default(),
+            revoked_keys,
             positions,
             metrics,
             lineage: Lineage::default(),

@@ -14,7 +14,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 use wcdn_gossip::{frame::Frame, seam::Sink};
-use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge};
+use wcdn_types::{BlobId, Change, ContentId, Events, KeyId, Position, Purge};
 
 use super::{
     earlier_purges::EarlierPurges,
@@ -64,6 +64,8 @@ pub struct Snapshot {
     pub blocked: Vec<ContentId>,
     /// What is pinned.
     pub pinned: Vec<BlobId>,
+    /// The revoked API keys.
+    pub revoked_keys: Vec<KeyId>,
 }
 
 /// Blobs that are looked for in Redis after everything was removed.
@@ -209,6 +211,7 @@ impl Applier {
             snapshot.blocked.iter().for_each(|id| disk.remove_blocked(id, at));
         }
         self.log.pins.replace(&snapshot.pinned, at);
+        self.log.revoked_keys.apply_snapshot(&snapshot.revoked_keys, at);
         self.log.abort_blocked_responses();
         // What it covers cannot be told one by one; a snapshot is rare.
         self.cache.clear();
@@ -262,6 +265,9 @@ impl Applier {
             let (ids, is_set) = match change {
                 Change::Key(key) => {
                     self.log.keys.hear(key, at);
+                    if key.is_revoked {
+                        self.log.revoked_keys.insert(key.id.clone(), at);
+                    }
                     self.names.iter().for_each(|names| names.apply_key_event(&key.id, at));
                     continue;
                 }

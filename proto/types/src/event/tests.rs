@@ -19,11 +19,12 @@ fn key() -> impl Strategy<Value = KeyState> {
     let secret = any::<([u8; 32], u64)>();
     let secret = secret.prop_map(|(hash, until_ms)| KeySecret { hash, until_ms });
     let secrets = proptest::collection::vec(secret, 0..3);
-    let parts = ("[0-9a-hjkmnp-tv-z]{10}", secrets, any::<u32>());
-    parts.prop_map(|(id, secrets, per_minute)| KeyState {
+    let parts = ("[0-9a-hjkmnp-tv-z]{10}", secrets, any::<u32>(), any::<bool>());
+    parts.prop_map(|(id, secrets, per_minute, is_revoked)| KeyState {
         id: id.parse().unwrap(),
         secrets,
         per_minute,
+        is_revoked,
     })
 }
 

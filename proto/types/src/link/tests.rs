@@ -121,6 +121,23 @@ fn image_options_have_one_form() {
 }
 
 #[test]
+fn the_signer_cannot_be_removed_or_replaced() {
+    let token: LinkToken = "2000~1~f~h~n127.0.0.0_8~i_w128~k4f8k2m9q1r".parse().unwrap();
+    assert_eq!(token.signer, Some("4f8k2m9q1r".parse().unwrap()));
+    let text = token.sign(&secret(), "a");
+    let request = SignedUrlRequest { is_head: true, ..NOW };
+    let verify = |text: &str| SignedLink::new(text)?.verify("a", request, |_| Some(secret()));
+    assert_eq!(verify(&text), Ok(token));
+    for other in ["", "~k0000000001"] {
+        assert_eq!(verify(&text.replace("~k4f8k2m9q1r", other)), Err(LinkRefused::Changed));
+    }
+    for field in ["k", "k4F8K2M9Q1R", "k4f8k2m9q1r~h", "k4f8k2m9q1r~k0000000001"] {
+        let fields = format!("9~1~f~{field}");
+        assert_eq!(fields.parse::<LinkToken>(), Err(LinkRefused::Malformed), "{fields}");
+    }
+}
+
+#[test]
 fn a_fixed_variant_cannot_be_removed_changed_or_overlooked() {
     let token: LinkToken = "2000~1~f~h~n127.0.0.0_8~i_w128_h128_cover".parse().unwrap();
     let text = token.sign(&secret(), "a");

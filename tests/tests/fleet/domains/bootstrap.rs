@@ -5,7 +5,7 @@ use wcdn_node::Config;
 use wcdn_tests::{region, uploader::Uploader};
 
 use super::*;
-use crate::names::changed;
+use crate::names::{changed, signed_urls::link_of_new_key};
 
 const DOMAIN: &str = "www.customer.test";
 
@@ -63,6 +63,8 @@ async fn new_edges_serve_what_their_peers_confirmed_without_a_control_plane() {
         owner.sees(&file, "certified", 0).await;
     }
     changed(&fleet, &owner, (Method::PATCH, "/vaults/diary"), &json!({"access": "private"})).await;
+    let revoked = link_of_new_key(&fleet, "ann", json!({"vault": "diary", "path": "a.txt"})).await;
+    deployer.operator.complete(&deployer.operator.revoke_key("ann").await).await;
     let blocked = fleet.store("blocked".into()).await;
     let blocked_path = format!("/cdn/{blocked}");
     deployer.operator.block(&[blocked]).await;
@@ -83,6 +85,7 @@ async fn new_edges_serve_what_their_peers_confirmed_without_a_control_plane() {
         let get = async |path: &str| fleet.client.get(&fleet.edge(edge, path)).await;
         assert_eq!(get("/cdn/n/notes/a.txt").await.body, "notes");
         assert_eq!(get("/cdn/n/diary/a.txt").await.status, denied);
+        assert_eq!(get(&revoked).await.status, 403);
         assert_eq!(get(&blocked_path).await.status, 451);
         assert_eq!(get("/health").await.body, "region_drained");
     };

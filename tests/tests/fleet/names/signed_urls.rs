@@ -4,7 +4,10 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_proto::Span;
-use wcdn_tests::{Fleet, client::Reply, control_plane::Seat, eventually, operator::Operator};
+use wcdn_tests::{
+    Fleet, client::Reply, control_plane::Seat, eventually, far::Far, operator::Operator,
+    uploader::quick_retries, wan::Weather,
+};
 use wcdn_walrus::blob_id;
 
 use crate::{
@@ -19,6 +22,15 @@ pub(crate) async fn link(owner: &Uploader, asked: Value) -> String {
     let made = owner.ask(Method::POST, "/links", JSON, asked.to_string()).await;
     assert_eq!(made.status, StatusCode::OK, "{made:?}");
     made.json()["path"].as_str().unwrap().to_owned()
+}
+
+/// Creates an API key, and returns the path of a URL that it signs for `request`.
+pub(crate) async fn link_of_new_key(fleet: &Fleet, name: &str, request: Value) -> String {
+    let owner = Uploader::of(fleet);
+    let key = json!({"name": name, "scopes": ["files:read"], "vaults": [request["vault"]]});
+    let key = owner.ask(Method::POST, "/keys", JSON, key.to_string()).await.json();
+    let signer = Uploader { key: key["key"].as_str().unwrap().to_owned(), ..owner };
+    link(&signer, request).await
 }
 
 /// The link itself, without what stands around it in its path.
@@ -190,6 +202,73 @@ async fn signed_url_is_valid_within_its_scope_until_expired_or_revoked() {
         assert_not_good(&fleet, link, "has been revoked").await;
     }
     assert_leads(&fleet, &cat(json!({})).await, "another cat").await;
+}
+
+#[tokio::test]
+async fn a_partitioned_edge_accepts_the_urls_of_a_new_key_until_it_confirms_the_revocation() {
+    let far = Far::in_regions(1, Weather::fine(), 2, quick_retries).await;
+    let (fleet, owner) = (&far.fleet, Uploader::of(&far.fleet));
+    let kept = private_cat(fleet, &owner).await;
+
+    far.cut_off(1);
+    let revoked =
+        link_of_new_key(fleet, "ann", json!({"vault": "photos", "path": "cat.txt"})).await;
+    assert_leads(fleet, &revoked, "a cat").await;
+    let operator = fleet.operator();
+    let revocation = operator.revoke_key("ann").await;
+    assert_eq!(fleet.client.get(&fleet.edge(1, &revoked)).await.body, "a cat", "it is cut off");
+    far.heal();
+    operator.complete(&revocation).await;
+    assert_not_good(fleet, &revoked, "has been revoked").await;
+    let signer = signed(&revoked).split('~').nth(3).unwrap();
+    assert_not_good(fleet, &revoked.replace(&format!("~{signer}~"), "~"), "was modified").await;
+
+    let expiry = json!({"expiresAt": (jiff::Timestamp::now() + jiff::SignedDuration::from_secs(2)).to_string()});
+    for (method, path, body) in [
+        (Method::POST, "/keys/bob/rotate", json!({"grace": "0s"})),
+        (Method::PATCH, "/keys/bob", expiry),
+    ] {
+        let url = format!("{}{path}", owner.api);
+        let request = fleet.client.request(method, &url).header("x-api-key", &owner.key);
+        let request = request.header("if-match", "*").header("content-type", JSON);
+        assert_eq!(request.body(body.to_string()).send().await.status, StatusCode::OK, "{path}");
+    }
+    eventually("the key has expired", async || {
+        let keys = owner.ask(Method::GET, "/keys", JSON, "").await.json();
+        keys["items"].as_array().unwrap().iter().all(|key| key["name"] != "bob")
+    })
+    .await;
+    operator.barrier().await;
+    assert_leads(fleet, &kept, "a cat").await;
+}
+
+#[tokio::test]
+async fn restarted_and_new_edges_reject_the_urls_of_a_revoked_key() {
+    let (mut fleet, owner) = uploads::fleet(|topology| topology.regions = 1).await;
+    let revoked = private_cat(&fleet, &owner).await;
+    let kept = link(&owner, json!({"vault": "photos", "path": "cat.txt"})).await;
+    fleet.operator().complete(&fleet.operator().revoke_key("bob").await).await;
+
+    fleet.stop_control_plane().await;
+    fleet.cluster.restart_edge(0, |_| {}).await.unwrap();
+    let url = fleet.edge(0, &kept);
+    eventually("the edge serves", async || fleet.client.get(&url).await.body == "a cat").await;
+    assert_not_good(&fleet, &revoked, "has been revoked").await;
+
+    fleet.start_control_plane().await;
+    let empty = tempfile::tempdir().unwrap();
+    fleet.restart_edge(0, |config| config.node.state_dir = Some(empty.path().to_owned())).await;
+    assert_not_good(&fleet, &revoked, "has been revoked").await;
+    assert_leads(&fleet, &kept, "a cat").await;
+}
+
+/// Stores a file in a private vault, and returns a URL for it that the new API key "bob" has signed.
+async fn private_cat(fleet: &Fleet, owner: &Uploader) -> String {
+    owner.has_vault(json!({"name": "photos", "access": "private"})).await;
+    filled(fleet, owner, "photos", &[("cat.txt", "a cat")]).await;
+    let url = link_of_new_key(fleet, "bob", json!({"vault": "photos", "path": "cat.txt"})).await;
+    assert_leads(fleet, &url, "a cat").await;
+    url
 }
 
 #[tokio::test]

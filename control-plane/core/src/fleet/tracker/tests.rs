@@ -26,6 +26,7 @@ fn who(name: &str, strict: bool) -> NodeRegistration {
         edge_url: String::new(),
         strict,
         lease: Duration::ZERO,
+        checks_signers: true,
     }
 }
 

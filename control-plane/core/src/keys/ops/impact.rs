@@ -54,17 +54,16 @@ pub(crate) async fn impact_of(
     // The key's holder also had the secrets of its descendants, including those that are now revoked.
     for child in children.iter().take(MAX_DESCENDANTS) {
         let mut items = store.in_time(store.key_impact(&child.id, MAX_ITEMS_PER_KIND + 1)).await?;
+        // The signed URLs of an expired key are valid until the key is revoked.
+        let urls =
+            items.iter().filter(|it| it.kind == Kind::SignedUrls && child.revoked_at_ms == 0);
+        found.extend(urls.map(|urls| child_impact(child, urls.expires_at_ms)));
         let is_revoked_too = |id: &str| keys.iter().any(|key| key.id.as_str() == id);
         items.retain(|item| !stops_with_key(item.kind) && !is_revoked_too(&item.id));
         found.extend(items);
     }
-    found.extend(children.into_iter().filter(|child| !child.has_ended(now_ms())).map(|child| {
-        let item = match child.holder {
-            Holder::TrustRule(rule) => Impact::new(Kind::TrustRule, String::new(), rule.name),
-            _ => Impact::new(Kind::ChildKey, child.id.to_string(), child.name),
-        };
-        Impact { expires_at_ms: child.settings.expires_at_ms, ..item }
-    }));
+    let valid = children.iter().filter(|child| !child.has_ended(now_ms()));
+    found.extend(valid.map(|child| child_impact(child, child.settings.expires_at_ms)));
     sort_and_deduplicate(&mut found);
 
     let pruned_before_ms = store.in_time(store.audit_pruned_before_ms()).await?;
@@ -81,6 +80,15 @@ pub(crate) async fn impact_of(
         list.extend(group.iter().take(MAX_ITEMS_PER_KIND).map(to_wire));
     }
     Ok(response)
+}
+
+/// Returns the item for a descendant key whose access lasts until `expires_at_ms`.
+fn child_impact(child: &Key, expires_at_ms: u64) -> Impact {
+    let item = match &child.holder {
+        Holder::TrustRule(rule) => Impact::new(Kind::TrustRule, String::new(), rule.name.clone()),
+        _ => Impact::new(Kind::ChildKey, child.id.to_string(), child.name.clone()),
+    };
+    Impact { expires_at_ms, ..item }
 }
 
 /// Sorts by kind and name, and keeps each resource's item that expires last.

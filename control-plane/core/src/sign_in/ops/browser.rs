@@ -13,7 +13,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use url::{Url, form_urlencoded};
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::{base32, sign_in::sessions::SessionKind};
+use wcdn_store::{
+    base32,
+    sign_in::{conditions::RoleConditions, sessions::SessionKind},
+};
 
 use super::{SessionPlan, audit_refusal, expiry_after, holder_keys, offboarded, start_session};
 use crate::{
@@ -244,6 +247,7 @@ async fn admit(
         kind: SessionKind::Dashboard,
         expires_at_ms: expiry_after(config.session_lifetime),
         proof,
+        conditions: Some(RoleConditions::new(config, role)),
         detail: json!({"person": person.id, "name": person.name, "role": role.name}),
     };
     let (token, session) = start_session(records, access, caller, plan).await?;

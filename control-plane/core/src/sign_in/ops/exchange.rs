@@ -43,6 +43,7 @@ pub async fn exchange(
             kind: SessionKind::Ci,
             expires_at_ms: expiry_after(sign_in.config.ci_session_lifetime),
             proof,
+            conditions: None,
             detail: detail.clone(),
         };
         start_session(records, access, caller, plan).await

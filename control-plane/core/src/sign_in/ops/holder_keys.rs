@@ -11,7 +11,7 @@ use wcdn_store::{
     },
     log::model::Action,
     revision::RevisionPrecondition,
-    sign_in::people::Person,
+    sign_in::{conditions::RoleConditions, people::Person},
 };
 
 use crate::{
@@ -34,7 +34,8 @@ pub(super) enum Outcome {
     Exists(Key),
 }
 
-/// Gives the keys of people the permissions that their roles have now, and ends the sessions of roles that no longer exist.
+/// Gives the keys of people the permissions that their roles have now, and ends the sessions that the configuration no longer
+/// grants: those of another issuer, and those of a role that was removed or now admits fewer people.
 ///
 /// A missing role does not revoke a key, so that a mistake in the configuration destroys no webhook or membership.
 #[wcdn_boxed::boxed]
@@ -42,19 +43,44 @@ pub async fn apply_roles(records: &Records, sign_in: &SignIn) -> Result<(), Refu
     let store = &records.store;
     let keys = store.in_time(store.keys_of_holders(Holders::People)).await?;
     for key in keys.into_iter().filter(|key| key.revoked_at_ms == 0) {
-        let Holder::Person { role: name, .. } = &key.holder else { continue };
+        let Holder::Person { id: person, role: name } = &key.holder else { continue };
         let role = sign_in.config.roles.iter().find(|role| role.name == *name);
         let settings = match role {
             Some(role) => role_settings(records, role).await,
             None => Err(Refusal::NoRole { problem: format!("the role {name:?} was removed") }),
         };
-        match settings {
-            Ok(settings) => drop(update(records, key, settings).await?),
-            Err(Refusal::NoRole { problem }) => end_sessions(records, key, &problem).await?,
+        let granted = store.in_time(store.session_conditions(&key.id)).await?;
+        let problem = match settings {
+            Ok(settings) => {
+                update(records, key.clone(), settings).await?;
+                let Some(role) = role.filter(|_| !granted.is_empty()) else { continue };
+                outdated_grant(records, sign_in, person, role, &granted).await?.map(str::to_owned)
+            }
+            Err(Refusal::NoRole { problem }) => Some(problem).filter(|_| !granted.is_empty()),
             Err(refusal) => return Err(refusal),
+        };
+        if let Some(problem) = problem {
+            end_sessions(records, key, &problem).await?;
         }
     }
     Ok(())
+}
+
+/// Returns why a person's sessions in a role, which were `granted` on these conditions, must end.
+async fn outdated_grant(
+    records: &Records,
+    sign_in: &SignIn,
+    person: &str,
+    role: &SsoRole,
+    granted: &[Option<RoleConditions>],
+) -> Result<Option<&'static str>, Refusal> {
+    let found = records.store.in_time(records.store.find_people(person)).await?;
+    if !found.iter().any(|person| sign_in.issuer() == Some(person.issuer.as_str())) {
+        return Ok(Some("sso.issuer was replaced"));
+    }
+    let current = RoleConditions::new(&sign_in.config, role);
+    let is_narrowed = granted.iter().flatten().any(|earlier| !earlier.imply(&current));
+    Ok(is_narrowed.then_some("the role's groups or claims were changed"))
 }
 
 /// Returns the error that a person would get with the first role that cannot be used.
@@ -159,11 +185,11 @@ async fn update(records: &Records, key: Key, settings: Settings) -> Result<Key, 
 }
 
 async fn end_sessions(records: &Records, key: Key, problem: &str) -> Result<(), Refusal> {
-    let store = &records.store;
-    if !store.in_time(store.has_sessions(&key.id)).await? {
-        return Ok(());
-    }
-    tracing::warn!(key = key.name, problem, "ending the sessions of a role that cannot be used");
+    tracing::warn!(
+        key = key.name,
+        problem,
+        "ending sessions that the configuration no longer grants"
+    );
     let change = KeyChange::EndSessions { id: key.id, session: None };
     append_as(records, Action::Key(change), Author::internal(AUTHOR), None).await.map(drop)
 }

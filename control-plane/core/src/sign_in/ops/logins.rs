@@ -91,8 +91,9 @@ pub async fn poll(
         kind: SessionKind::Cli,
         // Otherwise each login could approve the next, and the provider would never be asked again.
         expires_at_ms,
-        proof: Proof::Login(id),
         detail: json!({"person": person_id, "role": role, "approvedBy": approved_by}),
+        proof: Proof::Login { id, approved_by },
+        conditions: None,
     };
     let (token, session) = start_session(records, access, caller, plan).await?;
     Ok(admin::PollLoginResponse { token, session: Some(session) })
@@ -120,7 +121,7 @@ pub async fn approve(
     request: admin::ApproveLoginRequest,
 ) -> Result<admin::ApproveLoginResponse, Refusal> {
     let guess = begin_guess(access, caller)?;
-    // Otherwise a token that was copied from a computer could start sessions that survive its revocation.
+    // Otherwise a token that was copied from a computer could start further sessions.
     let session = sessions::current(records, caller).await?;
     let session = session.filter(|it| it.wire.kind == SessionKind::Dashboard.as_str());
     let session = session.ok_or(Refusal::SessionRequired)?;

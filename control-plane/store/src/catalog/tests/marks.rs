@@ -132,7 +132,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("people", SafeToLose("the next sign-in adds the person again"),
         "id issuer subject name signed_in_at_ms"),
     ("sessions", SafeToLose("a new log epoch ends all sessions"),
-        "id hash key kind address created_at_ms expires_at_ms"),
+        "id hash key kind address created_at_ms expires_at_ms approved_by conditions"),
     ("used_tokens", SafeToLose("a token's own expiry limits its reuse"), "hash expires_at_ms"),
     ("logins", SafeToLose("an approval needs a session of the current log epoch"),
         "id user_code address client expires_at_ms approved_by is_denied"),
@@ -226,7 +226,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
         "one bytes"),
     ("nodes", STATUS,
         "node region incarnation version edge_url strict epoch seq lost_at_ms lease_ms \
-         departed_at_ms forgotten"),
+         departed_at_ms forgotten checks_signers"),
     ("unrelated_edges", STATUS, "node region epoch seen_at_ms"),
     ("master_key_problems", STATUS, "node problem seen_at_ms"),
     ("upload_rejections", STATUS, "one last_at_ms"),

@@ -11,7 +11,9 @@ use crate::{
     Store, StoreError,
     audit::model::AuditAction,
     db::row::from_row,
-    signed_urls::model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, UrlSigningKeys},
+    signed_urls::model::{
+        AUDIT_EXPIRY, AUDIT_SIGNING_KEY, AUDIT_UNATTRIBUTED_EXPIRY, UrlSigningKeys,
+    },
 };
 
 /// The last condition only saves work: it skips expired URLs, which are most of a busy key's entries.
@@ -44,11 +46,8 @@ pub(super) async fn find_valid(
     let mut rows = query.fetch(&store.readers);
     let mut expiries: BTreeMap<(ImpactKind, String, String), u64> = BTreeMap::new();
     while let Some(row) = rows.try_next().await? {
-        let expiry = row.valid_until_ms()?;
-        if expiry > now_ms {
-            let is_secret = row.action == AuditAction::LINK_SECRET.as_str();
-            let kind = if is_secret { ImpactKind::SigningSecret } else { ImpactKind::SignedUrls };
-            let latest = expiries.entry((kind, row.name, row.id)).or_default();
+        for (kind, expiry) in row.grants()?.into_iter().filter(|(_, expiry)| *expiry > now_ms) {
+            let latest = expiries.entry((kind, row.name.clone(), row.id.clone())).or_default();
             *latest = expiry.max(*latest);
         }
     }
@@ -60,11 +59,22 @@ pub(super) async fn find_valid(
 }
 
 impl Row {
+    /// Returns the kinds of access that the entry records, each with its latest expiry.
+    fn grants(&self) -> Result<Vec<(ImpactKind, u64)>, StoreError> {
+        let detail: Value = serde_json::from_str(&self.detail).unwrap_or_default();
+        let expiry = self.valid_until_ms(&detail)?;
+        if self.action == AuditAction::LINK_SECRET.as_str() {
+            return Ok(vec![(ImpactKind::SigningSecret, expiry)]);
+        }
+        let unattributed = detail[AUDIT_UNATTRIBUTED_EXPIRY].as_u64().unwrap_or(expiry).min(expiry);
+        let attributed = if expiry > unattributed { expiry } else { 0 };
+        Ok(vec![(ImpactKind::SignedUrls, attributed), (ImpactKind::UnattributedUrls, unattributed)])
+    }
+
     /// Returns when the entry's URLs or secret expire at the latest, or `u64::MAX` if no limit is known.
-    fn valid_until_ms(&self) -> Result<u64, StoreError> {
+    fn valid_until_ms(&self, detail: &Value) -> Result<u64, StoreError> {
         let damaged = |()| StoreError::Damaged { what: "URL signing key" };
         let mut keys = self.link_keys.parse::<UrlSigningKeys>().map_err(damaged)?.into_vec();
-        let detail: Value = serde_json::from_str(&self.detail).unwrap_or_default();
         keys.retain(|key| match detail[AUDIT_SIGNING_KEY].as_u64() {
             Some(newest) => u64::from(key.number) <= newest,
             // Earlier versions recorded no detail. A later rotation at least rules out the current key, which has no expiry.

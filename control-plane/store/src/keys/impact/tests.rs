@@ -53,16 +53,23 @@ async fn signed_urls_are_reported_until_they_expire_or_are_revoked(on: Backend) 
     assert!(impact(&store, &key).await.is_empty());
     let tomorrow = now_ms() + 86_400_000;
     sign(json!({"expiresAtMs": tomorrow, "signingKey": 1})).await;
-    assert_eq!(impact(&store, &key).await, [(ImpactKind::SignedUrls, tomorrow)]);
+    assert_eq!(impact(&store, &key).await, [(ImpactKind::UnattributedUrls, tomorrow)]);
     sign(json!({})).await;
-    assert_eq!(impact(&store, &key).await, [(ImpactKind::SignedUrls, 0)], "an older entry");
+    assert_eq!(impact(&store, &key).await, [(ImpactKind::UnattributedUrls, 0)], "an older entry");
     store.rotate_url_signing_key(&vault, 3_600_000, &author).await.unwrap().unwrap();
     let grace_end = store.url_signing_keys(&vault).await.unwrap()[0].until_ms;
-    assert_eq!(impact(&store, &key).await, [(ImpactKind::SignedUrls, grace_end)]);
+    assert_eq!(impact(&store, &key).await, [(ImpactKind::UnattributedUrls, grace_end)]);
     store.rotate_url_signing_key(&vault, 0, &author).await.unwrap().unwrap();
     // Entries are written with a delay, so one can follow the rotation that revoked its URL.
     sign(json!({"expiresAtMs": tomorrow, "signingKey": 1})).await;
     assert!(impact(&store, &key).await.is_empty());
+
+    let later = tomorrow + 1;
+    sign(json!({"expiresAtMs": later, "signingKey": 3, "unattributedExpiresAtMs": 0})).await;
+    assert_eq!(impact(&store, &key).await, [(ImpactKind::SignedUrls, later)]);
+    sign(json!({"expiresAtMs": later, "signingKey": 3, "unattributedExpiresAtMs": tomorrow})).await;
+    let both = [(ImpactKind::SignedUrls, later), (ImpactKind::UnattributedUrls, tomorrow)];
+    assert_eq!(impact(&store, &key).await, both);
 }
 
 async fn a_revoked_keys_hook_is_restored_without_regaining_permissions(on: Backend) {

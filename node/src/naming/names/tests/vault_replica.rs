@@ -24,7 +24,7 @@ fn vault_record(id: &str, name: &str) -> ReplicaRecord {
 }
 
 fn key_state(secrets: Vec<KeySecret>) -> KeyState {
-    KeyState { id: KEY.parse().unwrap(), secrets, per_minute: 0 }
+    KeyState { id: KEY.parse().unwrap(), secrets, per_minute: 0, is_revoked: false }
 }
 
 fn vault_event(id: &str) -> Vec<Name> {

@@ -29,6 +29,7 @@ pub(super) fn register(config: &Config, address: SocketAddr, incarnation: u64) -
         keys: true,
         cordons: true,
         pending_files: true,
+        checks_signers: true,
         content_only: content_only.into(),
         followed_log: None,
     }

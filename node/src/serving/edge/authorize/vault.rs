@@ -350,7 +350,10 @@ fn verify_signed_url(
     let secret = |number| vault.signing_secret(number, &pepper, now_ms);
     let token = SignedLink::new(link).and_then(|link| link.verify(path.name(), usage, secret));
     // `VaultFile::select_image` enforces the token's image options.
-    Ok(token.map(|token| token.link))
+    Ok(token.and_then(|LinkToken { link, signer, .. }| match signer {
+        Some(signer) if edge.log.revoked_keys.contains(&signer) => Err(LinkRefused::Withdrawn),
+        _ => Ok(link),
+    }))
 }
 
 /// Decides access from the presented credentials. Calls `key` only if it affects the result.

@@ -55,6 +55,7 @@ fn apply(kept: &mut Kept, at: Position, change: &Change) {
         Change::Block(ids) | Change::Unblock(ids) => {
             kept.words.extend(ids.iter().map(|id| (*id, word)));
         }
+        Change::Key(key) if key.is_revoked => kept.revoked_keys.push((key.id.clone(), at)),
         // Nothing in a new log epoch is confirmed before a snapshot of it is saved.
         _ if at.epoch != kept.position.epoch => {}
         Change::Pin(ids) | Change::Unpin(ids) => kept.pins.extend(ids.iter().map(|id| (*id, word))),

@@ -20,6 +20,7 @@ impl Disk {
             removals: log.removed.export(),
             words: log.blocked.export(),
             pins: log.pins.export(),
+            revoked_keys: log.revoked_keys.export(),
             origins: self.origins.lock().clone(),
         };
         (position.epoch == kept.removals.epoch).then(|| encode(&kept))
@@ -34,7 +35,7 @@ impl Kept {
 }
 
 pub(super) fn encode(kept: &Kept) -> Vec<u8> {
-    let Kept { position, removals, words, pins, origins } = kept;
+    let Kept { position, removals, words, pins, revoked_keys, origins } = kept;
     let origins = origins.as_ref().map(serde_json::to_vec);
     let origins = origins.transpose().ok().flatten().unwrap_or_default();
     let mut bytes = MAGIC.to_vec();
@@ -48,8 +49,9 @@ pub(super) fn encode(kept: &Kept) -> Vec<u8> {
         bytes.extend_from_slice(&slot.to_le_bytes());
         bytes.extend_from_slice(&seq.to_le_bytes());
     }
-    put_count(&mut bytes, words.len());
+    put_count(&mut bytes, words.len() + revoked_keys.len());
     bytes.extend_from_slice(&blocks::encode(words));
+    bytes.extend_from_slice(&blocks::encode_revoked_keys(revoked_keys));
     put_count(&mut bytes, pins.len());
     for (id, word) in pins {
         bytes.extend_from_slice(id.as_bytes());
@@ -90,7 +92,9 @@ pub(super) fn parse(text: &[u8]) -> Option<Kept> {
         slots.push((slot, number(&mut rest)?));
     }
     let length = count(&mut rest)?.checked_mul(blocks::RECORD)?;
-    let words = blocks::decode(rest.split_off(..length)?);
+    let records = rest.split_off(..length)?;
+    let words = blocks::decode(records);
+    let revoked_keys = blocks::decode_revoked_keys(records);
     let origins = serde_json::from_slice(origins).ok();
     if !is_present {
         return rest.is_empty().then(|| Kept { words, origins, ..Kept::default() });
@@ -100,7 +104,7 @@ pub(super) fn parse(text: &[u8]) -> Option<Kept> {
         pins.push(pin(&mut rest)?);
     }
     let removals = Removals { epoch: position.epoch, floor, slots };
-    rest.is_empty().then_some(Kept { position, removals, words, pins, origins })
+    rest.is_empty().then_some(Kept { position, removals, words, pins, revoked_keys, origins })
 }
 
 fn pin(rest: &mut &[u8]) -> Option<(BlobId, Word)> {

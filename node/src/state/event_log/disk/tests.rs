@@ -26,6 +26,7 @@ fn kept() -> Kept {
         removals: Removals { epoch: 2, floor: 4, slots: vec![(1, 7), (9, 30)] },
         words: vec![(blob(1), block(5)), (file(2), block(6))],
         pins: vec![(blob(3).blob(), block(7)), (blob(4).blob(), block(8))],
+        revoked_keys: vec![("4f8k2m9q1r".parse().unwrap(), at(2, 9))],
         origins: Some(Origins {
             epoch: 2,
             revision: 3,

@@ -12,6 +12,7 @@ pub(super) fn stops_with_key(kind: Kind) -> bool {
             | Kind::Membership
             | Kind::Session
             | Kind::UploadUrls
+            | Kind::SignedUrls
     )
 }
 
@@ -50,6 +51,10 @@ fn describe(impact: &Impact) -> (&'static str, String) {
         Kind::TrustRule => ("trust_rule", format!("CI trust rule {name:?}")),
         Kind::AlertChannel => ("alert_channel", format!("Alert channel {name:?}")),
         Kind::SignedUrls => ("signed_urls", format!("Signed URLs for vault {name:?}")),
+        Kind::UnattributedUrls => (
+            "signed_urls",
+            format!("Signed URLs for vault {name:?} from before every edge was upgraded"),
+        ),
         Kind::SigningSecret => ("signing_secret", format!("URL signing secret of vault {name:?}")),
         Kind::KeySecret => ("key_secret", format!("Secret or S3 credentials of API key {name:?}")),
         Kind::WebhookSecret => (
@@ -89,7 +94,7 @@ fn revoking_arguments(impact: &Impact) -> Option<Vec<String>> {
         Kind::ChildKey => ("keys delete", vec![]),
         Kind::TrustRule => ("team trust delete", vec![]),
         Kind::AlertChannel => ("alerts channels delete", vec![]),
-        Kind::SignedUrls | Kind::SigningSecret => ("links rotate", vec![]),
+        Kind::UnattributedUrls | Kind::SigningSecret => ("links rotate", vec![]),
         // Without a grace period, the rotation would also stop that key's webhooks and purge hooks.
         Kind::KeySecret => ("keys rotate", vec!["--grace", "1h"]),
         Kind::WebhookSecret => ("webhooks rotate", vec![]),
@@ -108,6 +113,7 @@ fn revoking_arguments(impact: &Impact) -> Option<Vec<String>> {
         | Kind::Membership
         | Kind::Session
         | Kind::UploadUrls
+        | Kind::SignedUrls
         | Kind::FileKeys
         | Kind::RulePasswords => return None,
     };
@@ -156,9 +162,12 @@ mod tests {
         let command = |kind, id: &str, name: &str| {
             to_wire(&Impact::new(kind, id.to_owned(), name.to_owned())).command
         };
-        assert_eq!(command(Kind::SignedUrls, "vlt_1", "site-blog"), "wcdn links rotate site-blog");
+        assert_eq!(
+            command(Kind::SigningSecret, "vlt_1", "site-blog"),
+            "wcdn links rotate site-blog"
+        );
         for name in ["$(date)", "a b", "--all", "vlt_2", "0123456789"] {
-            assert_eq!(command(Kind::SignedUrls, "vlt_1", name), "wcdn links rotate vlt_1");
+            assert_eq!(command(Kind::SigningSecret, "vlt_1", name), "wcdn links rotate vlt_1");
         }
         let channel = command(Kind::AlertChannel, "", "-it's");
         assert_eq!(channel, r"wcdn alerts channels delete -- '-it'\''s'");

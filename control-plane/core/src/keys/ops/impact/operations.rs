@@ -31,7 +31,7 @@ fn leaves(operation: Operation) -> &'static [Kind] {
         SetMember => &[Kind::Member],
         CreateInvitation => &[Kind::Invitation, Kind::Member],
         AcceptInvitation => &[Kind::Membership],
-        CreateLink => &[Kind::SignedUrls],
+        CreateLink => &[Kind::SignedUrls, Kind::UnattributedUrls],
         GetLinkSecret => &[Kind::SigningSecret],
         Purge | Explain | ExplainUrl | GetReceipt | WatchReceipt | Barrier | Block | Unblock | ImportBlocks | ListBlocks
         | ListHooks | DeleteHook | Pin | Unpin | ListPins | WatchPins | Preload | WatchPreload | ListNodes | CordonNode

@@ -11,6 +11,7 @@ fn who(node: &str, incarnation: u64) -> NodeRegistration {
         edge_url: String::new(),
         strict: false,
         lease: Duration::ZERO,
+        checks_signers: true,
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use wcdn_types::{
-    ChangedRoute, Name, NameKey, NameTarget, NamedFile,
+    ChangedRoute, KeyId, KeyState, Name, NameKey, NameTarget, NamedFile,
     pb::edge::v1::{FindNamesRequest, FindNamesResponse, NamedVault, SiteRoute},
 };
 
@@ -31,10 +31,18 @@ enum Subject {
     Purge,
     Block,
     Pin,
+    Revocation,
 }
 
-const SUBJECTS: [Subject; 6] =
-    [Subject::File, Subject::Vault, Subject::Site, Subject::Purge, Subject::Block, Subject::Pin];
+const SUBJECTS: [Subject; 7] = [
+    Subject::File,
+    Subject::Vault,
+    Subject::Site,
+    Subject::Purge,
+    Subject::Block,
+    Subject::Pin,
+    Subject::Revocation,
+];
 
 /// A change that sets or removes its subject. A value that it sets contains `seq`.
 #[derive(Debug, Clone, Copy)]
@@ -53,6 +61,11 @@ fn vault(seq: u32) -> NamedVault {
 }
 
 impl Event {
+    /// Returns the API key that the event revokes. A revocation is final, so each has its own.
+    fn key_id(self) -> KeyId {
+        format!("{:010}", self.seq).parse().unwrap()
+    }
+
     fn name(self) -> Name {
         let (content, file, media_type) = (ContentId::Blob(id(1)), "fil_1".into(), "".into());
         let file = NameTarget::File(NamedFile { content, file, version: self.seq, media_type });
@@ -76,6 +89,12 @@ impl Event {
             (Subject::Block, false) => Change::Unblock(vec![ContentId::Blob(id(1))]),
             (Subject::Pin, true) => Change::Pin(vec![id(1)]),
             (Subject::Pin, false) => Change::Unpin(vec![id(1)]),
+            (Subject::Revocation, _) => Change::Key(KeyState {
+                id: self.key_id(),
+                secrets: Vec::new(),
+                per_minute: 0,
+                is_revoked: true,
+            }),
         }
     }
 }
@@ -124,6 +143,7 @@ impl World {
             removals: None,
             blocked: Vec::from_iter(is_set(Subject::Block).then_some(ContentId::Blob(id(1)))),
             pinned: Vec::from_iter(is_set(Subject::Pin).then_some(id(1))),
+            revoked_keys: self.newest_first(Subject::Revocation).map(Event::key_id).collect(),
         }
     }
 
@@ -162,6 +182,10 @@ impl World {
                 Subject::Purge => log.removed.covers(&id(1), position(confirmed.seq - 1)),
                 Subject::Block => may_be(log.is_blocked(&ContentId::Blob(id(1)))),
                 Subject::Pin => may_be(log.pins.contains(&id(1))),
+                Subject::Revocation => {
+                    let mut revocations = self.newest_first(subject).filter(is_confirmed);
+                    revocations.all(|event| log.revoked_keys.contains(&event.key_id()))
+                }
             };
             assert!(is_correct, "{confirmed:?} is undone at {:?}: {self:?}", saved.position);
         }
