@@ -234,7 +234,7 @@ pub(crate) enum Command {
     /// Buckets for files; also empty, export, import, members VERB, invitations VERB, join
     ///
     /// A vault is a container for files, like an S3 bucket. Without a subcommand, lists vaults.
-    #[command(after_long_help = examples(&["wcdn vaults list", "wcdn vaults create photos --renew"]) + help::VAULTS)]
+    #[command(after_long_help = examples(&["wcdn vaults list", "wcdn vaults create photos --access public"]) + help::VAULTS)]
     Vaults(Box<VaultsArgs>),
     /// Signed URLs and upload URLs: create, upload, uploads VERB, rotate (revokes), secret
     #[command(after_long_help = examples(&["wcdn links create photos/cat.jpg --expires 7d", "wcdn links rotate photos --wait"]) + help::LINKS)]

@@ -44,6 +44,7 @@ mod pages;
 mod pins;
 mod preload;
 mod propagation;
+mod publicity;
 mod purge;
 mod regions;
 mod reserved_names;

@@ -130,8 +130,8 @@ impl Internals {
         let mut tx = self.0.records.store.write().await?;
         sqlx::query(
             "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, \
-             max_bytes, created_at_ms, created_by, revision, files, bytes) \
-             VALUES ($1, $2, $2, 'bench', '', 0, 0, 0, 0, 1, 'bench', 1, $3, $3)",
+             max_bytes, created_at_ms, created_by, revision, files, bytes, defaults_version) \
+             VALUES ($1, $2, $2, 'bench', '', 0, 0, 0, 0, 1, 'bench', 1, $3, $3, 1)",
         )
         .bind(id.as_str())
         .bind(vault)

@@ -191,11 +191,9 @@ pub(crate) async fn adopt_edges(config: &Config) -> Result<()> {
 /// Adds the key that the systemd unit passes to the service during a rotation. The configuration file does not name it.
 fn with_previous_master_key(config: &Config) -> Config {
     let mut config = config.clone();
-    let files = &mut config.encryption;
-    if files.previous_master_key_file.is_none() {
-        let beside =
-            files.master_key_file.as_ref().map(|path| path.with_file_name("previous-master.key"));
-        files.previous_master_key_file = beside.filter(|path| Key::read(path).is_ok());
+    if config.encryption.previous_master_key_file.is_none() {
+        let beside = config.master_key_file().with_file_name("previous-master.key");
+        config.encryption.previous_master_key_file = Key::read(&beside).is_ok().then_some(beside);
     }
     config
 }

@@ -147,7 +147,7 @@ impl<'a> Banner<'a> {
             // A public network has no publisher to upload through.
             let purpose = if self.infrastructure.standin().is_some() {
                 steps.extend([
-                    "wcdn vaults create demo".to_owned(),
+                    "wcdn vaults create demo --access public".to_owned(),
                     "wcdn upload README.md --vault demo --wait".to_owned(),
                     format!("curl {}/cdn/n/demo/README.md", edge.url),
                 ]);

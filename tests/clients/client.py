@@ -89,7 +89,7 @@ def uploads() -> list[str]:
 
 def files() -> None:
     """A vault with a small file and a large one."""
-    made = wcdn.create_vault({"name": "films"})
+    made = wcdn.create_vault({"name": "films", "access": "public", "batch": False})
     assert wcdn.update_vault("films", {"tags": ["new"]}, if_match=etag(made))["tags"] == ["new"]
     note = wcdn.upload("films", b"a note", "note.txt", tags=["text"])
     while note["status"] != "certified":
@@ -108,7 +108,7 @@ def files() -> None:
 
 def lists() -> None:
     names = [f"{n:02}.txt" for n in range(11)]
-    wcdn.create_vault({"name": "notes"})
+    wcdn.create_vault({"name": "notes", "access": "public", "batch": False})
     wcdn.upload_files(Form(vault="notes", file=[FormFile(name, b"a note") for name in names]))
     assert [it["name"] for it in wcdn.list_files(vault="notes", limit=4)] == names
     page = wcdn.list_files(vault="notes", limit=4).page()

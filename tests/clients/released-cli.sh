@@ -75,7 +75,7 @@ json complete true sites rm list --wait
 
 # A vault named "list"
 echo hello >a.txt
-json site true vaults create list --site
+json site true vaults create list --site --access public --batch=false
 json site false vaults update list --site=false
 json vaults.0.name list vaults --search list
 blob=$(field files.0.blobId upload a.txt --vault list --wait)

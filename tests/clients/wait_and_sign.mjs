@@ -25,7 +25,7 @@ const signFolder = (target) => signFolderOffline(secret, { vault, edge, ...targe
 for (const byId of Object.values(file.urls)) {
   edge = new URL(byId).origin;
   assert.equal(await get(await sign(name)), "hello");
-  assert.equal(await get(byId), "hello");
+  assert.match(await get(byId), /^age-encryption\.org/);
 }
 assert.equal((await fetch(await sign(name))).headers.get("content-language"), "de");
 

@@ -41,7 +41,8 @@ for name, content in [("large.bin", os.urandom(1_100_000)), (NAME, b"hello")]:
     for by_id in file["urls"].values():
         edge = by_id.split("/cdn/")[0]
         assert fetch(sign_file_offline(secret, VAULT, name, edge=edge)) == content
-        assert fetch(by_id) == content
+        stored = fetch(by_id)
+        assert isinstance(stored, bytes) and stored.startswith(b"age-encryption.org"), by_id
     with urlopen(sign_file_offline(secret, VAULT, name, edge=edge), timeout=60) as response:
         assert response.headers["Content-Language"] == "de, en", response.headers
 

@@ -29,6 +29,22 @@ pub fn quick_retries(topology: &mut Topology) {
     topology.control.storing.retry_after = Span::millis(50);
 }
 
+/// Completes the settings of a vault whose test depends on neither encryption, batching nor renewal.
+///
+/// Unless `settings` says otherwise, the vault is public, stores each file as a blob of its own, lets it expire, and serves old
+/// versions and originals. A vault that requests server-side encryption is private.
+pub fn plain_vault(settings: &Value) -> Value {
+    let access = if settings["serverSideEncryption"] == true { "private" } else { "public" };
+    let mut vault = json!({
+        "access": access, "batch": false, "renew": false,
+        "hideOldVersions": false, "strictImages": false,
+    });
+    for (name, value) in settings.as_object().expect("settings are an object") {
+        vault[name] = value.clone();
+    }
+    vault
+}
+
 impl Uploader {
     /// Creates a client of the fleet's running control plane.
     pub fn of(fleet: &Fleet) -> Self {
@@ -57,8 +73,13 @@ impl Uploader {
         assert!(matches!(made.status, StatusCode::CREATED | StatusCode::CONFLICT), "{made:?}");
     }
 
-    /// Creates a vault, and the tenant that it names.
-    pub async fn has_vault(&self, vault: Value) {
+    /// Creates a [`plain_vault`] with these settings.
+    pub async fn has_vault(&self, settings: Value) {
+        self.create_vault(plain_vault(&settings)).await;
+    }
+
+    /// Creates a vault with these settings, and the product's defaults for the others. Also creates the tenant that it names.
+    pub async fn create_vault(&self, vault: Value) {
         if let Some(owner) = vault["owner"].as_str() {
             self.has_tenant(owner).await;
         }

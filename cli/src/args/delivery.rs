@@ -8,7 +8,7 @@ pub(crate) struct DeliveryArgs {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) resize_images: Option<bool>,
     /// Return an error instead of the original, with its GPS position, if a URL has image options and edges cannot resize the file
-    /// [default for a new vault or site: false]
+    /// [default for a new vault or site, and when you turn on --resize-images: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) strict_images: Option<bool>,
     /// Hosts whose pages may embed the files, separated by commas, such as `example.com,*.example.com`. The list replaces

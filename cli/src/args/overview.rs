@@ -28,7 +28,7 @@ remembers the site and the folder. Scripts delete without a prompt, even without
 const EXAMPLES: [&str; 9] = [
     "wcdn deploy dist --site blog",
     "wcdn domains create www.example.com --site blog",
-    "wcdn vaults create photos --access private",
+    "wcdn vaults create photos",
     "wcdn upload cat.jpg --vault photos",
     "wcdn files list --vault photos --expires-within 30d",
     "wcdn links create photos/cat.jpg --expires 7d",

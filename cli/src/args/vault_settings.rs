@@ -21,11 +21,11 @@ pub(crate) struct VaultSettingsArgs {
     #[arg(long, value_name = "N")]
     pub(crate) epochs: Option<u32>,
     /// Automatically pay to extend each file's storage before it expires. Without renewal, files disappear after their
-    /// storage period [default for a new vault: the control plane's storing.renew_by_default setting]
+    /// storage period [default for a new vault: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) renew: Option<bool>,
     /// Store small files on Walrus in batches instead of one by one. Batching costs much less, but each file takes
-    /// slightly longer to reach Walrus [default for a new vault: the control plane's storing.batch_by_default setting]
+    /// slightly longer to reach Walrus [default for a new vault: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
     /// How long a small file waits for other files to batch with, such as 5m, at most 1h. A longer delay lowers the
@@ -46,13 +46,12 @@ pub(crate) struct VaultSettingsArgs {
     /// files are stored on Walrus without a third-party storage service
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
-    /// Who can fetch the vault's files by name. Even in a private vault, anyone who knows a file's Walrus ID can read
-    /// the file, unless you use --server-side-encryption or --encrypted [default for a new vault: public, or private with
-    /// --server-side-encryption]
+    /// Who can fetch the vault's files by name. A vault that is not public encrypts new files. A public one stores them on
+    /// Walrus in plain text, which cannot be undone [default for a new vault: private]
     #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessArg>,
-    /// Encrypt new and unsent files on the control plane, so that Walrus holds only ciphertext. Edges decrypt them for named and
-    /// signed URLs. Files already on Walrus stay in plain text. This setting cannot be turned off
+    /// Encrypt new and unsent files even while the vault is public, so that Walrus holds only ciphertext. Edges decrypt them
+    /// for named and signed URLs. Files already on Walrus stay in plain text. This setting cannot be turned off
     #[arg(long)]
     pub(crate) server_side_encryption: bool,
     /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
@@ -60,14 +59,14 @@ pub(crate) struct VaultSettingsArgs {
     #[arg(long, value_name = "DURATION")]
     pub(crate) max_age: Option<Span>,
     /// Serve the vault as a static website: use index.html for folders, and apply the rules in its _redirects and
-    /// _headers files [default for a new vault: false]
+    /// _headers files. Visitors need a signed URL unless you also pass --access public [default for a new vault: false]
     #[arg(long = "website", alias = "site", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) site: Option<bool>,
     /// Compress responses to named and signed URLs with Brotli or gzip. A compressed response has a different ETag
     /// [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) compress: Option<bool>,
-    /// Serve old versions (`?version=N`) only to API keys that can read the vault [default for a new vault: false]
+    /// Serve old versions (`?version=N`) only to API keys that can read the vault [default for a new vault: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) hide_old_versions: Option<bool>,
     #[command(flatten)]
@@ -100,12 +99,6 @@ impl From<AccessArg> for VaultAccess {
 impl VaultSettingsArgs {
     /// Returns the request for a vault without end-to-end encryption.
     pub(crate) fn to_create_request(&self, name: String, owner: String) -> CreateVaultRequest {
-        // An older control plane ignores the encryption setting, and would create a public vault.
-        let default_access = if self.server_side_encryption {
-            VaultAccess::Private
-        } else {
-            VaultAccess::Unspecified
-        };
         CreateVaultRequest {
             name,
             owner,
@@ -120,15 +113,18 @@ impl VaultSettingsArgs {
             backend: self.backend.clone().unwrap_or_default(),
             encrypted: false,
             server_side_encryption: self.server_side_encryption,
-            access: self.access.map_or(default_access, VaultAccess::from).into(),
+            // An older control plane would default to public.
+            access: self.access.map_or(VaultAccess::Private, VaultAccess::from).into(),
             max_age_s: self.max_age.map_or(0, ceil_seconds),
             site: self.site.unwrap_or(false),
             compress: self.compress.unwrap_or(false),
             repack: self.repack,
             resize_images: self.delivery.resize_images.unwrap_or(false),
-            strict_images: self.delivery.strict_images.unwrap_or(false),
+            strict_images: self.delivery.strict_images == Some(true),
+            no_strict_images: self.delivery.strict_images == Some(false),
             allowed_referrers: self.delivery.referrers().unwrap_or_default(),
-            hide_old_versions: self.hide_old_versions.unwrap_or(false),
+            hide_old_versions: self.hide_old_versions == Some(true),
+            show_old_versions: self.hide_old_versions == Some(false),
         }
     }
 
@@ -167,7 +163,7 @@ pub(crate) fn describe(vault: Vault, size: impl Fn(u64) -> String) -> Vec<(&'sta
     #[rustfmt::skip]
     let Vault {
         id, name, owner, tags, epochs, renew, max_bytes, batch, batch_delay, backend, encrypted,
-        server_side_encryption, plain_text_files, access, max_age, site, hosted_site, compress,
+        server_side_encryption, automatic_encryption, plain_text_files, access, max_age, site, hosted_site, compress,
         resize_images, strict_images, allowed_referrers, hide_old_versions, repack, files, bytes,
         created_at, created_by, revision: _,
     } = vault;
@@ -180,11 +176,10 @@ pub(crate) fn describe(vault: Vault, size: impl Fn(u64) -> String) -> Vec<(&'sta
         seconds => Span::secs(seconds.into()).to_string(),
     };
     let hosted_site = hosted_site.map(|name| format!("holds the site {name:?}"));
+    let mode = if automatic_encryption { "server-side, while not public" } else { "server-side" };
     let encryption = match (server_side_encryption, plain_text_files) {
-        (true, Some(plain @ 1..)) => {
-            format!("server-side ({} in plain text)", count(plain, "file"))
-        }
-        (true, _) => "server-side".to_owned(),
+        (true, Some(plain @ 1..)) => format!("{mode} ({} in plain text)", count(plain, "file")),
+        (true, _) => mode.to_owned(),
         (false, _) => yes_no(encrypted),
     };
     let referrers = match allowed_referrers.as_slice() {

@@ -97,11 +97,11 @@ pub(crate) enum VaultsCommand {
         #[command(flatten)]
         list: VaultsListArgs,
     },
-    /// Create a vault
+    /// Create a vault. It is private and encrypted unless you pass --access public
     #[command(after_long_help = examples(&[
-        "wcdn vaults create photos --tenant shop --epochs 10 --renew",
-        "wcdn vaults create www --website --batch",
-        "wcdn vaults create invoices --server-side-encryption",
+        "wcdn vaults create invoices --tenant shop",
+        "wcdn vaults create photos --access public --epochs 10",
+        "wcdn vaults create www --access public --website",
         "wcdn vaults create backups --encrypted --recovery-file recovery-code.txt",
     ]))]
     Create {

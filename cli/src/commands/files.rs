@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1::{
     Tags, UpdateFileRequest, UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, propagation, site_option, vaults};
+use super::{blocks, propagation, publicity, site_option, vaults};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
@@ -68,16 +68,7 @@ pub(super) async fn run(
             let vault = Some(vault);
             let req =
                 UpdateFileRequest { file, name, vault, force, ..UpdateFileRequest::default() };
-            let response = send_update(client, req).await?;
-            if let Some(file) = &response.file
-                && file.current.as_ref().is_some_and(|it| !it.server_side_encryption)
-                && let Ok(vault) = signed::vault(client, &file.vault_id).await
-                && vault.server_side_encryption
-            {
-                print_warning(
-                    "moving a file does not encrypt the versions that were already sent to Walrus",
-                );
-            }
+            let response = Box::pin(move_file(client, req)).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
         C::Tag { file, add, remove } => {
@@ -99,6 +90,33 @@ pub(super) async fn run(
             batch::remove_files(client, output, files, block, yes, force, &wait).await
         }
     }
+}
+
+/// Moves a file, and says if that makes it public or leaves it in plain text.
+async fn move_file(
+    client: &mut Client,
+    request: UpdateFileRequest,
+) -> Result<UpdateFileResponse, Failure> {
+    // The move itself reports a missing file.
+    let source = fetch_file(client, request.file.clone()).await.ok().map(|file| file.vault_id);
+    let response = send_update(client, request).await?;
+    let moved = response.file.as_ref().filter(|file| source.as_ref() != Some(&file.vault_id));
+    if let Some(file) = moved
+        && let Ok(to) = signed::vault(client, &file.vault_id).await
+    {
+        let from = match source {
+            Some(id) => signed::vault(client, &id).await.ok(),
+            None => None,
+        };
+        publicity::announce_move(&file.name, from.as_ref(), &to);
+        let is_plain = file.current.as_ref().is_some_and(|it| !it.server_side_encryption);
+        if is_plain && to.server_side_encryption {
+            print_warning(
+                "moving a file does not encrypt the versions that were already sent to Walrus",
+            );
+        }
+    }
+    Ok(response)
 }
 
 async fn list(

@@ -2,12 +2,12 @@
 
 use std::io;
 
-use wcdn_proto::pb::admin::v1::{Vault, VaultAccess};
+use wcdn_proto::pb::admin::v1::Vault;
 
 use crate::{
     failure::{EncryptionError, Failure},
     output::{Output, complain, print_warning},
-    text::{count, quoted},
+    text::count,
 };
 
 /// Confirms that a vault has the setting, and warns about files that it does not protect.
@@ -24,19 +24,7 @@ pub(super) fn confirm_enabled(vault: &Vault) -> Result<(), Failure> {
             count(files, "file")
         ));
     }
-    warn_if_public(vault);
     Ok(())
-}
-
-/// Warns if edges decrypt a vault's files for every viewer.
-pub(super) fn warn_if_public(vault: &Vault) {
-    if vault.server_side_encryption && vault.access() == VaultAccess::Public {
-        let name = quoted(&vault.name);
-        print_warning(&format!(
-            "vault {name} is public, so edges decrypt its files for anyone who requests them by name; to prevent \
-             that, run `wcdn vaults update {name} --access private`"
-        ));
-    }
 }
 
 /// Explains what the permanent deletion of encrypted files leaves behind.

@@ -77,7 +77,6 @@ struct UploadResults {
     /// Upload tokens by file ID.
     tokens: HashMap<String, String>,
     terms: Option<UploadTerms>,
-    is_end_to_end_encrypted: bool,
     /// The signed URL to offer, if the vault is not public.
     signed_url: Option<String>,
     /// Bytes of the files that were sent or rejected.
@@ -143,13 +142,7 @@ impl PreparedUpload {
         };
         let (terms, trashed) =
             (vault.as_ref().map(upload_terms_from_vault), self.args.delete.then(Vec::new));
-        let mut results = UploadResults {
-            terms,
-            trashed,
-            risks,
-            is_end_to_end_encrypted: keys.is_some(),
-            ..UploadResults::default()
-        };
+        let mut results = UploadResults { terms, trashed, risks, ..UploadResults::default() };
         let work = Box::pin(async {
             let outcome = self.run(client, pool, &mut results).await;
             if !output.is_quiet() && results.terms.is_some_and(|it| signed::is_needed(it.access()))

@@ -13,7 +13,7 @@ use super::{
     confirm::confirm,
     delivery, keep_warm,
     limits::{self, Kind},
-    propagation, reserved_names, secrets, server_side_encryption,
+    propagation, publicity, reserved_names, secrets, server_side_encryption,
 };
 use crate::{
     args::{
@@ -93,8 +93,9 @@ pub(super) async fn run(
             let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
             if change.server_side_encryption {
                 server_side_encryption::confirm_enabled(&vault)?;
-            } else if change.access.is_some() {
-                server_side_encryption::warn_if_public(&vault);
+            }
+            if change.server_side_encryption || change.access.is_some() {
+                publicity::announce_vault(&vault);
             }
             delivery::confirm_applied(client, &vault, &change.delivery, change.hide_old_versions)?;
             keep_warm::apply(client, output, &vault.id, change.warm).await?;
@@ -201,6 +202,7 @@ async fn create(
     if args.server_side_encryption {
         server_side_encryption::confirm_enabled(&vault)?;
     }
+    publicity::announce_vault(&vault);
     delivery::confirm_applied(client, &vault, &args.delivery, args.hide_old_versions)?;
     // The vault exists even if the next call fails, so it is printed first.
     let id = vault.id.clone();

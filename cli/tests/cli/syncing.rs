@@ -15,7 +15,7 @@ use super::{
 async fn scene(remote: &[&str], local: &[&str]) -> (ControlPlane, Shell) {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create www --site -q").await.done();
+    shell.run("vaults create www --site --access public -q").await.done();
     for name in local {
         shell.file(name, "# text");
     }

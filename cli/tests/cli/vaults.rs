@@ -30,16 +30,17 @@ async fn vault_is_created_with_the_given_settings() {
         control_plane.state().asked[0],
         "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
          max_bytes: 53687091200, batch: false, backend: \"\", \
-         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
+         encrypted: false, access: Private, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
          server_side_encryption: false, repack: None, no_renew: false, no_batch: false, \
-         resize_images: false, allowed_referrers: [], hide_old_versions: false, strict_images: false }"
+         resize_images: false, allowed_referrers: [], hide_old_versions: false, strict_images: false, \
+         show_old_versions: false, no_strict_images: false }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
         "renew": false, "maxBytes": null, "batch": true, "backend": null, "encrypted": false,
         "serverSideEncryption": false, "repack": false,
         "resizeImages": false, "strictImages": false, "allowedReferrers": [], "hideOldVersions": false,
-        "access": "public", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
+        "access": "private", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
         "createdAt": "2026-11-25T12:00:00.250Z", "createdBy": "ci",
     });
     assert_eq!(shell.run("vaults show site --json").await.json(), expected);

@@ -1,6 +1,6 @@
 //! The deployment's keys, which are in the recovery file and never in a backup.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use data_encoding::HEXLOWER;
@@ -23,7 +23,7 @@ pub struct NamedKey {
 pub(crate) struct KeyFiles<'a> {
     pub(crate) name: &'static str,
     pub(crate) setting: &'static str,
-    pub(crate) current: Option<&'a Path>,
+    pub(crate) current: Option<PathBuf>,
     pub(crate) previous: Option<&'a Path>,
 }
 
@@ -43,30 +43,31 @@ impl KeyFiles<'_> {
     }
 }
 
-pub(crate) fn key_files(Config { cluster, encryption, s3, .. }: &Config) -> [KeyFiles<'_>; 4] {
+pub(crate) fn key_files(config: &Config) -> [KeyFiles<'_>; 4] {
+    let Config { cluster, encryption, s3, .. } = config;
     [
         KeyFiles {
             name: CLUSTER_KEY,
             setting: "cluster.key_file",
-            current: Some(&cluster.key_file),
+            current: Some(cluster.key_file.clone()),
             previous: cluster.previous_key_file.as_deref(),
         },
         KeyFiles {
             name: "signing.key",
             setting: "cluster.signing_key_file",
-            current: Some(&cluster.signing_key_file),
+            current: Some(cluster.signing_key_file.clone()),
             previous: None,
         },
         KeyFiles {
             name: MASTER_KEY,
             setting: "encryption.master_key_file",
-            current: encryption.master_key_file.as_deref(),
+            current: Some(config.master_key_file()),
             previous: encryption.previous_master_key_file.as_deref(),
         },
         KeyFiles {
             name: "s3.key",
             setting: "s3.key_file",
-            current: s3.key_file.as_deref(),
+            current: s3.key_file.clone(),
             previous: None,
         },
     ]
@@ -76,7 +77,9 @@ pub(crate) fn key_files(Config { cluster, encryption, s3, .. }: &Config) -> [Key
 pub(crate) fn read_configured(config: &Config) -> Vec<Result<NamedKey>> {
     let mut keys = Vec::new();
     for files in key_files(config) {
-        keys.extend(files.current.into_iter().chain(files.previous).map(|path| files.read(path)));
+        keys.extend(
+            files.current.as_deref().into_iter().chain(files.previous).map(|path| files.read(path)),
+        );
     }
     keys
 }

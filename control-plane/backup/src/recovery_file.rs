@@ -17,7 +17,7 @@ use wcdn_daemon::secret::Key;
 use wcdn_proto::written;
 use wcdn_store::Store;
 
-use crate::keys::{CLUSTER_KEY, MASTER_KEY, NamedKey, read_configured};
+use crate::keys::{CLUSTER_KEY, NamedKey, read_configured};
 
 /// Enough for about 12,000 keys.
 const MAX_BYTES: u64 = 1 << 20;
@@ -64,10 +64,6 @@ impl RecoveryFile {
         let current: Vec<NamedKey> = read_configured(config).into_iter().collect::<Result<_>>()?;
         file.keys.retain(|key| !current.contains(key));
         file.keys.splice(..0, current);
-        ensure!(
-            file.keys_named(MASTER_KEY).next().is_some() || !store.has_encrypted_vaults().await?,
-            "the database has encrypted vaults, but encryption.master_key_file is not set; set it as for the running control plane"
-        );
         Ok(file)
     }
 

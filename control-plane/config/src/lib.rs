@@ -150,7 +150,6 @@ impl Config {
         self.storing.check(&mut problems);
         let tokens = &self.storing.tokens;
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
-        self.encryption.check(&self.uploads, &mut problems);
         self.backup.check(&mut problems);
         self.cdn.check(&self.sites.domain, &self.walrus_sites.domain, &mut problems);
         self.s3.check(&mut problems);

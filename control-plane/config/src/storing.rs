@@ -17,10 +17,6 @@ pub struct Storing {
     /// Storage term in epochs, unless the upload or its vault sets one. An epoch is two weeks on mainnet and a day on
     /// testnet.
     pub epochs: u32,
-    /// Whether a new vault renews its storage, unless the request that creates it says otherwise.
-    pub renew_by_default: bool,
-    /// Whether a new vault batches small files, unless the request that creates it says otherwise.
-    pub batch_by_default: bool,
     /// Base timeout of a publisher request. Five seconds are added per MiB.
     pub timeout: Span,
     /// Delay before the first retry. It doubles with each failure, up to half an hour.
@@ -107,8 +103,6 @@ impl Default for Storing {
         Self {
             at_once: 4,
             epochs: 26,
-            renew_by_default: false,
-            batch_by_default: false,
             timeout: Span::secs(60),
             retry_after: Span::secs(5),
             give_up_after: Span::secs(86_400),

@@ -29,8 +29,6 @@ pub struct Uploads {
     pub match_blocked_blobs: bool,
     /// Whether edges serve uploads from the spool until Walrus has them.
     pub serve_pending: bool,
-    /// Whether vaults get server-side encryption when they are created with restricted access, or stop being public.
-    pub encrypt_private: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
     /// The URL at which browsers reach the REST API. Upload URLs start with it.
@@ -93,7 +91,6 @@ impl Default for Uploads {
             max_at_once: 512,
             match_blocked_blobs: true,
             serve_pending: true,
-            encrypt_private: false,
             expire_after: Span::secs(86_400),
             public_url: None,
             allow: Vec::new(),

@@ -26,12 +26,7 @@ use tokio::{
 };
 use wcdn_config::{Config, WalrusNetwork};
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
-use wcdn_store::{
-    Store, StoreError,
-    imports::model::Import,
-    jobs::FencingToken,
-    vaults::model::{VaultAccessPolicy, VaultSettings},
-};
+use wcdn_store::{Store, StoreError, imports::model::Import, jobs::FencingToken};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
@@ -70,8 +65,6 @@ struct ImporterInner {
     network: WalrusNetwork,
     /// The value of `storing.epochs`.
     default_epochs: u32,
-    /// The settings of a vault that an import creates, except its owner and tags.
-    new_vault_settings: VaultSettings,
     sources: ContentPresenceProber,
     wake: Notify,
 }
@@ -111,15 +104,6 @@ impl Importer {
             (EndEpochResolver::new(committees.clone()), ContentPresenceProber::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
-        let new_vault_settings = VaultSettings {
-            // Only the account holder could see its file names.
-            access: VaultAccessPolicy::Private,
-            server_side_encryption: config.uploads.encrypt_private,
-            repacks: config.uploads.encrypt_private,
-            renews: config.storing.renew_by_default,
-            batches: config.storing.batch_by_default,
-            ..VaultSettings::default()
-        };
         Self(Arc::new(ImporterInner {
             accounts,
             store,
@@ -129,7 +113,6 @@ impl Importer {
             encoding,
             network: config.walrus.network,
             default_epochs,
-            new_vault_settings,
             sources,
             wake,
         }))

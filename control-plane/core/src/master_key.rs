@@ -45,9 +45,7 @@ struct Inner {
     ids: Vec<String>,
     wrapper: Sealer,
     transport: KeyTransport,
-    is_configured: bool,
-    encrypts_private_vaults: bool,
-    /// Whether the database has a key that neither master key wraps.
+    /// Whether the database belongs to a master key that is not loaded.
     is_wrong: AtomicBool,
 }
 
@@ -67,25 +65,22 @@ impl MasterKey {
         transport: KeyTransport,
         store: &Store,
     ) -> Result<Self, StoreError> {
-        let (files, is_in_use) = (
-            &config.encryption,
-            !store.master_key_ids().await?.is_empty() || store.has_encrypted_vaults().await?,
-        );
+        let is_in_use = !store.master_key_ids().await?.is_empty();
         let read = |path: &Path, may_create: bool| {
             read_key(config, path, may_create)
                 .inspect_err(|error| tracing::error!(path = %path.display(), error = &**error, "cannot use the master key"))
                 .ok()
         };
-        let may_create = config.cluster.create_keys && !is_in_use;
-        let mut keys = Vec::from_iter(
-            files.master_key_file.as_deref().and_then(|path| read(path, may_create)),
-        );
-        if let (Some(current), Some(path)) = (keys.first(), &files.previous_master_key_file) {
+        let may_create = config.creates_master_key() && !is_in_use;
+        let mut keys = Vec::from_iter(read(&config.master_key_file(), may_create));
+        if let (Some(current), Some(path)) =
+            (keys.first(), &config.encryption.previous_master_key_file)
+        {
             let previous = read(path, false).filter(|previous| previous != current);
             keys.extend(previous);
         }
-        let master_key = Self::new(config, keys, transport);
-        if is_in_use && let Err(refusal) = master_key.verify(store).await {
+        let master_key = Self::new(keys, transport);
+        if let Err(refusal) = master_key.verify(store).await {
             tracing::error!(
                 problem = refusal.message(),
                 "encrypted files cannot be read or written"
@@ -94,7 +89,7 @@ impl MasterKey {
         Ok(master_key)
     }
 
-    pub(crate) fn new(config: &Config, keys: Vec<Key>, transport: KeyTransport) -> Self {
+    pub(crate) fn new(keys: Vec<Key>, transport: KeyTransport) -> Self {
         Self(Arc::new(Inner {
             ids: keys.iter().map(key_id).collect(),
             wrapper: Sealer::with_context(
@@ -103,30 +98,18 @@ impl MasterKey {
             ),
             keys,
             transport,
-            is_configured: config.encryption.master_key_file.is_some(),
-            encrypts_private_vaults: config.uploads.encrypt_private,
             is_wrong: AtomicBool::new(false),
         }))
     }
 
     /// Creates a handle for any number of keys, the current one first. It cannot seal keys for edges.
     pub fn for_recovery(keys: Vec<Key>) -> Self {
-        Self::new(&Config::default(), keys, KeyTransport::new([]))
-    }
-
-    /// Returns whether `encryption.master_key_file` is set.
-    pub fn is_configured(&self) -> bool {
-        self.0.is_configured
+        Self::new(keys, KeyTransport::new([]))
     }
 
     /// Returns the IDs of the loaded keys, the current one first. An ID is not secret.
     pub(crate) fn ids(&self) -> &[String] {
         &self.0.ids
-    }
-
-    /// Returns the value of `uploads.encrypt_private`.
-    pub fn encrypts_private_vaults(&self) -> bool {
-        self.0.encrypts_private_vaults
     }
 
     /// Checks that new content can be encrypted.
@@ -140,33 +123,40 @@ impl MasterKey {
     /// Like [`Self::check`], after comparing the key with the database, which another control plane may have written.
     pub(crate) async fn verify(&self, store: &Store) -> Result<(), Refusal> {
         let used = store.in_time(store.master_key_ids()).await?;
-        self.0.is_wrong.store(!used.iter().all(|id| self.0.ids.contains(id)), Relaxed);
+        // A version that uses the current key already stops the replicas that lack it, so most uploads need no write.
+        let is_established = self.0.ids.first().is_some_and(|current| used.contains(current));
+        let is_right = self.has_all(&used) && (is_established || self.claim(store).await?);
+        self.0.is_wrong.store(!is_right, Relaxed);
         self.check()
     }
 
-    /// Returns why the key is unusable, if one is configured or needed. Unlike [`Self::verify`], this never stops uploads.
+    /// Renews the claim, and returns why the key is unusable, if it is. Unlike [`Self::verify`], this never stops uploads.
     async fn find_problem(&self, store: &Store) -> Result<Option<String>, StoreError> {
-        let used = store.master_key_ids().await?;
-        let is_wrong = used.iter().any(|id| !self.0.ids.contains(id));
-        let is_missing = self.0.keys.is_empty()
-            && (self.0.is_configured || store.has_encrypted_vaults().await?);
-        Ok((is_wrong || is_missing).then(|| self.unavailable().message()))
+        let is_right = self.has_all(&store.master_key_ids().await?) && self.claim(store).await?;
+        if is_right {
+            self.0.is_wrong.store(false, Relaxed);
+        }
+        Ok((!is_right).then(|| self.unavailable().message()))
+    }
+
+    fn has_all(&self, ids: &[String]) -> bool {
+        ids.iter().all(|id| self.0.ids.contains(id))
+    }
+
+    /// Claims the database for the current key. Returns false if there is none, or if another replica holds the claim.
+    async fn claim(&self, store: &Store) -> Result<bool, StoreError> {
+        let Some(current) = self.0.ids.first() else { return Ok(false) };
+        store.claim_master_key(current, self.0.ids.get(1).map(String::as_str)).await
     }
 
     /// Returns the error for data that these keys cannot open.
     fn unavailable(&self) -> Refusal {
-        let problem = match (self.0.is_configured, self.0.keys.is_empty()) {
-            (false, _) => {
-                "this control plane has no master key; the operator must set encryption.master_key_file"
-            }
-            (true, true) => {
-                "the master key is missing or unusable; the operator must restore the file in \
-                encryption.master_key_file and restart the control plane"
-            }
-            (true, false) => {
-                "the master key is wrong, because the stored data was encrypted with another one; the \
-                operator must put the original key in encryption.master_key_file and restart the control plane"
-            }
+        let problem = if self.0.keys.is_empty() {
+            "the master key is missing or unusable; the operator must put this installation's key in \
+            encryption.master_key_file and restart the control plane"
+        } else {
+            "the master key is wrong, because the stored data or another control plane uses a different one; the \
+            operator must put the original key in encryption.master_key_file and restart the control plane"
         };
         Refusal::MasterKeyUnavailable { problem: problem.to_owned() }
     }

@@ -1,3 +1,4 @@
 //! Vaults and their reserved names.
 
 pub mod ops;
+pub mod upgrade;

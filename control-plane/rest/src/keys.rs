@@ -287,8 +287,8 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
         session: response.session.map(Into::into),
         address,
         default_epochs: view.default_epochs(),
-        default_renew: call.services.storing.renew_by_default,
-        default_batch: call.services.storing.batch_by_default,
+        default_renew: true,
+        default_batch: true,
         epoch_seconds: view.epoch_seconds(),
         key_roles: KEY_ROLES.to_vec(),
     }))

@@ -20,6 +20,7 @@ use wcdn_core::{
     services::Services,
     sites::manifest_job,
     uploads::{self, health::UploadMonitor},
+    vaults,
 };
 use wcdn_daemon::{
     tls::{Certificates, Reloaded},
@@ -75,6 +76,7 @@ pub(super) async fn start(
     // The database and the keys.
     add_index_build(store, jobs);
     prune::add_jobs(config, records, metrics, jobs);
+    vaults::upgrade::add_jobs(store, jobs);
     master_key.add_jobs(store, jobs);
     wcdn_backup::job::add_jobs(config, store, master_key, jobs).await?;
     if let Some(certificates) = certificates {

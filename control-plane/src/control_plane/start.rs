@@ -213,6 +213,7 @@ async fn start_components(
     let (instance, issuer) = (rand::random_range(1..=u64::MAX), secrets.signing.public());
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
+    wcdn_core::vaults::upgrade::run(&store).await?;
     let records = Records { store, log, audit: Arc::new(audit), master_key };
     let sign_in = SignIn::new(&config.sso, secrets.sso);
     // Serving anyway would leave sessions with permissions that the operator has removed.

@@ -14,7 +14,7 @@ use wcdn_store::{
     Location, Store,
     audit::author::Author,
     files::model::{FileId, FileName, NewVersion, ReceivedBlob},
-    vaults::model::{Vault, VaultId, VaultSettings},
+    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
 };
 
 use self::postgres_template::{MIGRATED, copy_database};
@@ -110,7 +110,12 @@ impl TestStore {
 
 /// Creates a vault whose owner has the same name.
 pub(crate) async fn add_vault(store: &Store, name: &str) -> VaultId {
-    let settings = VaultSettings { owner: name.to_owned(), epochs: 2, ..VaultSettings::default() };
+    let settings = VaultSettings {
+        owner: name.to_owned(),
+        epochs: 2,
+        access: VaultAccessPolicy::Public,
+        ..VaultSettings::default()
+    };
     let (id, name, created_by) = (VaultId::new(1), name.to_owned(), "test".to_owned());
     let vault =
         Vault { id, name, settings, created_at_ms: 1, created_by, revision: 1, files: 0, bytes: 0 };

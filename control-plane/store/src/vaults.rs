@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub mod change;
+pub mod defaults;
 pub mod delivery;
 pub mod export;
 pub mod model;
@@ -259,7 +260,8 @@ async fn insert_row(tx: &mut Tx, vault: &Vault) -> Result<bool, StoreError> {
     let cells = vault.settings.cells();
     let mut insert = Statement::new(
         tx,
-        "INSERT INTO vaults (id, name, folded, created_at_ms, created_by, revision, files, bytes",
+        "INSERT INTO vaults (id, name, folded, created_at_ms, created_by, revision, files, bytes, \
+         defaults_version",
     );
     for (declaration, _) in &cells {
         insert.push(", ").push(declaration.column);
@@ -267,7 +269,7 @@ async fn insert_row(tx: &mut Tx, vault: &Vault) -> Result<bool, StoreError> {
     insert.push(") VALUES ").rows([cells], |row, cells| {
         row.bind(vault.id.as_str()).bind(vault.name.as_str()).bind(fold_for_search(&vault.name));
         row.bind(sql(vault.created_at_ms)).bind(vault.created_by.as_str());
-        row.bind(1_i64).bind(0_i64).bind(0_i64);
+        row.bind(1_i64).bind(0_i64).bind(0_i64).bind(defaults::DEFAULTS_VERSION);
         for (_, cell) in cells {
             match cell {
                 Cell::Number(number) => row.bind(number),

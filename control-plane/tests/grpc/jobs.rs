@@ -62,6 +62,7 @@ const UPLOADS: &[Row] = &[
     row("run-imports", MissingTable("imports")),
     row("measure-quilts", MissingTable("warm_blobs")),
     row("expire-s3-objects", MissingColumn("vaults", "lifecycle_due_ms")),
+    row("upgrade-vaults", MissingColumn("vaults", "defaults_version")),
     row("sweep-uploads", MissingTable("upload_urls")),
     row("record-upload-rejections", MissingTable("upload_rejections")).at_startup(),
     row("free-spool", MissingTable("spool_leases")).once_running_with(RELEASED_ENTRY),

@@ -62,6 +62,7 @@ impl Stage {
         std::fs::copy(crate::sqlite_template::sqlite_template().await, &config.store.path).unwrap();
         config.cluster.key_file = folder.path().join("keys/cluster.key");
         config.cluster.signing_key_file = folder.path().join("keys/signing.key");
+        config.encryption.master_key_file = Some(folder.path().join("keys/master.key"));
         config.listen.grpc = ([127, 0, 0, 1], 0).into();
         config.listen.http = ([127, 0, 0, 1], 0).into();
         config.listen.admin = ([127, 0, 0, 1], 0).into();

@@ -8,8 +8,9 @@ use tokio_stream::iter;
 use tonic::{Code, Status};
 use wcdn_proto::pb::admin::v1::{
     CreateVaultRequest, File, GetUploadRequest, GetUploadResponse, UpdateFileRequest,
-    UploadFileRequest, UploadHead, VersionState, file_service_client::FileServiceClient,
-    upload_file_request::Part, vault_service_client::VaultServiceClient,
+    UploadFileRequest, UploadHead, VaultAccess, VersionState,
+    file_service_client::FileServiceClient, upload_file_request::Part,
+    vault_service_client::VaultServiceClient,
 };
 use wcdn_walrus::blob_id;
 
@@ -25,7 +26,12 @@ async fn with_vault() -> Stage {
 }
 
 async fn make_vault(stage: &Stage) {
-    let request = CreateVaultRequest { name: "a".to_owned(), ..CreateVaultRequest::default() };
+    let request = CreateVaultRequest {
+        name: "a".to_owned(),
+        access: VaultAccess::Public.into(),
+        no_batch: true,
+        ..CreateVaultRequest::default()
+    };
     VaultServiceClient::new(stage.channel()).create_vault(stage.keyed(request)).await.unwrap();
 }
 

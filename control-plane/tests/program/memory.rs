@@ -72,7 +72,9 @@ impl Capped {
         let (_, key, _) = said(&home, &["create-key", "test"]).await;
         let key = key.trim().to_owned();
         let capped = Self { child, home, http: url("http"), grpc: url("grpc"), key };
-        capped.json("POST", "/vaults", &json!({"name": "a"})).await;
+        capped
+            .json("POST", "/vaults", &json!({"name": "a", "access": "public", "batch": false}))
+            .await;
         capped
     }
 

@@ -17,7 +17,7 @@ use wcdn_proto::{
 
 use crate::{
     files::upload,
-    stage::{Answer, Stage},
+    stage::{Answer, Stage, plain_vault},
 };
 
 /// Vaults of two owners with a file each, and what viewers took of both in this minute; the key of one owner.
@@ -28,7 +28,7 @@ async fn stage() -> (Stage, String) {
     for (vault, owner, requests) in [("=photos", "ann", 30), ("films", "bob", 5)] {
         stage.ensure_tenant(owner).await;
         let asked = json!({"name": vault, "owner": owner});
-        let made = stage.ask("POST", "/vaults").json(&asked).send().await;
+        let made = stage.ask("POST", "/vaults").json(&plain_vault(&asked)).send().await;
         assert_eq!(made.status, 201, "{made:?}");
         let file = upload(&stage, &stage.key, vault, "a.txt", vault).await;
         let id: BlobId = file["blobId"].as_str().unwrap().parse().unwrap();

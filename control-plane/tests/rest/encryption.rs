@@ -34,8 +34,9 @@ async fn encryption_is_private_by_default_permanent_and_not_end_to_end() {
         json!([vault[SSE], vault["access"], vault["plainTextFiles"]]),
         json!([true, "private", 0])
     );
-    assert_eq!(update(&stage, "docs", json!({SSE: false})).await.status, 400);
+    assert_eq!(update(&stage, "docs", json!({SSE: false})).await.json()[SSE], true);
     assert_eq!(update(&stage, "docs", json!({"access": "public"})).await.json()[SSE], true);
+    assert_eq!(update(&stage, "docs", json!({SSE: false})).await.status, 400);
     let both = json!({"name": "sealed", "encrypted": true, SSE: true});
     assert_eq!(post(&stage, "/vaults", both).await.status, 400);
     post(&stage, "/vaults", json!({"name": "sealed", "encrypted": true})).await;
@@ -45,7 +46,7 @@ async fn encryption_is_private_by_default_permanent_and_not_end_to_end() {
 #[tokio::test]
 async fn enabling_encryption_later_covers_new_and_unsent_versions() {
     let stage = Stage::begin().await;
-    post(&stage, "/vaults", json!({"name": "docs", "batch": true, "batchDelay": 3_600})).await;
+    post(&stage, "/vaults", json!({"name": "docs", "access": "public", "batchDelay": 3_600})).await;
     upload(&stage, &stage.key, "docs", "a.txt", "text").await;
     assert_eq!(post(&stage, EXPORT, json!({"version": 1})).await.status, 400);
     let vault = update(&stage, "docs", json!({SSE: true})).await.json();
@@ -66,10 +67,12 @@ async fn enabling_encryption_later_covers_new_and_unsent_versions() {
 }
 
 #[tokio::test]
-async fn encrypt_private_skips_public_and_end_to_end_encrypted_vaults() {
-    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
+async fn every_vault_is_encrypted_unless_it_is_public_or_end_to_end() {
+    let stage = Stage::begin().await;
     for (settings, expected) in [
-        (json!({"name": "a"}), false),
+        (json!({"name": "default"}), true),
+        (json!({"name": "website", "site": true}), true),
+        (json!({"name": "a", "access": "public"}), false),
         (json!({"name": "b", "access": "key"}), true),
         (json!({"name": "c", "access": "private", SSE: false}), true),
         (json!({"name": "d", "access": "private", "encrypted": true}), false),
@@ -85,13 +88,34 @@ async fn encrypt_private_skips_public_and_end_to_end_encrypted_vaults() {
 }
 
 #[tokio::test]
-async fn encrypt_private_accepts_repeated_updates_that_do_not_request_encryption() {
-    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
-    post(&stage, "/vaults", json!({"name": "a"})).await;
-    for access in ["private", "private", "public"] {
-        let vault = update(&stage, "a", json!({"access": access, SSE: false})).await.json();
-        assert_eq!(vault["access"], access, "{vault}");
-        assert_eq!(vault[SSE], true);
+async fn a_vault_that_becomes_public_stops_encrypting_unless_that_was_requested() {
+    let stage = Stage::begin().await;
+    assert_eq!(post(&stage, "/vaults", json!({"name": "docs"})).await.json()["access"], "private");
+    assert_eq!(upload(&stage, &stage.key, "docs", "a.txt", "secret").await[SSE], true);
+    for (index, (patch, is_encrypted, is_automatic)) in [
+        (json!({"access": "key", SSE: false}), true, true),
+        (json!({"access": "public", SSE: false}), false, false),
+        (json!({"access": "private"}), true, true),
+        (json!({"access": "public"}), false, false),
+        (json!({"access": "private"}), true, true),
+        (json!({SSE: true}), true, false),
+        (json!({"access": "public"}), true, false),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let vault = update(&stage, "docs", patch).await.json();
+        assert_eq!(vault[SSE], is_encrypted, "{vault}");
+        assert_eq!(vault["automaticEncryption"] == true, is_automatic, "{vault}");
+        let warning = vault["warning"].as_str().unwrap_or_default();
+        assert_eq!(warning.contains("stored on Walrus in plain text"), !is_encrypted, "{vault}");
+        let name = format!("{index}.txt");
+        assert_eq!(upload(&stage, &stage.key, "docs", &name, &name).await[SSE], is_encrypted);
+        assert_eq!(
+            post(&stage, EXPORT, json!({})).await.status,
+            200,
+            "the first file keeps its key"
+        );
     }
 }
 
@@ -106,7 +130,7 @@ async fn an_empty_file_is_reported_as_encrypted_and_exports_a_key() {
 
 #[tokio::test]
 async fn site_vault_is_not_encrypted_by_default_and_never_public_once_it_is() {
-    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
+    let stage = Stage::begin().await;
     let site = post(&stage, "/sites", json!({"name": "blog"})).await.json();
     let vault = site["vaultId"].as_str().unwrap();
     assert_eq!(update(&stage, vault, json!({"access": "private"})).await.json()[SSE], false);
@@ -117,7 +141,7 @@ async fn site_vault_is_not_encrypted_by_default_and_never_public_once_it_is() {
 #[tokio::test]
 async fn only_an_owner_exports_a_key_and_the_export_is_audited() {
     let stage = Stage::begin().await;
-    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    post(&stage, "/vaults", json!({"name": "docs", "batch": false})).await;
     let file = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
     let settings = json!({"name": "member", "scopes": ["files:write"], "memberOnly": true});
     let member = post(&stage, "/keys", settings).await.json();
@@ -137,21 +161,28 @@ async fn only_an_owner_exports_a_key_and_the_export_is_audited() {
 }
 
 #[tokio::test]
-async fn missing_master_key_is_reported_only_if_it_is_needed() {
-    let unused = Stage::with(|config| config.encryption.master_key_file = None).await;
-    assert_eq!(master_key_check(&unused).await, None);
-
+async fn without_the_master_key_only_public_vaults_accept_writes() {
     let mut stage = Stage::begin().await;
     post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
     upload(&stage, &stage.key, "docs", "a.txt", "text").await;
     assert_eq!(master_key_check(&stage).await.unwrap()["status"], "pass");
-    stage.config.encryption.master_key_file = None;
+    stage.config.encryption.master_key_file.as_mut().unwrap().set_file_name("lost.key");
     let stage = stage.restart().await;
     assert_eq!(master_key_check(&stage).await.unwrap()["status"], "fail");
-    for (path, body) in [(EXPORT, json!({})), ("/vaults", json!({"name": "new", SSE: true}))] {
+    for (path, body) in [(EXPORT, json!({})), ("/vaults", json!({"name": "new"}))] {
         let response = post(&stage, path, body).await;
         assert_eq!((response.status.as_u16(), &*response.code()), (503, "MASTER_KEY_UNAVAILABLE"));
     }
+    post(&stage, "/vaults", json!({"name": "open", "access": "public"})).await;
+    assert_eq!(upload(&stage, &stage.key, "open", "a.txt", "text").await[SSE], false);
+    assert_eq!(update(&stage, "open", json!({"access": "private"})).await.json()[SSE], true);
+}
+
+#[tokio::test]
+async fn the_master_key_is_created_next_to_the_signing_key_by_default() {
+    let stage = Stage::with(|config| config.encryption.master_key_file = None).await;
+    assert!(stage.config.cluster.signing_key_file.with_file_name("master.key").exists());
+    assert_eq!(master_key_check(&stage).await.unwrap()["status"], "pass");
 }
 
 #[tokio::test]
@@ -193,7 +224,7 @@ async fn only_an_owner_exports_a_catalog_and_pending_files_are_reported() {
 async fn an_unusable_catalog_or_destination_is_rejected_before_anything_changes() {
     let stage = Stage::begin().await;
     post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
-    post(&stage, "/vaults", json!({"name": "open"})).await;
+    post(&stage, "/vaults", json!({"name": "open", "access": "public"})).await;
     let site = post(&stage, "/sites", json!({"name": "blog"})).await.json();
     let page = post(&stage, "/vaults/docs/export", json!({})).await.json();
     let catalog = page["catalog"].as_str().unwrap();

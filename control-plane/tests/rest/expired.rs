@@ -3,7 +3,11 @@
 use serde_json::json;
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 
-use crate::{files::upload, s3_encryption::Bucket, stage::Stage};
+use crate::{
+    files::upload,
+    s3_encryption::Bucket,
+    stage::{Stage, plain_vault},
+};
 
 /// Marks content as expired, as the expiry job does.
 async fn expire(stage: &Stage, content: &str) {
@@ -19,7 +23,7 @@ async fn rollback_and_restore_reject_expired_content() {
     let stage = Stage::begin().await;
     // The files wait for their batch, so the publishing job does not change their state.
     let vault = json!({"name": "notes", "batch": true, "batchDelay": 3600});
-    assert_eq!(stage.ask("POST", "/vaults").json(&vault).send().await.status, 201);
+    assert_eq!(stage.ask("POST", "/vaults").json(&plain_vault(&vault)).send().await.status, 201);
     upload(&stage, &stage.key, "notes", "a.txt", "first").await;
     let file = upload(&stage, &stage.key, "notes", "a.txt", "second").await;
     let path = format!("/files/{}", file["id"].as_str().unwrap());

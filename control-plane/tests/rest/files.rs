@@ -12,7 +12,7 @@ use wcdn_proto::pb::edge::v1::{
 };
 
 use crate::{
-    stage::{Answer, Stage},
+    stage::{Answer, Stage, plain_vault},
     uploads::{FORM, form},
 };
 
@@ -27,7 +27,7 @@ pub(crate) async fn upload(stage: &Stage, key: &str, vault: &str, name: &str, te
 /// A vault with these files, each with its own name for content.
 async fn with_files(names: &[&str]) -> (Stage, Vec<String>) {
     let stage = Stage::begin().await;
-    stage.ask("POST", "/vaults").json(&json!({"name": "photos"})).send().await;
+    stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "photos"}))).send().await;
     let mut ids = Vec::new();
     for name in names {
         let file = upload(&stage, &stage.key, "photos", name, name).await;
@@ -94,7 +94,7 @@ async fn file_list_supports_filters_and_pagination() {
 #[tokio::test]
 async fn file_update_requires_a_matching_etag() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
-    stage.ask("POST", "/vaults").json(&json!({"name": "archive"})).send().await;
+    stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "archive"}))).send().await;
     let path = format!("/files/{}", ids[0]);
     let patch = async |tag: &str, body: Value| {
         stage.ask("PATCH", &path).json(&body).header("if-match", tag).send().await
@@ -252,7 +252,7 @@ impl Edge {
 async fn any_file_name_gets_a_percent_encoded_named_url() {
     let mut key_file = PathBuf::new();
     let stage = Stage::with(|config| key_file = config.cluster.key_file.clone()).await;
-    stage.ask("POST", "/vaults").json(&json!({"name": "my #1"})).send().await;
+    stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "my #1"}))).send().await;
     let _edge = Edge::at("https://eu.example/", &stage, &key_file).await;
     let file = upload(&stage, &stage.key, "my #1", "a.txt", "a").await;
     let url = |path: &str| json!({"eu-west": format!("https://eu.example/cdn/n/my%20%231/{path}")});
@@ -320,7 +320,7 @@ async fn a_delimiter_lists_one_folder_level() {
     assert_eq!(nested.json()["folders"], json!(["a/b/"]));
     assert_eq!(list("&delimiter=/&trashed=true").await.json()["folders"], json!([]));
 
-    stage.ask("POST", "/vaults").json(&json!({"name": "other"})).send().await;
+    stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "other"}))).send().await;
     let key = json!({"name": "other", "scopes": ["files:read"], "vaults": ["other"]});
     let key = stage.ask("POST", "/keys").json(&key).send().await.json();
     let foreign = stage.ask("GET", "/files?vault=photos&delimiter=/");

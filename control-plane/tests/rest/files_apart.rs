@@ -15,7 +15,7 @@ use crate::{
     files::upload,
     oidc::Issuer,
     sites_fixture::{manifest, success},
-    stage::{Asking, PATIENCE, Stage},
+    stage::{Asking, PATIENCE, Stage, plain_vault},
     team_fixture::{self, sign_in},
 };
 
@@ -63,7 +63,7 @@ impl<'a> Customer<'a> {
         let key = text(&stage.ask("POST", "/keys").json(&asked).send().await.json()["key"]);
         let ask = |path| stage.ask("POST", path).header("x-api-key", &key);
         let asked = json!({"name": format!("{name}-secrets")});
-        let vault = ask("/vaults").json(&asked).send().await.json();
+        let vault = ask("/vaults").json(&plain_vault(&asked)).send().await.json();
         assert_eq!(vault["owner"], name, "{vault}");
         let vault = text(&vault["id"]);
         let file = upload(stage, &key, &vault, "secret.txt", name).await;

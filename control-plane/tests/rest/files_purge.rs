@@ -7,7 +7,7 @@ use wcdn_proto::link::{Link, SignedUrlScope};
 use crate::{
     files::upload,
     hooks::Hook,
-    stage::{Answer, Stage, blob},
+    stage::{Answer, Stage, blob, plain_vault},
     uploads::{FORM, form},
 };
 
@@ -18,7 +18,7 @@ async fn stage() -> Stage {
     for (vault, owner) in [("photos", "ann"), ("site", "bob")] {
         stage.ensure_tenant(owner).await;
         let asked = json!({"name": vault, "owner": owner, "tags": [owner]});
-        stage.ask("POST", "/vaults").json(&asked).send().await;
+        stage.ask("POST", "/vaults").json(&plain_vault(&asked)).send().await;
     }
     for (vault, name) in [("photos", "cat.png"), ("photos", "dog.png"), ("site", "index.html")] {
         upload(&stage, &stage.key, vault, name, name).await;

@@ -24,7 +24,7 @@ use tokio_util::{
     task::TaskTracker,
 };
 
-use crate::stage::{PATIENCE, Stage, blob};
+use crate::stage::{PATIENCE, Stage, blob, plain_vault};
 
 /// What goes wrong at the account.
 #[derive(Debug, Default)]
@@ -211,7 +211,10 @@ async fn import_keeps_folders_and_versions_and_is_idempotent() {
 async fn walrus_files_import_with_their_expiry_but_not_into_encrypted_vaults() {
     let scene = scene(Weather { are_stored: true, ..Weather::default() }).await;
     let safe = json!({"name": "safe letters", "encrypted": true});
-    assert_eq!(scene.stage.ask("POST", "/vaults").json(&safe).send().await.status, 201);
+    assert_eq!(
+        scene.stage.ask("POST", "/vaults").json(&plain_vault(&safe)).send().await.status,
+        201
+    );
     let refused = scene.import(json!({"vaultPrefix": "safe "})).await;
     assert_eq!(files(&refused), [0, 0, 0, 3, 0], "{refused}");
     let id = refused["id"].as_str().unwrap();
@@ -278,7 +281,7 @@ async fn invalid_choice_lists_the_valid_options() {
     assert!(refused.json().to_string().contains("can be imported: old"), "{refused:?}");
     let unknown = scene.stage.ask("GET", "/imports/imp_1").send().await;
     assert_eq!((unknown.status.as_u16(), unknown.code().as_str()), (404, "IMPORT_UNKNOWN"));
-    scene.stage.ask("POST", "/vaults").json(&json!({"name": "own"})).send().await;
+    scene.stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "own"}))).send().await;
     // Nobody is there who could tell whether Walrus has it.
     let file = json!({"name": "a", "blobId": blob(1)});
     let list = json!({"vault": "own", "files": [file]});

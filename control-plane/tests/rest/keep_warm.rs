@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     sites_fixture::success,
-    stage::{PATIENCE, Stage},
+    stage::{PATIENCE, Stage, plain_vault},
 };
 
 const PATH: &str = "/vaults/photos/keep-warm";
@@ -17,7 +17,7 @@ async fn start() -> Stage {
     let stage = Stage::begin().await;
     stage.ensure_tenant("shop").await;
     let vault = json!({"name": "photos", "owner": "shop"});
-    success(&stage.ask("POST", "/vaults").json(&vault).send().await);
+    success(&stage.ask("POST", "/vaults").json(&plain_vault(&vault)).send().await);
     stage
 }
 
@@ -77,7 +77,9 @@ async fn only_an_operator_sets_and_resets_an_owners_allowance() {
 #[tokio::test]
 async fn a_vault_that_keeps_failing_does_not_block_the_others() {
     let stage = start().await;
-    success(&stage.ask("POST", "/vaults").json(&json!({"name": "videos"})).send().await);
+    success(
+        &stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "videos"}))).send().await,
+    );
     let options = SqliteConnectOptions::new().filename(&stage.config.store.path);
     let mut database = SqliteConnection::connect_with(&options).await.unwrap();
     let fault = "CREATE TRIGGER fault BEFORE UPDATE ON warm_vaults \

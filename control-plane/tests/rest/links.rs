@@ -8,14 +8,14 @@ use wcdn_proto::link::{
     Link, LinkRefused, LinkSecret, LinkToken, SignedLink, SignedUrlRequest, SignedUrlScope,
 };
 
-use crate::stage::{Answer, Stage};
+use crate::stage::{Answer, Stage, plain_vault};
 
 /// A stage with the private vault `photos` and the public vault `other`.
 async fn stage() -> Stage {
     let stage = Stage::begin().await;
     for (name, access) in [("photos", "private"), ("other", "public")] {
         let vault = json!({"name": name, "access": access});
-        let made = stage.ask("POST", "/vaults").json(&vault).send().await;
+        let made = stage.ask("POST", "/vaults").json(&plain_vault(&vault)).send().await;
         assert_eq!(made.status, 201, "{made:?}");
     }
     stage
@@ -147,7 +147,7 @@ async fn the_response_says_what_it_covers_and_the_path_must_match_the_request() 
 async fn a_variant_is_signed_only_with_valid_options_in_a_vault_that_resizes() {
     let stage = stage().await;
     let vault = json!({"name": "avatars", "resizeImages": true});
-    assert_eq!(stage.ask("POST", "/vaults").json(&vault).send().await.status, 201);
+    assert_eq!(stage.ask("POST", "/vaults").json(&plain_vault(&vault)).send().await.status, 201);
     let sign = async |vault: &str, image: &Value| {
         let request = json!({"vault": vault, "path": "a.jpg", "image": image});
         link(&stage, &stage.key, request).await.json()

@@ -9,7 +9,7 @@ use hyper_util::{
     client::legacy::{Client, connect::HttpConnector},
     rt::TokioExecutor,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 use tempfile::TempDir;
 use tokio::time::timeout;
@@ -20,6 +20,22 @@ use wcdn_walrus::Encoding;
 
 /// Longer than anything takes that is to happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+
+/// Completes the settings of a vault whose test depends on neither encryption, batching nor renewal.
+///
+/// Unless `settings` says otherwise, the vault is public, stores each file as a blob of its own, lets it expire, and serves old
+/// versions and originals. A vault that requests server-side encryption is private.
+pub(crate) fn plain_vault(settings: &Value) -> Value {
+    let access = if settings["serverSideEncryption"] == true { "private" } else { "public" };
+    let mut vault = json!({
+        "access": access, "batch": false, "renew": false,
+        "hideOldVersions": false, "strictImages": false,
+    });
+    for (name, value) in settings.as_object().expect("settings are an object") {
+        vault[name] = value.clone();
+    }
+    vault
+}
 
 pub(crate) struct Stage {
     pub(crate) plane: ControlPlane,
@@ -120,7 +136,7 @@ impl Stage {
 
     /// Makes a key: its text.
     pub(crate) async fn make(&self, name: &str, scopes: &[&str]) -> String {
-        let asked = serde_json::json!({"name": name, "scopes": scopes, "allTenants": true});
+        let asked = json!({"name": name, "scopes": scopes, "allTenants": true});
         let made = self.ask("POST", "/keys").json(&asked).send().await;
         assert_eq!(made.status, 201, "{made:?}");
         made.json()["key"].as_str().unwrap().to_owned()
@@ -128,7 +144,7 @@ impl Stage {
 
     /// Creates a tenant, unless it exists.
     pub(crate) async fn ensure_tenant(&self, name: &str) {
-        let body = serde_json::json!({"name": name});
+        let body = json!({"name": name});
         let created = self.ask("POST", "/tenants").json(&body).send().await;
         assert!(created.status == 201 || created.code() == "TENANT_NAME_TAKEN", "{created:?}");
     }

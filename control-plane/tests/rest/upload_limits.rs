@@ -8,7 +8,7 @@ use sqlx::{AnyConnection, Connection as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
-    stage::{Answer, Asking, PATIENCE, Stage},
+    stage::{Answer, Asking, PATIENCE, Stage, plain_vault},
     uploads::{FORM, form, send, with_vault},
 };
 
@@ -112,7 +112,7 @@ async fn a_response_larger_than_a_page_lists_every_uploaded_version() {
 #[tokio::test]
 async fn a_finished_tus_upload_is_unknown_once_its_name_resolves_to_something_else() {
     let (stage, _) = with_vault(|_| {}).await;
-    stage.ask("POST", "/vaults").json(&json!({"name": "b"})).send().await;
+    stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "b"}))).send().await;
     for name in ["tagged", "deleted", "trashed", "renamed", "moved", "replaced", "reverted"] {
         send(&stage, name, b"older").await;
         let url = upload(&stage, name, &[]).await.header("location").to_owned();

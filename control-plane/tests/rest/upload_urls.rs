@@ -10,7 +10,7 @@ use tokio::{
 };
 
 use crate::{
-    stage::{Answer, Asking, PATIENCE, Stage},
+    stage::{Answer, Asking, PATIENCE, Stage, plain_vault},
     uploads::{lengths, with_vault},
     webhooks::Receiver,
 };
@@ -107,7 +107,7 @@ async fn rejected_files_leave_the_url_valid_and_one_concurrent_upload_wins() {
 async fn tus_keeps_one_attempt_and_resumes_it_after_a_restart() {
     let (stage, spool) = with_vault(|_| {}).await;
     let vault = json!({"name": "b", "access": "private", "serverSideEncryption": true});
-    assert_eq!(stage.ask("POST", "/vaults").json(&vault).send().await.status, 201);
+    assert_eq!(stage.ask("POST", "/vaults").json(&plain_vault(&vault)).send().await.status, 201);
     let url = create(&stage, &stage.key, "b").await;
     let image = png(MAX_BYTES);
     let (first, rest) = image.split_at(5_000);

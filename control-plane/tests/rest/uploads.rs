@@ -17,7 +17,7 @@ use wcdn_walrus::blob_id;
 
 use crate::{
     alerts::delivery::wait_for_items,
-    stage::{Answer, PATIENCE, Stage},
+    stage::{Answer, PATIENCE, Stage, plain_vault},
 };
 
 pub(crate) const FORM: &str = "multipart/form-data; boundary=part";
@@ -50,7 +50,7 @@ pub(crate) async fn with_vault(change: impl FnOnce(&mut Config)) -> (Stage, Path
         change(config);
     })
     .await;
-    let made = stage.ask("POST", "/vaults").json(&json!({"name": "a"})).send().await;
+    let made = stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "a"}))).send().await;
     assert_eq!(made.status, 201, "{made:?}");
     (stage, spool)
 }
@@ -205,7 +205,7 @@ async fn full_vault_or_spool_rejects_uploads_and_keeps_existing_files() {
     })
     .await;
     let small = json!({"name": "small", "maxBytes": 300_000});
-    assert_eq!(stage.ask("POST", "/vaults").json(&small).send().await.status, 201);
+    assert_eq!(stage.ask("POST", "/vaults").json(&plain_vault(&small)).send().await.status, 201);
     let to_small = |length: usize| {
         let form = form(&[("vault", "small")], &[("a.bin", &noise(length))]);
         stage.ask("POST", "/files").body(form, FORM).send()

@@ -48,7 +48,8 @@ async fn a_full_disk_rejects_uploads_and_keeps_acknowledged_files() {
     let program = on_small_disk(env!("CARGO_BIN_EXE_wcdn-control-plane"));
     let process = Process::start_by(program, home.path()).await;
     let json = [("content-type", "application/json")];
-    assert_eq!(process.ask("POST", "/vaults", &json, "{\"name\":\"a\"}").await.0, 201);
+    let vault = r#"{"name": "a", "access": "public", "batch": false, "renew": false}"#;
+    assert_eq!(process.ask("POST", "/vaults", &json, vault).await.0, 201);
     let (bytes, large) = (noise(1_500_000), noise(3_000_000));
     let (kept, rest) = bytes.split_at(500_000);
     let upload = begin(&process, bytes.len()).await;

@@ -100,7 +100,8 @@ async fn uploads_resume_and_files_survive_after_the_process_is_killed() {
     let spool = home.path().join("wcdn-data/control-plane.db.spool");
     let process = Process::start(home.path()).await;
     let json = [("content-type", "application/json")];
-    assert_eq!(process.ask("POST", "/vaults", &json, "{\"name\":\"a\"}").await.0, 201);
+    let vault = r#"{"name": "a", "access": "public", "batch": false, "renew": false}"#;
+    assert_eq!(process.ask("POST", "/vaults", &json, vault).await.0, 201);
     let (whole, parts) = (noise(400_000), noise(900_000));
     let asked = form(&[("vault", "a")], &[("whole.bin", &whole)]);
     let (status, _, answer) = process.ask("POST", "/files", &[("content-type", FORM)], asked).await;

@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use crate::{
-    stage::{Answer, Asking, PATIENCE, Stage},
+    stage::{Answer, Asking, PATIENCE, Stage, plain_vault},
     uploads::{noise, send, until, with_vault},
 };
 
@@ -109,7 +109,7 @@ async fn options_lists_capabilities_and_other_tus_versions_are_rejected() {
     let large = large.header("upload-metadata", &in_vault("a")).send().await;
     assert_eq!((large.status.as_u16(), large.header("tus-resumable")), (413, "1.0.0"));
     let small = json!({"name": "small", "maxBytes": 9});
-    assert_eq!(stage.ask("POST", "/vaults").json(&small).send().await.status, 201);
+    assert_eq!(stage.ask("POST", "/vaults").json(&plain_vault(&small)).send().await.status, 201);
     let full = ask(&stage, "POST", "").header("upload-length", "10");
     let in_small = metadata(&[("vault", "small"), ("filename", "a")]);
     let full = full.header("upload-metadata", &in_small).send().await;

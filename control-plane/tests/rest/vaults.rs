@@ -11,8 +11,9 @@ use crate::{
 async fn repack_is_on_by_default_only_with_server_side_encryption() {
     let stage = Stage::begin().await;
     for (settings, expected) in [
-        (json!({"name": "plain"}), false),
-        (json!({"name": "chosen", "repack": true}), true),
+        (json!({"name": "plain", "access": "public"}), false),
+        (json!({"name": "private"}), true),
+        (json!({"name": "chosen", "access": "public", "repack": true}), true),
         (json!({"name": "secret", "serverSideEncryption": true}), true),
         (json!({"name": "stable", "serverSideEncryption": true, "repack": false}), false),
     ] {
@@ -35,7 +36,7 @@ async fn vault_can_be_created_read_and_updated_with_a_matching_etag() {
     let vault = made.json();
     assert_eq!(
         (&vault["owner"], &vault["epochs"], &vault["batch"]),
-        (&json!("shop"), &json!(10), &json!(false))
+        (&json!("shop"), &json!(10), &json!(true))
     );
     let home = made.header("location");
     assert_eq!(home, format!("/api/v1/vaults/{}", vault["id"].as_str().unwrap()));
@@ -78,7 +79,7 @@ async fn batch_delay_is_stored_until_it_is_cleared() {
 async fn a_vault_is_made_by_the_short_path_too() {
     let stage = Stage::begin().await;
     let asking = stage.bare("POST", "/upload/vaults").header("x-api-key", &stage.key);
-    let made = asking.json(&json!({"name": "photos", "epochs": 10})).send().await;
+    let made = asking.json(&json!({"name": "photos", "epochs": 10, "renew": false})).send().await;
     assert_eq!(made.status, 201, "{made:?}");
     let mut created = made.json();
     let warning = created.as_object_mut().unwrap().remove("warning").unwrap();
@@ -89,12 +90,8 @@ async fn a_vault_is_made_by_the_short_path_too() {
 }
 
 #[tokio::test]
-async fn the_deployments_defaults_apply_unless_the_request_says_otherwise() {
-    let stage = Stage::with(|config| {
-        config.storing.renew_by_default = true;
-        config.storing.batch_by_default = true;
-    })
-    .await;
+async fn a_vault_renews_and_batches_unless_the_request_says_otherwise() {
+    let stage = Stage::begin().await;
     let me = stage.ask("GET", "/me").send().await.json();
     assert_eq!((&me["defaultRenew"], &me["defaultBatch"]), (&json!(true), &json!(true)));
     for (request, renews, batches) in [
@@ -105,6 +102,28 @@ async fn the_deployments_defaults_apply_unless_the_request_says_otherwise() {
         let vault = stage.ask("POST", "/vaults").json(&request).send().await.json();
         assert_eq!((&vault["renew"], &vault["batch"]), (&json!(renews), &json!(batches)));
         assert_eq!(vault.get("warning").is_none(), renews, "{vault}");
+    }
+}
+
+#[tokio::test]
+async fn old_versions_and_originals_are_hidden_unless_the_request_says_otherwise() {
+    let stage = Stage::begin().await;
+    let flags = |vault: Value| json!([vault["hideOldVersions"], vault["strictImages"]]);
+    let create = async |body| stage.ask("POST", "/vaults").json(&body).send().await.json();
+    assert_eq!(flags(create(json!({"name": "a", "access": "public"})).await), json!([true, true]));
+    stage.ask("POST", "/sites").json(&json!({"name": "blog"})).send().await;
+    assert_eq!(stage.ask("GET", "/vaults/site-blog").send().await.json()["strictImages"], true);
+
+    let open = json!({"name": "b", "hideOldVersions": false, "strictImages": false});
+    assert_eq!(flags(create(open).await), json!([false, false]));
+    for (patch, is_strict) in [
+        (json!({"resizeImages": true, "strictImages": false}), false),
+        (json!({"resizeImages": true}), false),
+        (json!({"resizeImages": false}), false),
+        (json!({"resizeImages": true}), true),
+    ] {
+        let update = stage.ask("PATCH", "/vaults/b").header("if-match", "*").json(&patch);
+        assert_eq!(flags(update.send().await.json()), json!([false, is_strict]), "{patch}");
     }
 }
 

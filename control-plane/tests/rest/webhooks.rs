@@ -19,7 +19,7 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use crate::{
     files::upload,
-    stage::{Answer, PATIENCE, Stage, blob},
+    stage::{Answer, PATIENCE, Stage, blob, plain_vault},
     uploads_killed::Process,
 };
 
@@ -108,7 +108,8 @@ impl Message {
 
 async fn stage() -> Stage {
     let stage = Stage::with(|config| config.outgoing.allow_private = true).await;
-    let made = stage.ask("POST", "/vaults").json(&json!({"name": "photos"})).send().await;
+    let made =
+        stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": "photos"}))).send().await;
     assert_eq!(made.status, 201, "{made:?}");
     stage
 }
@@ -312,7 +313,8 @@ async fn events_from_before_a_crash_are_delivered_after_restart() {
     let webhook =
         json!({"name": "cms", "url": url, "events": ["vault.*"], "allVaults": true}).to_string();
     assert_eq!(process.ask("POST", "/webhooks", &json, webhook).await.0, 201);
-    assert_eq!(process.ask("POST", "/vaults", &json, "{\"name\":\"a\"}").await.0, 201);
+    let vault = r#"{"name": "a", "access": "public", "batch": false, "renew": false}"#;
+    assert_eq!(process.ask("POST", "/vaults", &json, vault).await.0, 201);
     let (under_way, _) = timeout(PATIENCE, silent.accept()).await.unwrap().unwrap();
     assert_eq!(process.ask("DELETE", "/vaults/a", &[], "").await.0.as_u16() / 100, 2);
     process.kill().await;

@@ -110,10 +110,10 @@ pub struct Me {
     /// default duration. Older servers omit this field.
     #[schema(required = false, example = 26)]
     pub default_epochs: u32,
-    /// Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field.
+    /// Whether a new vault renews its storage if the request omits `renew`. Always true, except on older servers.
     #[schema(required = false)]
     pub default_renew: bool,
-    /// Whether a new vault batches small files if the request omits `batch`. Older servers omit this field.
+    /// Whether a new vault batches small files if the request omits `batch`. Always true, except on older servers.
     #[schema(required = false)]
     pub default_batch: bool,
     /// Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus

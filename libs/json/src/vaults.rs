@@ -51,6 +51,11 @@ pub struct Vault {
     /// it for named and signed URLs.
     #[schema(required = false)]
     pub server_side_encryption: bool,
+    /// True if `serverSideEncryption` is on only because the vault is not public. It then ends when the vault becomes
+    /// public. Omitted otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub automatic_encryption: bool,
     /// Number of files with a version that is stored in plain text on Walrus. Present only if the vault has server-side
     /// encryption, and never in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -121,14 +126,14 @@ pub struct NewVault {
     #[serde(default)]
     epochs: Option<u32>,
     /// Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
-    /// renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
+    /// renewal, a file disappears after `epochs`. Default: true, or false with a `backend`.
     #[serde(default)]
     renew: Option<bool>,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
     /// Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-    /// their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
+    /// their Walrus IDs slightly later than other files. Default: true, or false with a `backend`.
     #[serde(default)]
     batch: Option<bool>,
     /// How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
@@ -145,16 +150,16 @@ pub struct NewVault {
     /// created. Add encryption keys with `POST /vaults/{id}/secrets`.
     #[serde(default)]
     encrypted: bool,
-    /// Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
-    /// combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
-    /// `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+    /// Whether to encrypt every file version before storing it, even while the vault is public. This cannot be turned off
+    /// later, or combined with `encrypted`. A vault that is neither public nor `encrypted` has server-side encryption in
+    /// any case.
     #[serde(default)]
     server_side_encryption: bool,
     /// Who can download the vault's files by name:
     ///
-    /// - `public` (default): anyone can download the files.
+    /// - `public`: anyone can download the files. They are stored on Walrus in plain text, unless you request encryption.
     /// - `key`: downloads require an API key with read access, or a signed URL.
-    /// - `private`: downloads require a signed URL.
+    /// - `private` (default): downloads require a signed URL.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "public")]
     access: Option<Access>,
@@ -172,15 +177,16 @@ pub struct NewVault {
     #[serde(default)]
     resize_images: bool,
     /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    /// Default: true.
     #[serde(default)]
-    strict_images: bool,
+    strict_images: Option<bool>,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
     #[serde(default)]
     #[schema(example = json!(["example.com"]))]
     allowed_referrers: Vec<String>,
-    /// Whether edges serve versions other than the current one only to API keys that can read the vault.
+    /// Whether edges serve versions other than the current one only to API keys that can read the vault. Default: true.
     #[serde(default)]
-    hide_old_versions: bool,
+    hide_old_versions: Option<bool>,
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
     /// a vault with server-side encryption.
     #[serde(default)]
@@ -236,6 +242,7 @@ pub struct VaultPatch {
     #[serde(default)]
     resize_images: Option<bool>,
     /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    /// If omitted, turning on `resizeImages` turns this on too.
     #[serde(default)]
     strict_images: Option<bool>,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
@@ -248,8 +255,9 @@ pub struct VaultPatch {
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs.
     #[serde(default)]
     repack: Option<bool>,
-    /// Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
-    /// encryption cannot be turned off again.
+    /// Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. This cannot
+    /// be undone, and also applies while the vault is public. A vault that is neither public nor `encrypted` has server-side
+    /// encryption in any case.
     #[serde(default)]
     server_side_encryption: Option<bool>,
 }
@@ -329,6 +337,7 @@ impl From<admin::Vault> for Vault {
             backend: some(vault.backend),
             encrypted: vault.encrypted,
             server_side_encryption: vault.server_side_encryption,
+            automatic_encryption: vault.automatic_encryption,
             plain_text_files: vault.plain_text_files,
             files: vault.files,
             bytes: vault.bytes,
@@ -374,9 +383,11 @@ impl From<NewVault> for admin::CreateVaultRequest {
             site: vault.site,
             compress: vault.compress,
             resize_images: vault.resize_images,
-            strict_images: vault.strict_images,
+            strict_images: vault.strict_images == Some(true),
+            no_strict_images: vault.strict_images == Some(false),
             allowed_referrers: vault.allowed_referrers,
-            hide_old_versions: vault.hide_old_versions,
+            hide_old_versions: vault.hide_old_versions == Some(true),
+            show_old_versions: vault.hide_old_versions == Some(false),
             repack: vault.repack,
         }
     }

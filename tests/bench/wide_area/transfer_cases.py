@@ -74,7 +74,7 @@ def read_after_write(deployment: Deployment, settings: Settings) -> Iterator[Tab
     links = deployment.network.use_global_links()
     deployment.start(latency="mainnet")
     edges = [deployment.start_edge(region) for region in REGIONS]
-    deployment.cli("vaults", "create", VAULT, "--batch")
+    deployment.cli("vaults", "create", VAULT, "--access=public")
 
     def poll(name: str, content: bytes, edge: Edge) -> None:
         is_served = partial(serves, deployment, edge, name, content)
@@ -100,7 +100,7 @@ def start_without_publisher(deployment: Deployment) -> None:
     deployment.start()
     deployment.keep_uploads_pending()
     deployment.start_edge("home")
-    deployment.cli("vaults", "create", VAULT, "--batch")
+    deployment.cli("vaults", "create", VAULT, "--access=public")
 
 
 def serves(deployment: Deployment, edge: Edge, name: str, content: bytes) -> bool:

@@ -32,7 +32,7 @@ def warm_memory(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     count = settings.size(1_000_000)
     deployment.start(latency="mainnet")
     edge = deployment.start_edge("home", disk_mib=4096)
-    deployment.cli("vaults", "create", VAULT, "--epochs", "26")
+    deployment.cli("vaults", "create", VAULT, "--access=public", "--batch=false", "--epochs", "26")
     folder = deployment.write_folder({"original.txt": b"A small file with its own blob"})
     deployment.cli("upload", f"{folder}/", "--vault", VAULT, "--wait")
     deployment.stop(CONTROL_PLANE, is_graceful=True)

@@ -82,7 +82,7 @@ def test_edges_serve_objects_under_the_access_rules_of_the_vault(network, alice,
 
 
 def test_files_from_other_apis_appear_until_they_are_blocked(network, alice, s3, tmp_path):
-    vault = network.rest("POST", "/vaults", {"name": "My_Photos"}, alice.key)
+    vault = network.rest("POST", "/vaults", {"name": "My_Photos", "access": "public"}, alice.key)
     alias, body = vault["id"].replace("_", "-"), noise(3, 3000)
     (tmp_path / "cat.bin").write_bytes(body)
     network.cli("upload", tmp_path / "cat.bin", "--vault", "My_Photos", "--wait", key=alice.key)

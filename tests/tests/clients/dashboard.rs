@@ -12,7 +12,7 @@ use wcdn_tests::{
     operator::Operator,
     receiver::Receiver,
     sites,
-    uploader::{Uploader, fault, fleet},
+    uploader::{Uploader, fault, fleet, plain_vault},
 };
 
 const MARKUP: &str = "\"><img data-hostile src=x onerror=alert(1)>";
@@ -37,7 +37,7 @@ pub(crate) async fn has(uploader: &Uploader, method: Method, path: &str, what: V
 
 /// Gives everything that can have one a name or a note that means no good; where pages show it.
 async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String> {
-    let vault = has(uploader, Method::POST, "/vaults", json!({"name": MARKUP})).await;
+    let vault = has(uploader, Method::POST, "/vaults", plain_vault(&json!({"name": MARKUP}))).await;
     let vault = vault["id"].as_str().unwrap();
     let names =
         [MARKUP.to_owned(), TURNED.to_owned(), "w".repeat(255), format!("{RIGHT_TO_LEFT}/a")];

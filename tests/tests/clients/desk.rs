@@ -44,7 +44,13 @@ impl Desk {
         let (content, home) = (bytes(1, 3_500_000), tempfile::tempdir().unwrap());
         fs::write(home.path().join("file"), &content).unwrap();
         let desk = Self { fleet, api, key, content, home };
-        let vault = desk.ask(Method::POST, "/vaults", json!({"name": VAULT}).to_string()).await;
+        let vault = desk
+            .ask(
+                Method::POST,
+                "/vaults",
+                wcdn_tests::uploader::plain_vault(&json!({"name": VAULT})).to_string(),
+            )
+            .await;
         assert_eq!(vault["name"], VAULT, "{vault}");
         desk
     }

@@ -143,8 +143,8 @@ fn all_edges_confirm_a_change(lab: &Lab) {
 fn create_site_and_vaults(lab: &Lab) {
     all_edges_confirm_a_change(lab);
     let script = format!(
-        "{WCDN} vaults create plain --access public
-        {WCDN} vaults create encrypted --server-side-encryption --access public
+        "{WCDN} vaults create plain --access public --batch=false
+        {WCDN} vaults create encrypted --server-side-encryption --access public --batch=false
         mkdir /tmp/site
         printf {PAGE} >/tmp/site/index.html
         {WCDN} deploy /tmp/site --site docs"

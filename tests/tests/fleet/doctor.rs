@@ -257,7 +257,7 @@ async fn the_paid_check_finds_an_empty_wallet_and_leaves_no_file() {
     let control_plane = fleet.cluster.control_plane().unwrap();
     let run = async |args: &[&str]| wcdn(control_plane.grpc, &control_plane.key, args).await.1;
     doctor(&fleet, &["--upload", "ops"]).await.assert("fail", "upload", "ops", "ops");
-    run(&["vaults", "create", "ops"]).await;
+    run(&["vaults", "create", "ops", "--access=public", "--batch=false"]).await;
     let report = doctor(&fleet, &["--upload", "ops"]).await;
     report.assert("pass", "upload", "ops", "every region fetched it");
 

@@ -2,6 +2,8 @@
 
 #[path = "encryption/catalog.rs"]
 mod catalog;
+#[path = "encryption/defaults.rs"]
+mod defaults;
 #[path = "encryption/deployment.rs"]
 mod deployment;
 #[path = "encryption/files.rs"]

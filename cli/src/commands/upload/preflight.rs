@@ -91,8 +91,7 @@ impl PreparedUpload {
         risks.print();
         if risks.has(RiskKind::SensitiveFile) {
             complain(&format!(
-                "warning: {} {exposure}; skip sensitive files with --exclude or .wcdnignore, or use a private vault \
-                 with --server-side-encryption",
+                "warning: {} {exposure}; skip sensitive files with --exclude or .wcdnignore, or use a private vault",
                 self.args.vault
             ));
         }

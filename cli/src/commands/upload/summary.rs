@@ -22,12 +22,6 @@ pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
             complain(&format!("{} is not public; share by signed URL: {url_or_hint}", first.vault));
         }
         complain(&format!("blob URLs (/cdn/ID) are {BLOB_URLS}"));
-        if !results.is_end_to_end_encrypted {
-            let vault = text::quoted(&first.vault);
-            complain(&format!(
-                "to encrypt future uploads, run: wcdn vaults update {vault} --server-side-encryption"
-            ));
-        }
     }
 }
 

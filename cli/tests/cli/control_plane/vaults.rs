@@ -91,6 +91,7 @@ impl VaultService for Service {
             hosted_site: String::new(),
             // Like an older control plane, this one ignores the setting.
             server_side_encryption: false,
+            automatic_encryption: false,
             plain_text_files: None,
         };
         state.vaults.push(vault.clone());

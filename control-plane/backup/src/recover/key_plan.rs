@@ -64,7 +64,7 @@ impl KeyPlan {
                     fallback.display()
                 ));
             }
-            plan.add_file(&files, files.current.unwrap_or(&fallback), recovery_file);
+            plan.add_file(&files, files.current.as_deref().unwrap_or(&fallback), recovery_file);
             if let Some(previous) = files.previous {
                 plan.add_file(&files, previous, recovery_file);
             }

@@ -1,4 +1,4 @@
-//! The check that blob URLs do not bypass referrer lists and hidden versions.
+//! The check that blob URLs do not bypass referrer lists.
 
 use wcdn_proto::pb::admin::v1::Check;
 use wcdn_store::Store;
@@ -20,7 +20,7 @@ pub(super) async fn check(store: &Store, edges: &[TestedEdge]) -> Option<Check> 
         Err(error) => return Some(subject.database_error(&error)),
     };
     Some(subject.warn(
-        format!("blob URLs bypass the allowed referrers or hidden versions of {vaults}"),
+        format!("blob URLs bypass the allowed referrers of {vaults}"),
         "Set content.only = \"names\" on the edges.",
     ))
 }

@@ -26,7 +26,6 @@ struct Usage {
     status: MasterKeyStatus,
     /// Unfinished uploads and parts that need the previous key.
     earlier_uploads: u64,
-    is_needed: bool,
 }
 
 /// Checks this control plane, whose name is `node`, and adds a failure for every other one that reports a problem.
@@ -44,48 +43,43 @@ pub(super) async fn check_replicas(
         Err(error) => {
             let unknown =
                 CheckBuilder::new(CHECK_NAME, "other control planes").database_error(&error);
-            return own.into_iter().chain([unknown]).collect();
+            return vec![own, unknown];
         }
     };
-    if let Some(own) = own.as_mut().filter(|own| own.status() == CheckStatus::Fail) {
+    if own.status() == CheckStatus::Fail {
         own.subject = node.to_string();
         problems.remove(node.as_str());
     }
     let fail = |(node, problem): (String, String)| {
         CheckBuilder::new(CHECK_NAME, node).fail(problem, RESTORE_KEY)
     };
-    problems.into_iter().map(fail).chain(own).collect()
+    problems.into_iter().map(fail).chain([own]).collect()
 }
 
-/// Returns `None` for a deployment that has no master key and does not need one.
-async fn check(master_key: &MasterKey, store: &Store) -> Option<Check> {
-    let Usage { status, earlier_uploads, is_needed } =
-        match store.in_time(read_usage(master_key, store)).await {
-            Ok(usage) => usage,
-            Err(error) => {
-                return master_key.is_configured().then(|| {
-                    CheckBuilder::new(CHECK_NAME, "").warn(
-                        format!("cannot count the encrypted versions: {error}"),
-                        "Check the database, and run `wcdn doctor` again.",
-                    )
-                });
-            }
-        };
+async fn check(master_key: &MasterKey, store: &Store) -> Check {
+    let Usage { status, earlier_uploads } = match store.in_time(read_usage(master_key, store)).await
+    {
+        Ok(usage) => usage,
+        Err(error) => {
+            return CheckBuilder::new(CHECK_NAME, "").warn(
+                format!("cannot count the encrypted versions: {error}"),
+                "Check the database, and run `wcdn doctor` again.",
+            );
+        }
+    };
     let problem = master_key.verify(store).await.err().map(|refusal| refusal.message());
     let mut check = evaluate(problem, &status, earlier_uploads);
     let ids = ["current", "previous"].iter().zip(master_key.ids());
     check.message.extend(ids.map(|(role, id)| format!("; {role} key ID: {id}")));
-    (is_needed || master_key.is_configured()).then_some(check)
+    check
 }
 
 async fn read_usage(master_key: &MasterKey, store: &Store) -> Result<Usage, StoreError> {
     let status = master_key.status(store).await?;
-    let has_versions = status.current > 0 || status.previous > 0 || status.unreadable > 0;
-    let is_needed = has_versions || store.has_encrypted_vaults().await?;
     let is_rotating = master_key.ids().len() > 1;
     let earlier_uploads =
         if is_rotating { Spool::count_sealed_with_other_keys(store, master_key).await? } else { 0 };
-    Ok(Usage { status, earlier_uploads, is_needed })
+    Ok(Usage { status, earlier_uploads })
 }
 
 fn evaluate(problem: Option<String>, status: &MasterKeyStatus, earlier_uploads: u64) -> Check {

@@ -8,7 +8,10 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use wcdn_store::{
     imports::model::{Import, ImportFile},
     now_ms,
-    vaults::model::{Vault, VaultId, VaultSettings},
+    vaults::{
+        defaults::VaultUse,
+        model::{Vault, VaultId, VaultSettings},
+    },
 };
 use wcdn_tusky::{Dialect, RemoteFile, RemoteVault, Status, Tusky, TuskyError};
 
@@ -76,7 +79,7 @@ impl ImportWorker {
         let names = names::local_vault_names(&vaults, &import.prefix);
         let find_owner = || self.store().owner_for_key(&import.author.name);
         let (owner, _) = self.store().retry_forever("find import owner", find_owner).await;
-        let defaults = VaultSettings { owner, ..self.shared.new_vault_settings.clone() };
+        let defaults = VaultSettings { owner, ..VaultSettings::standard(VaultUse::Files) };
         for (vault, name) in vaults.iter().zip(&names) {
             let local_vault = new_vault(import, vault, name, &defaults);
             let ensure_vault =

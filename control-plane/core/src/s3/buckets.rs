@@ -76,7 +76,7 @@ pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
     Ok(buckets)
 }
 
-/// Creates a vault that batches small files and renews its storage.
+/// Creates a vault with the defaults. It also repacks while it is public, because S3 clients do not use patch IDs.
 #[wcdn_boxed::boxed]
 pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) -> S3Result<()> {
     // Clients create a bucket to make sure that it exists, also by its alias and with keys that cannot create vaults.
@@ -89,8 +89,6 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     let request = admin::CreateVaultRequest {
         name: name.to_owned(),
         access: access.into(),
-        batch: true,
-        renew: true,
         repack: Some(true),
         ..admin::CreateVaultRequest::default()
     };
@@ -170,10 +168,10 @@ fn not_empty() -> S3Error {
     S3Code::BucketNotEmpty.error("the bucket has objects; delete them first")
 }
 
-/// Enables server-side encryption for a bucket's new objects.
+/// Enables server-side encryption for a bucket's new objects, whether or not the bucket is public.
 #[wcdn_boxed::boxed]
 pub async fn enable_encryption(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
-    if !vault.settings.server_side_encryption {
+    if !vault.settings.server_side_encryption || vault.settings.automatic_encryption {
         let request = admin::UpdateVaultRequest {
             vault: vault.id.to_string(),
             server_side_encryption: Some(true),

@@ -207,7 +207,7 @@ handlers! {
     RevokeUploadUrl         => uploads::ops::urls::revoke(records, intake).await;
 
     // VaultService
-    CreateVault             => vaults::ops::create_with_defaults(records, tusky, storing, committees).await;
+    CreateVault             => vaults::ops::create_with_backend(records, tusky, storing, committees).await;
     GetVault                => vaults::ops::get(records).await;
     ListVaults              => vaults::ops::list(records).await;
     UpdateVault             => vaults::ops::update_with_backend(records, tusky, storing, committees).await;

@@ -12,8 +12,10 @@ use wcdn_store::{
     base32, now_ms,
     sites::model::{Site, SiteChange, SiteRefused},
     vaults::{
-        VaultRefused, fold_for_search,
-        model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+        VaultRefused,
+        defaults::VaultUse,
+        fold_for_search,
+        model::{Vault, VaultId, VaultSettings},
     },
 };
 
@@ -65,12 +67,7 @@ pub async fn create(
         name: format!("site-{name}"),
         settings: VaultSettings {
             owner: owner.name.clone(),
-            renews: true,
-            batches: true,
-            repacks: true,
-            // Uploads of unpublished deploys must not be reachable by name.
-            access: VaultAccessPolicy::Private,
-            ..VaultSettings::default()
+            ..VaultSettings::standard(VaultUse::Site)
         },
         created_at_ms: now,
         created_by: caller.key.name.clone(),

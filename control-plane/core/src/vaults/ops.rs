@@ -14,6 +14,7 @@ use wcdn_store::{
     vaults::{
         VaultQuery,
         change::VaultChange,
+        defaults::VaultUse,
         fold_for_search,
         model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
         normalize_nfc,
@@ -48,31 +49,26 @@ pub async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Resul
     if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(not_found()) }
 }
 
-/// Creates a vault with the deployment's defaults, and warns if its files will expire.
-pub async fn create_with_defaults(
+/// Creates a vault after checking that its backend is configured, and warns if its files will expire.
+pub async fn create_with_backend(
     records: &Records,
     tusky: &TuskyEndpoints,
     storing: &Storing,
     committees: &CommitteeTracker,
     caller: &Caller,
-    mut request: admin::CreateVaultRequest,
+    request: admin::CreateVaultRequest,
 ) -> Result<admin::CreateVaultResponse, Refusal> {
     check_backend(tusky, &request.backend)?;
-    // Tusky decides retention and batching itself.
-    let uses_publishers = request.backend.is_empty();
-    if uses_publishers {
-        request.renew |= storing.renew_by_default && !request.no_renew;
-        request.batch |= storing.batch_by_default && !request.no_batch;
-    }
     let vault = create(records, caller, request).await?;
-    let warning = match uses_publishers && !vault.renew {
+    // Tusky decides retention itself.
+    let warning = match vault.backend.is_empty() && !vault.renew {
         true => lifetime::expiry_warning(&vault, storing, committees),
         false => String::new(),
     };
     Ok(admin::CreateVaultResponse { vault: Some(vault), warning })
 }
 
-/// Creates a vault. Renewal and batching are off unless the request turns them on.
+/// Creates a vault.
 pub async fn create(
     records: &Records,
     caller: &Caller,
@@ -80,8 +76,7 @@ pub async fn create(
 ) -> Result<admin::Vault, Refusal> {
     let name = request.name.clone();
     let owner = Owner::resolve(records, caller, request.owner.clone()).await?;
-    let encrypts_private = records.master_key.encrypts_private_vaults();
-    let mut settings = VaultSettings::from_request(request, encrypts_private)?;
+    let mut settings = VaultSettings::from_request(request)?;
     settings.owner.clone_from(&owner.name);
     let vault = add(records, caller, &new_vault(caller, name, settings)?).await?;
     owner.register(records, caller).await;
@@ -205,9 +200,10 @@ pub async fn update(
     request: admin::UpdateVaultRequest,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     let before = find(records, caller, &request.vault).await?;
-    encryption::check_update(records, &before.settings, request.server_side_encryption)?;
     let revision = request.revision;
+    let requested_encryption = request.server_side_encryption;
     let mut change = VaultChange::from_request(request)?;
+    encryption::check_update(records, &before.settings, requested_encryption, change.access)?;
     change.name = change.name.map(parse_name).transpose()?;
     if change.access == Some(VaultAccessPolicy::Public) {
         let current = records.store.in_time(records.store.public_access(&before.id)).await?;
@@ -233,7 +229,7 @@ pub(crate) async fn apply_change(
     caller: &Caller,
     before: &Vault,
     revision: u64,
-    mut change: VaultChange,
+    change: VaultChange,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     let author = caller.author();
     let hosted_site = hosted_site(records, before).await?;
@@ -251,21 +247,20 @@ pub(crate) async fn apply_change(
         false => String::new(),
     };
     let mut warnings = Vec::from_iter((!warning.is_empty()).then_some(warning));
-    if restricts
-        && hosted_site.is_empty()
-        && !change.server_side_encryption
-        && encryption::follows_restriction(records, &before.settings)
-    {
-        change.server_side_encryption = true;
-        warnings.push(encryption::ENABLED_BY_DEFAULT_WARNING.to_owned());
-    }
-    if change.server_side_encryption && !before.settings.server_side_encryption {
+    let usage = if hosted_site.is_empty() { VaultUse::Files } else { VaultUse::Site };
+    let expected = change.clone().applied_to(before.settings.clone(), usage);
+    if expected.server_side_encryption && !before.settings.server_side_encryption {
+        warnings
+            .extend(expected.automatic_encryption.then(|| encryption::STARTED_WARNING.to_owned()));
         // Counted first, because the publishing job starts to encrypt these files at once.
         // The counts scan the vault, and their timeout must not fail a change that protects it.
         warnings.extend(encryption::unsent_warning(records, before).await.unwrap_or_default());
     }
     let update = records.store.update_vault(&before.id, revision, change, &author);
     let vault = records.store.in_time(update).await??;
+    if before.settings.server_side_encryption && !vault.settings.server_side_encryption {
+        warnings.push(encryption::ENDED_WARNING.to_owned());
+    }
     let change = match vault.needs_edge_update(before) {
         true => try_notify_edges(records, caller).await,
         false => None,

@@ -348,7 +348,15 @@ mod tests {
 
     /// Fields that REST does not have: the list of operators comes from a URL only, and events without an end
     /// have a path of their own. JSON turns a vault default off with `false`. Only gRPC deploys have `immutable`.
-    const NOT_SENT: [&str; 5] = ["document", "follow", "no_batch", "no_renew", "immutable"];
+    const NOT_SENT: [&str; 7] = [
+        "document",
+        "follow",
+        "no_batch",
+        "no_renew",
+        "no_strict_images",
+        "show_old_versions",
+        "immutable",
+    ];
 
     /// The fields of every request of an operator, as calls name them.
     fn named_by_calls() -> BTreeSet<String> {

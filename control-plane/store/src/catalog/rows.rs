@@ -81,6 +81,8 @@ table_rows! {
         allowed_referrers: String,
         hide_old_versions: i64,
         strict_images: i64,
+        automatic_encryption: i64,
+        defaults_version: i64,
     }
 
     struct MemberRow in "members" {

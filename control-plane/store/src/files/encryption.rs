@@ -8,6 +8,10 @@ use crate::{
     vaults::model::VaultId,
 };
 
+/// Time without a renewal after which another master key can replace the claimed one. It outlasts a database failover, so that
+/// the claim still covers the uploads that were being encrypted before it.
+const MASTER_KEY_CLAIM_MS: i64 = 300_000;
+
 type KeyRow = (String, String, Vec<u8>);
 
 /// Selects the keys of versions `r`.
@@ -68,6 +72,33 @@ impl Store {
                 None => return Ok(ids),
             }
         }
+    }
+
+    /// Claims the database for the master key `current`, or renews the claim. Returns false if a replica has claimed it for a key
+    /// that is neither `current` nor `previous`.
+    ///
+    /// Until a version uses a master key, only the claim keeps replicas with different keys from both encrypting.
+    pub async fn claim_master_key(
+        &self,
+        current: &str,
+        previous: Option<&str>,
+    ) -> Result<bool, StoreError> {
+        if !self.is_shared() {
+            return Ok(true);
+        }
+        self.transaction(None, |mut tx| async {
+            let claim = sqlx::query(
+                "INSERT INTO master_key_claim (one, key_id, renewed_at_ms) \
+                 VALUES (1, $1, CAST(unixepoch('subsec') * 1000 AS BIGINT)) \
+                 ON CONFLICT (one) DO UPDATE SET key_id = excluded.key_id, \
+                 renewed_at_ms = excluded.renewed_at_ms WHERE master_key_claim.key_id IN ($1, $2) \
+                 OR master_key_claim.renewed_at_ms < excluded.renewed_at_ms - $3",
+            );
+            let claim = claim.bind(current).bind(previous.unwrap_or(current));
+            let written = claim.bind(MASTER_KEY_CLAIM_MS).execute(&mut *tx).await?;
+            Ok(Commit(tx, written.rows_affected() > 0))
+        })
+        .await
     }
 
     /// Counts the versions whose key this master key wraps.

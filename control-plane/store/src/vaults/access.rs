@@ -6,11 +6,11 @@ use wcdn_proto::pb::{admin::v1::VaultAccess, edge::v1 as edge};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum VaultAccessPolicy {
     /// No credentials are required.
-    #[default]
     Public,
     /// Requires an API key with read access to the vault, or a signed URL.
     Key,
     /// Requires a signed URL.
+    #[default]
     Private,
 }
 

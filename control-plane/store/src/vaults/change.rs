@@ -4,8 +4,9 @@ use serde_json::json;
 
 pub use super::settings::VaultChange;
 use super::{
-    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, fold_for_search,
-    load_and_lock,
+    VaultRefused, audit_detail, audit_entry,
+    defaults::{self, VaultUse},
+    find_by_normalized_name, fold_for_search, load_and_lock,
     model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
     normalize_nfc, reserved, size_limit,
 };
@@ -52,7 +53,9 @@ impl Store {
             let mut operator_limit = former_limit;
             let sets_limit = change.max_bytes.is_some();
             let public_access = change.public_access.take();
-            let mut settings = change.applied_to(before.settings.clone());
+            let usage = defaults::usage(&mut tx, id).await?;
+            let current = defaults::with_current_defaults(&mut tx, &before).await?;
+            let mut settings = change.applied_to(current, usage);
             if !may_change(&caller, &before.settings, &settings) {
                 return Ok(Rollback(Err(VaultRefused::Restricted { key: author.name.clone() })));
             }
@@ -79,7 +82,7 @@ impl Store {
             if settings.conflicts_with_tusky() {
                 return Ok(Rollback(Err(VaultRefused::UnsupportedByBackend)));
             }
-            if exposes_encrypted_site(&mut tx, id, &settings).await? {
+            if exposes_encrypted_site(usage, &settings) {
                 return Ok(Rollback(Err(VaultRefused::PublicEncryptedSite)));
             }
             if settings.access == VaultAccessPolicy::Public
@@ -210,16 +213,10 @@ pub(crate) async fn delete_empty_vault(
 }
 
 /// Returns whether the vault's named URLs would bypass the password of its site.
-async fn exposes_encrypted_site(
-    tx: &mut Tx,
-    id: &VaultId,
-    settings: &VaultSettings,
-) -> Result<bool, StoreError> {
-    if !settings.server_side_encryption || settings.access != VaultAccessPolicy::Public {
-        return Ok(false);
-    }
-    let select = sqlx::query("SELECT name FROM sites WHERE vault = $1").bind(id.as_str());
-    Ok(select.fetch_optional(&mut **tx).await?.is_some())
+fn exposes_encrypted_site(usage: VaultUse, settings: &VaultSettings) -> bool {
+    usage == VaultUse::Site
+        && settings.server_side_encryption
+        && settings.access == VaultAccessPolicy::Public
 }
 
 /// Returns whether the caller may change every setting that differs.

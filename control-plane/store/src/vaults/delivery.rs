@@ -9,10 +9,10 @@ pub fn decode_referrers(column: &str) -> Vec<String> {
 }
 
 impl Store {
-    /// Counts the vaults that restrict referrers or old versions, and whose blobs are not ciphertext.
+    /// Counts the vaults that restrict referrers, and whose blobs are not ciphertext.
     pub async fn count_guarded_plain_vaults(&self) -> Result<usize, StoreError> {
         let select = sqlx::query_scalar(
-            "SELECT COUNT(*) FROM vaults WHERE (allowed_referrers <> '' OR hide_old_versions <> 0) \
+            "SELECT COUNT(*) FROM vaults WHERE allowed_referrers <> '' \
              AND server_side_encryption = 0 AND encrypted = 0",
         );
         let count: i64 = select.fetch_one(&self.readers).await?;

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings};
+use super::{
+    defaults::DEFAULTS_VERSION,
+    model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+};
 use crate::{
     Store, StoreError,
     catalog::{
@@ -72,14 +75,19 @@ impl Vault {
         let columns = BTreeMap::from_iter(exported.map(|(it, cell)| (it.column, cell)));
         let row = serde_json::from_value(json!(columns)).expect("a row has every setting's column");
         // The revision tells an import that an omitted `repacks` means "off".
-        let settings = VaultRow { name: self.name.clone(), revision: sql(self.revision), ..row };
+        let settings = VaultRow {
+            name: self.name.clone(),
+            revision: sql(self.revision),
+            defaults_version: DEFAULTS_VERSION,
+            ..row
+        };
         VaultRecord { settings, ..VaultRecord::default() }
     }
 }
 
 impl VaultSettings {
     /// Returns the validated settings for a new, private vault that receives an exported one. The caller sets the owner.
-    pub fn from_export(source: &VaultRow, encrypts_private: bool) -> Result<Self, InvalidField> {
+    pub fn from_export(source: &VaultRow) -> Result<Self, InvalidField> {
         let mut columns = json!(source);
         let mut settings = Self::default();
         for Setting { declaration, mut value } in settings.declare() {
@@ -91,9 +99,10 @@ impl VaultSettings {
             }
         }
         settings.access = VaultAccessPolicy::Private;
+        settings.adopt_defaults(source.defaults_version);
         // Older exports have neither a revision nor this setting.
         let repacks = (source.revision != 0).then_some(settings.repacks);
-        settings.for_new_vault(repacks, encrypts_private)
+        settings.for_new_vault(repacks)
     }
 }
 
@@ -101,6 +110,10 @@ impl Store {
     /// Reads a vault's settings and its end-to-end keys, oldest first. Each private key is sealed to the recovery code.
     pub async fn vault_to_export(&self, vault: &Vault) -> Result<VaultRecord, StoreError> {
         let mut record = vault.to_export_record();
+        // A vault that is read from a backup has not been upgraded.
+        let select = sqlx::query_scalar("SELECT defaults_version FROM vaults WHERE id = $1");
+        let version = select.bind(vault.id.as_str()).fetch_optional(&self.readers).await?;
+        record.settings.defaults_version = version.unwrap_or(DEFAULTS_VERSION);
         let mut recovery_keys = BTreeSet::new();
         for (secret, _) in self.secrets_for_recipient(&vault.id, "").await?.all.into_iter().rev() {
             recovery_keys.insert(secret.recovery.clone());

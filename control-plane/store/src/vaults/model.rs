@@ -174,6 +174,6 @@ mod tests {
             ),
             (None, None, None)
         );
-        assert_eq!(VaultSettings::default().access, VaultAccessPolicy::Public);
+        assert_eq!(VaultSettings::default().access, VaultAccessPolicy::Private);
     }
 }

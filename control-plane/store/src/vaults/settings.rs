@@ -11,7 +11,7 @@ use wcdn_proto::pb::{
     edge::v1::{self as edge, NamedVault},
 };
 
-use super::access::VaultAccessPolicy;
+use super::{access::VaultAccessPolicy, defaults::VaultUse};
 use crate::{
     s3::access::grants::PublicAccess,
     settings::{
@@ -28,7 +28,7 @@ use crate::{
 pub(crate) static SETTINGS_COLUMNS: LazyLock<String> =
     LazyLock::new(|| VaultSettings::column_list("v"));
 
-/// Settings that a caller with write access to the vault can change.
+/// Settings that a caller with write access to the vault can change. A new vault starts from [`Self::standard`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct VaultSettings {
     /// The tenant that owns the vault.
@@ -48,8 +48,10 @@ pub struct VaultSettings {
     pub backend: String,
     /// Whether clients encrypt files before upload. Fixed at creation.
     pub is_encrypted: bool,
-    /// Whether the control plane encrypts new versions. It cannot be disabled, and excludes `is_encrypted`.
+    /// Whether the control plane encrypts new versions. It excludes `is_encrypted`.
     pub server_side_encryption: bool,
+    /// Whether `server_side_encryption` follows from `access`. Otherwise it was requested, and cannot be disabled.
+    pub automatic_encryption: bool,
     /// Access policy for named URLs.
     pub access: VaultAccessPolicy,
     /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
@@ -63,7 +65,7 @@ pub struct VaultSettings {
     pub delivery: DeliverySettings,
 }
 
-/// Optional rules for serving a vault's files. All are off by default.
+/// Optional rules for serving a vault's files.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeliverySettings {
     /// Whether image options, such as the `width` query parameter, resize images.
@@ -97,21 +99,21 @@ pub struct VaultChange {
     pub strict_images: Option<bool>,
     pub allowed_referrers: Option<Vec<String>>,
     pub hides_old_versions: Option<bool>,
-    /// Whether to enable server-side encryption. It cannot be disabled.
+    /// Whether the caller requests server-side encryption, which then no longer depends on `access`.
     pub server_side_encryption: bool,
     /// The S3 settings from which `access` follows.
     pub public_access: Option<PublicAccess>,
 }
 
 /// Error text for storage settings on a vault that Tusky stores.
-pub const TUSKY_SETTINGS_CONFLICT: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
+pub const TUSKY_SETTINGS_CONFLICT: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch, or turn them off";
 
 impl Settings for VaultSettings {
     #[rustfmt::skip]
     fn declare(&mut self) -> Vec<Setting<'_>> {
         let Self {
             owner, tags, epochs, renews, batches, batch_delay_s, max_bytes, backend, is_encrypted,
-            server_side_encryption, access, max_age_s, is_site, compresses, repacks,
+            server_side_encryption, automatic_encryption, access, max_age_s, is_site, compresses, repacks,
             delivery: DeliverySettings { resizes_images, strict_images, allowed_referrers, hides_old_versions },
         } = self;
         vec![
@@ -127,6 +129,7 @@ impl Settings for VaultSettings {
             setting("backend", "backend", Text(backend), Writer, &[Catalog]),
             setting("encrypted", "encrypted", Flag(is_encrypted), Creator, &[Catalog, Exports]),
             setting("server_side_encryption", "serverSideEncryption", Flag(server_side_encryption), Writer, &[Catalog, Edges, Exports]),
+            setting("automatic_encryption", "automaticEncryption", Flag(automatic_encryption), Writer, &[Catalog, Exports]),
             // An import compares the exported access with its vault's, and creates only private vaults.
             setting("access", "access", Access(access), Writer, &[Catalog, Edges, Exports]),
             setting("max_age_s", "maxAge", Seconds(max_age_s, 365 * 86_400, "one year"), Writer, &[Catalog, Edges, Exports]),
@@ -143,20 +146,17 @@ impl Settings for VaultSettings {
 
 impl VaultSettings {
     /// Returns the validated settings for a new vault. The caller sets the owner.
-    ///
-    /// `encrypts_private` is the deployment's `uploads.encrypt_private`.
-    pub fn from_request(
-        request: admin::CreateVaultRequest,
-        encrypts_private: bool,
-    ) -> Result<Self, InvalidField> {
+    pub fn from_request(request: admin::CreateVaultRequest) -> Result<Self, InvalidField> {
         #[rustfmt::skip]
         let admin::CreateVaultRequest {
-            name: _, owner: _, no_renew: _, no_batch: _, tags, epochs, renew, batch, batch_delay_s,
+            name: _, owner: _, no_renew, no_batch, tags, epochs, renew, batch, batch_delay_s,
             max_bytes, backend, encrypted, server_side_encryption, access, max_age_s, site, compress,
-            repack, resize_images, strict_images, allowed_referrers, hide_old_versions,
+            repack, resize_images, strict_images, no_strict_images, allowed_referrers,
+            hide_old_versions, show_old_versions,
         } = request;
+        // Tusky decides retention and batching itself.
+        let uses_publishers = backend.is_empty();
         let access = match access {
-            0 if server_side_encryption => VaultAccessPolicy::Private,
             0 => VaultAccessPolicy::default(),
             number => parse_access(number)?,
         };
@@ -164,13 +164,14 @@ impl VaultSettings {
             owner: String::new(),
             tags,
             epochs,
-            renews: renew,
-            batches: batch,
+            renews: renew || (uses_publishers && !no_renew),
+            batches: batch || (uses_publishers && !no_batch),
             batch_delay_s,
             max_bytes,
             backend,
             is_encrypted: encrypted,
             server_side_encryption,
+            automatic_encryption: false,
             access,
             max_age_s,
             is_site: site,
@@ -178,22 +179,17 @@ impl VaultSettings {
             repacks: false,
             delivery: DeliverySettings {
                 resizes_images: resize_images,
-                strict_images,
+                strict_images: strict_images || !no_strict_images,
                 allowed_referrers,
-                hides_old_versions: hide_old_versions,
+                hides_old_versions: hide_old_versions || !show_old_versions,
             },
         };
-        requested.for_new_vault(repack, encrypts_private)
+        requested.for_new_vault(repack)
     }
 
     /// Applies the defaults that depend on other settings, and validates the result.
-    pub(super) fn for_new_vault(
-        mut self,
-        repacks: Option<bool>,
-        encrypts_private: bool,
-    ) -> Result<Self, InvalidField> {
-        self.server_side_encryption |=
-            encrypts_private && self.access != VaultAccessPolicy::Public && !self.is_encrypted;
+    pub(super) fn for_new_vault(mut self, repacks: Option<bool>) -> Result<Self, InvalidField> {
+        self.match_encryption_to_access(VaultUse::Files);
         // The patch ID of ciphertext is of no use outside WCDN, so it may change.
         self.repacks = repacks.unwrap_or(self.server_side_encryption);
         self.validate_changes(&Self::default())?;
@@ -210,7 +206,7 @@ impl VaultSettings {
         #[rustfmt::skip]
         let Self {
             owner, tags, epochs, renews, batches, batch_delay_s, max_bytes, backend, is_encrypted,
-            server_side_encryption, access, max_age_s, is_site, compresses, repacks,
+            server_side_encryption, automatic_encryption, access, max_age_s, is_site, compresses, repacks,
             delivery: DeliverySettings { resizes_images, strict_images, allowed_referrers, hides_old_versions },
         } = self;
         admin::Vault {
@@ -224,6 +220,7 @@ impl VaultSettings {
             backend,
             encrypted: is_encrypted,
             server_side_encryption,
+            automatic_encryption,
             access: VaultAccess::from(access).into(),
             max_age_s,
             site: is_site,
@@ -306,8 +303,9 @@ impl VaultChange {
     }
 
     /// Returns the settings that result from applying this update.
-    pub(super) fn applied_to(self, old: VaultSettings) -> VaultSettings {
-        VaultSettings {
+    pub fn applied_to(self, old: VaultSettings, usage: VaultUse) -> VaultSettings {
+        let starts_resizing = self.resizes_images == Some(true) && !old.delivery.resizes_images;
+        let mut settings = VaultSettings {
             owner: self.owner.unwrap_or(old.owner),
             tags: self.tags.unwrap_or(old.tags),
             epochs: self.epochs.unwrap_or(old.epochs),
@@ -318,6 +316,7 @@ impl VaultChange {
             backend: self.backend.unwrap_or(old.backend),
             is_encrypted: old.is_encrypted,
             server_side_encryption: self.server_side_encryption || old.server_side_encryption,
+            automatic_encryption: old.automatic_encryption && !self.server_side_encryption,
             access: self.access.unwrap_or(old.access),
             max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
             is_site: self.is_site.unwrap_or(old.is_site),
@@ -325,13 +324,17 @@ impl VaultChange {
             repacks: self.repacks.unwrap_or(old.repacks),
             delivery: DeliverySettings {
                 resizes_images: self.resizes_images.unwrap_or(old.delivery.resizes_images),
-                strict_images: self.strict_images.unwrap_or(old.delivery.strict_images),
+                strict_images: self
+                    .strict_images
+                    .unwrap_or(old.delivery.strict_images || starts_resizing),
                 allowed_referrers: self.allowed_referrers.unwrap_or(old.delivery.allowed_referrers),
                 hides_old_versions: self
                     .hides_old_versions
                     .unwrap_or(old.delivery.hides_old_versions),
             },
-        }
+        };
+        settings.match_encryption_to_access(usage);
+        settings
     }
 }
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use tokio::time::{interval, timeout};
 use wcdn_proto::pb::admin::v1::{
-    Alert, Check, CheckStatus, DiagnoseRequest, ListAlertsRequest,
+    Alert, Check, CheckStatus, CreateVaultRequest, DiagnoseRequest, ListAlertsRequest,
     alert_service_client::AlertServiceClient, doctor_service_client::DoctorServiceClient,
+    vault_service_client::VaultServiceClient,
 };
 use wcdn_store::{Location, Store, fleet::unrelated::UnrelatedEdge};
 
@@ -41,8 +42,6 @@ async fn every_replica_names_the_one_without_the_master_key_until_it_is_fixed() 
     let server = server().await;
     let first = Stage::with(|config| {
         config.store.url = Some(server.url("postgres").parse().unwrap());
-        config.encryption.master_key_file =
-            Some(config.cluster.key_file.with_file_name("master.key"));
         config.alerts.interval = "100ms".parse().unwrap();
     })
     .await;
@@ -63,6 +62,40 @@ async fn every_replica_names_the_one_without_the_master_key_until_it_is_fixed() 
     second.stop().await;
     let _second = start_second("master.key").await;
     assert!(failed_checks(&first, "master-key").await.is_empty());
+}
+
+#[tokio::test]
+async fn only_one_of_two_master_keys_can_encrypt_even_before_the_first_upload() {
+    let server = server().await;
+    let first =
+        Stage::with(|config| config.store.url = Some(server.url("postgres").parse().unwrap()))
+            .await;
+    let start_second = |previous: Option<&'static str>| {
+        first.beside(move |config| {
+            config.gossip.node = "control-plane-2".parse().unwrap();
+            let key_file = config.master_key_file();
+            config.encryption.master_key_file = Some(key_file.with_file_name("other.key"));
+            config.encryption.previous_master_key_file =
+                previous.map(|it| key_file.with_file_name(it));
+        })
+    };
+    let create = async |stage: &Stage, name: &str| {
+        let request = CreateVaultRequest { name: name.to_owned(), ..CreateVaultRequest::default() };
+        let created =
+            VaultServiceClient::new(stage.channel()).create_vault(stage.keyed(request)).await;
+        created.map(drop).map_err(|status| status.message().to_owned())
+    };
+    let second = start_second(None).await;
+    assert!(create(&second, "a").await.unwrap_err().contains("the master key is wrong"));
+    assert_eq!(create(&first, "a").await, Ok(()));
+    assert_eq!(failed_checks(&first, "master-key").await[0].subject, "control-plane-2");
+
+    // A rotation takes the claim from the replica that lacks the new key.
+    second.stop().await;
+    let second = start_second(Some("master.key")).await;
+    assert_eq!(create(&second, "b").await, Ok(()));
+    assert_eq!(failed_checks(&first, "master-key").await.len(), 1);
+    assert!(create(&first, "c").await.unwrap_err().contains("the master key is wrong"));
 }
 
 #[tokio::test]

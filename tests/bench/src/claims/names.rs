@@ -118,8 +118,9 @@ async fn addresses(region: &ProcessCluster) -> anyhow::Result<[String; 3]> {
     const JSON: &str = "application/json";
     const FORM: &str = "multipart/form-data; boundary=frontier";
     let (content, mut sent) = (bytes(1, SIZE), Value::Null);
-    for (vault, access) in [("open", "public"), ("closed", "private")] {
-        let made = json!({"name": vault, "access": access}).to_string();
+    // The public vault comes last, because only its blob is the file itself. The signed URL's row includes decryption.
+    for (vault, access) in [("closed", "private"), ("open", "public")] {
+        let made = json!({"name": vault, "access": access, "batch": false}).to_string();
         ask(region, "vaults", JSON, made).await?;
         sent = ask(region, "files", FORM, form(vault, "hot", &content)).await?;
     }

@@ -25,8 +25,6 @@ const SHOP: [&str; 5] = ["big.bin", "blocked.txt", "new.txt", "old.txt", "replac
 /// Starts a deployment with backups, and a public, encrypted vault `shop` that batches and renews.
 async fn start_shop(change: impl FnOnce(&mut Topology)) -> Deployment {
     let deployment = start(|topology| {
-        // A restored vault must not follow this default.
-        topology.control.storing.renew_by_default = true;
         topology.control.uploads.part_size = ByteSize::mib(1);
         topology.control.walrus.refresh_interval = Span::millis(200);
         change(topology);

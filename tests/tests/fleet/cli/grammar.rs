@@ -91,7 +91,7 @@ async fn every_noun_lists_and_files_are_filtered_by_expiry() {
     let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     user.write("a.txt", "a");
-    user.succeed("vaults create list").await;
+    user.succeed("vaults create list --access public --batch=false").await;
     user.succeed("upload a.txt --vault list --wait").await;
     let nouns = "sites,domains,sites walrus,files,vaults,blocks,cache pins,cache hooks,keys,webhooks,edges,origins,\
                  alerts,alerts rules,alerts channels,alerts silences,audit,vaults members --vault list,\

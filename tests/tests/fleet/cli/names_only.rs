@@ -37,12 +37,12 @@ async fn every_kind_of_vault_is_downloaded_and_exported() {
     let (fleet, _, user) = start(Some(Only::Names)).await;
     let names = ["a.bin", "index.html", "about.html", "deep/50% ü?#+.txt"];
     for (seed, (vault, options)) in (0..).step_by(10).zip([
-        ("public", ""),
-        ("key", "--access key"),
-        ("private", "--access private"),
+        ("public", "--access public --batch=false"),
+        ("key", "--access key --batch=false"),
+        ("private", "--access private --batch=false"),
         ("batched", "--access private --batch"),
-        ("encrypted", "--encrypted --recovery-file recovery"),
-        ("site", "--site"),
+        ("encrypted", "--encrypted --recovery-file recovery --batch=false"),
+        ("site", "--access public --site"),
     ]) {
         user.succeed(&format!("vaults create {vault} {options}")).await;
         let files: Vec<_> = (seed..).zip(names).map(|(n, name)| (name, bytes(n, 70_000))).collect();
@@ -76,7 +76,7 @@ async fn every_kind_of_vault_is_downloaded_and_exported() {
 #[tokio::test]
 async fn a_file_that_no_signed_url_delivers_has_a_clear_error() {
     let (fleet, _, user) = start(Some(Only::Names)).await;
-    user.succeed("vaults create v --site").await;
+    user.succeed("vaults create v --site --access public --batch=false").await;
     for name in ["trashed", "blocked", "_headers"] {
         user.write(&format!("up/{name}"), format!("# {name}"));
     }
@@ -110,7 +110,7 @@ async fn a_file_that_no_signed_url_delivers_has_a_clear_error() {
 async fn signed_urls_are_created_only_when_needed() {
     for only in [None, Some(Only::Pinned), Some(Only::Names)] {
         let (mut fleet, _, user) = start(only).await;
-        user.succeed("vaults create v").await;
+        user.succeed("vaults create v --access public --batch=false").await;
         for name in ["a", "b", "c"] {
             user.write(&format!("up/{name}"), name);
         }

@@ -13,13 +13,8 @@ async fn user_with_key(fleet: &wcdn_tests::Fleet, options: &str) -> User {
 }
 
 #[tokio::test]
-async fn an_explicit_false_overrides_the_deployments_defaults() {
-    let (fleet, _) = fleet(|topology| {
-        topology.regions = 1;
-        topology.control.storing.renew_by_default = true;
-        topology.control.storing.batch_by_default = true;
-    })
-    .await;
+async fn a_vault_renews_and_batches_unless_it_opts_out() {
+    let (fleet, _) = fleet(|it| it.regions = 1).await;
     let user = User::of(&fleet);
     for (arguments, is_on) in [("kept", true), ("temporary --renew=false --batch=false", false)] {
         let (stdout, stderr) = user.succeed(&format!("vaults create {arguments} --json")).await;
@@ -50,7 +45,7 @@ async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
     let (fleet, _) = fleet(|it| it.regions = 1).await;
     let user =
         user_with_key(&fleet, "--scope files:read --scope files:write --max-file 1KiB").await;
-    user.succeed("vaults create media").await;
+    user.succeed("vaults create media --access public --batch=false").await;
     user.write("dist/index.html", "<h1>Hello</h1>");
     user.write("dist/large.bin", bytes(1, 1_025));
     for command in ["upload dist/ --vault media", "deploy dist --site blog"] {
@@ -74,7 +69,7 @@ async fn a_file_that_can_never_be_stored_is_accepted_with_a_warning() {
     })
     .await;
     let user = User::of(&fleet);
-    user.succeed("vaults create media").await;
+    user.succeed("vaults create media --access public --batch=false").await;
     user.write("small.bin", bytes(1, 1_024));
     user.write("large.bin", bytes(2, 1_025));
     for options in ["--dry-run", ""] {
@@ -107,7 +102,7 @@ async fn a_dry_run_warns_about_a_batch_above_the_budget() {
     })
     .await;
     let user = User::of(&fleet);
-    user.succeed("vaults create media --batch --epochs 26").await;
+    user.succeed("vaults create media --batch --epochs 26 --access public").await;
     for seed in 0..20 {
         user.write(&format!("dist/{seed}.bin"), bytes(seed, 30_000));
     }
@@ -132,7 +127,7 @@ async fn a_file_above_the_publishers_limit_is_stored_listed_and_downloaded_in_pa
     let rejected = user.run("upload video.bin --vault tiny --dry-run").await;
     assert_eq!(rejected.status.code(), Some(1), "{rejected:?}");
 
-    user.succeed("vaults create media").await;
+    user.succeed("vaults create media --access public --batch=false").await;
     let (_, estimate) = user.succeed("upload video.bin --vault media --dry-run").await;
     assert!(
         estimate.contains("in 2 blobs") && !estimate.contains("cannot be stored"),
@@ -171,7 +166,7 @@ async fn a_dry_run_rejects_the_same_media_types_as_the_upload() {
     let user = User::of(&fleet);
     user.write("dist/index.html", "<h1>home</h1>");
     user.write("dist/logo.png", "<svg></svg>");
-    user.succeed("vaults create media").await;
+    user.succeed("vaults create media --access public --batch=false").await;
     user.succeed("upload dist/index.html --vault media --dry-run").await;
     for line in [
         "upload dist/ --vault media --dry-run",

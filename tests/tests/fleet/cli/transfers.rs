@@ -110,7 +110,7 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
         let reply = fleet.client.get(url).await;
         assert_eq!((reply.status, &reply.body[..]), (StatusCode::OK, &b"private"[..]), "{url}");
         assert_eq!(text.find("http"), text.find(url), "{text}");
-        assert!(after(text, "blob URLs").contains("public on Walrus until"), "{text}");
+        assert!(after(text, "blob URLs").contains("ciphertext"), "{text}");
     }
     let user = User::uploading(&fleet, &operator).await;
     user.write("b.txt", "private too");

@@ -15,10 +15,12 @@ const VAULT: (Method, &str) = (Method::PATCH, "/vaults/notes");
 #[tokio::test]
 async fn a_hidden_version_needs_an_api_key_even_if_it_is_cached() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
-    owner.has_vault(json!({"name": "notes"})).await;
+    owner.create_vault(json!({"name": "notes", "access": "public", "batch": false})).await;
     for content in ["draft", "final"] {
         filled(&fleet, &owner, "notes", &[("a.txt", content)]).await;
     }
+    assert_refused(&fleet, OLD, "NAME_NOT_FOUND").await;
+    changed(&fleet, &owner, VAULT, &json!({"hideOldVersions": false})).await;
     assert_leads(&fleet, OLD, "draft").await;
 
     changed(&fleet, &owner, VAULT, &json!({"hideOldVersions": true})).await;
@@ -36,9 +38,4 @@ async fn a_hidden_version_needs_an_api_key_even_if_it_is_cached() {
     let query = json!({"url": url}).to_string();
     let explained = owner.ask(Method::POST, "/explain", "application/json", query).await.json();
     assert_eq!(explained["reason"], "VERSION_HIDDEN", "{explained}");
-    let checks = owner.ask(Method::POST, "/doctor", "application/json", "{}").await.json();
-    assert!(checks.to_string().contains("hidden versions of 1 vault"), "{checks}");
-
-    changed(&fleet, &owner, VAULT, &json!({"hideOldVersions": false})).await;
-    assert_leads(&fleet, OLD, "draft").await;
 }

@@ -66,7 +66,10 @@ impl Deployment {
         let cluster = Box::pin(ProcessCluster::start(&topology)).await.unwrap();
         let operator = account(&cluster, &cluster.control_plane().key);
         let ann = tenant(&cluster, &operator, "ann").await;
-        ann.run(&format!("vaults create {VAULT} --server-side-encryption")).await;
+        ann.run(&format!(
+            "vaults create {VAULT} --server-side-encryption --batch=false --renew=false"
+        ))
+        .await;
         ann.rest.has_vault(json!({"name": "open"})).await;
         let (viewer, control_plane, edge) = (Client::default(), None, None);
         let deployment =

@@ -77,8 +77,10 @@ impl Library {
     /// Stores the files on Walrus. It requests none of them from an edge.
     pub(super) async fn upload(fleet: &Fleet) -> Self {
         let operator = Account::new(fleet, &fleet.cluster.control_plane().unwrap().key);
-        operator.run("vaults create plain --batch=false --keep-warm").await;
-        operator.run("vaults create batched --batch=true --batch-delay 1h --keep-warm").await;
+        operator
+            .run("vaults create plain --batch=false --keep-warm --access public --renew=false")
+            .await;
+        operator.run("vaults create batched --batch=true --batch-delay 1h --keep-warm --access public --renew=false").await;
         operator.run("vaults create members --batch=false --access key").await;
         let uploads = [
             ("plain", "empty.bin", 0),

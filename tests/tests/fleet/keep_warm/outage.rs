@@ -124,7 +124,7 @@ async fn killed_edges_serve_every_warm_file_without_walrus_or_a_control_plane() 
     success(operator.s3_with(Method::PUT, "/plain/download.txt", header, "download").await);
     library.files.push(File::named("plain", "download.txt", "download".into()));
     operator.store("plain", "overwritten.txt", "first version").await;
-    operator.run("vaults create www --website --batch=false --keep-warm").await;
+    operator.run("vaults create www --website --batch=false --keep-warm --access public").await;
     operator.store("www", "dir/index.html", "folder page").await;
     library.files.push(File::named("www", "dir/", "folder page".into()));
     wait_until_warm(&operator.rest, "www", &[REGION]).await;

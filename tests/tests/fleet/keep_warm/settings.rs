@@ -25,7 +25,9 @@ async fn start(regions: usize, disks: &Path) -> (Fleet, Account) {
     .await;
     let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
     operator.rest.has_tenant("shop").await;
-    operator.run("vaults create library --owner shop --batch=false --keep-warm=us-west").await;
+    operator
+        .run("vaults create library --owner shop --batch=false --keep-warm=us-west --access public")
+        .await;
     (fleet, operator)
 }
 

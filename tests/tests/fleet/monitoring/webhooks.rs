@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use wcdn_tests::{
     control_plane::Seat,
     receiver::{Posted, Receiver},
+    uploader::plain_vault,
 };
 
 use crate::uploads::{Uploader, fleet};
@@ -57,7 +58,8 @@ async fn events_missed_during_an_hour_long_outage_arrive_in_order() {
     let webhook =
         json!({"name": "cms", "url": receiver.url(), "events": ["vault.*"], "allVaults": true});
     change(&owner, Method::POST, "/webhooks", webhook).await;
-    let vault = change(&owner, Method::POST, "/vaults", json!({"name": "letters-0"})).await;
+    let vault =
+        change(&owner, Method::POST, "/vaults", plain_vault(&json!({"name": "letters-0"}))).await;
     let path = format!("/vaults/{}", vault["id"].as_str().unwrap());
     for n in 1..=3 {
         change(&owner, Method::PATCH, &path, json!({"name": format!("letters-{n}")})).await;

@@ -79,7 +79,7 @@ async fn urls_appear_once_their_content_is_pinned() {
     let user = User::of(&fleet);
     deployer.create_site("www").await;
     assert!(deployer.deploy("www", &[("index.html", "home")]).await.needs_pin);
-    user.succeed("vaults create docs").await;
+    user.succeed("vaults create docs --access public --batch=false").await;
     user.write("a.txt", "text");
     let listings = ["files show docs/a.txt", "sites list", "sites show www"];
     for line in ["upload a.txt --vault docs --wait"].into_iter().chain(listings) {

@@ -54,8 +54,10 @@ async fn recover(fleet: &Fleet, operator: &Account, files: &[String]) {
 
 /// Stores [`FILES`] and a site, and returns the IDs of all their files.
 async fn store_content(operator: &Account) -> Vec<String> {
-    operator.run("vaults create photos --renew").await;
-    operator.run("vaults create secret --renew --server-side-encryption").await;
+    operator
+        .run("vaults create photos --renew --access public --batch=false --hide-old-versions=false")
+        .await;
+    operator.run("vaults create secret --renew --server-side-encryption --batch=false").await;
     for file in &FILES[..2] {
         let (vault, name) = file.split_once('/').unwrap();
         operator.store(vault, name, file).await;
@@ -154,7 +156,9 @@ async fn a_copy_is_found_whichever_edge_has_it() {
     })
     .await;
     let operator = operator_of(&fleet);
-    operator.run("vaults create photos --renew").await;
+    operator
+        .run("vaults create photos --renew --access public --batch=false --hide-old-versions=false")
+        .await;
     let mut files = Vec::new();
     for edge in 0..fleet.cluster.edges().len() {
         let file = operator.store("photos", &format!("{edge}.txt"), &format!("on {edge}")).await;

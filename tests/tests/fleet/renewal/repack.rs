@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_node::config::Only;
 use wcdn_proto::{QuiltPatchId, Span};
-use wcdn_tests::{Fleet, bytes, eventually, sites, uploader};
+use wcdn_tests::{Fleet, bytes, eventually, sites, uploader, uploader::plain_vault};
 
 use crate::support::account::{Account, success, text};
 
@@ -46,7 +46,7 @@ impl Network {
     async fn create_vault(&self, name: &str, repack: bool) {
         let vault =
             json!({"name": name, "epochs": TERM, "renew": true, "batch": true, "repack": repack});
-        self.operator.post("/vaults", vault).await;
+        self.operator.post("/vaults", plain_vault(&vault)).await;
     }
 
     /// Stores a file for each seed and size, in as few quilts as possible. A quilt holds 60 files.

@@ -6,7 +6,7 @@ use http::StatusCode;
 use serde_json::json;
 use wcdn_config::Uploads;
 use wcdn_proto::{ByteSize, Span};
-use wcdn_tests::{Fleet, bytes, eventually, uploader};
+use wcdn_tests::{Fleet, bytes, eventually, uploader, uploader::plain_vault};
 
 use crate::support::account::{Account, text};
 
@@ -28,7 +28,7 @@ async fn start(change: impl FnOnce(&mut Uploads)) -> (Fleet, Account) {
     {
         let vault =
             json!({"name": name, "epochs": TERM, "renew": true, "batch": batch, "repack": repack});
-        operator.post("/vaults", vault).await;
+        operator.post("/vaults", plain_vault(&vault)).await;
     }
     (fleet, operator)
 }
@@ -62,7 +62,7 @@ fn limit_spool(uploads: &mut Uploads) {
 /// Occupies `length` bytes of the spool for the rest of the test.
 async fn fill_spool(fleet: &Fleet, operator: &Account, length: usize) {
     // A file that is trashed before it is stored stays in the spool.
-    operator.post("/vaults", json!({"name": "filler", "batch": false})).await;
+    operator.post("/vaults", plain_vault(&json!({"name": "filler", "batch": false}))).await;
     set_wallet(fleet, Some(0));
     let filler = bytes(5, length);
     eventually("the spool has space for the filler", async || {
@@ -88,7 +88,7 @@ async fn an_upload_that_fills_the_spool_can_still_extend_its_quilt() {
         "name": "builds", "owner": "ci", "epochs": TERM, "renew": false, "batch": true, "repack": false,
     });
     operator.rest.has_tenant("ci").await;
-    operator.post("/vaults", vault).await;
+    operator.post("/vaults", plain_vault(&vault)).await;
     let content = bytes(1, 100);
     let id = operator.rest.upload_to("builds", "a.bin", &content).await;
     let end = end_epoch(&operator, &id).await;

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use wcdn_dev::standin::chain::FIRST_EPOCH;
-use wcdn_tests::{bytes, eventually};
+use wcdn_tests::{bytes, eventually, uploader::plain_vault};
 
 use super::{
     conditions::{ChainOutage, Conditions, DAY, EPOCH, HOUR, PurchaseOutage},
@@ -24,7 +24,7 @@ fn at(epoch: u32, day: u64) -> u64 {
 /// Starts a deployment with `count` stored files in the renewing vault "photos".
 async fn with_photos(count: u64) -> Deployment {
     let mut deployment = Box::pin(Deployment::start(TERM, |_| {})).await;
-    deployment.post("/vaults", json!({"name": "photos", "renew": true})).await;
+    deployment.post("/vaults", plain_vault(&json!({"name": "photos", "renew": true}))).await;
     for number in 1..=count {
         deployment.upload("photos", &format!("{number}.png"), &bytes(number, 200)).await;
     }
@@ -44,7 +44,9 @@ fn named<'a>(files: &'a [File], name: &str) -> &'a File {
 #[tokio::test]
 async fn an_estimated_epoch_renews_files_but_marks_none_as_expired() {
     let mut deployment = Box::pin(with_photos(1)).await;
-    deployment.post("/vaults", json!({"name": "scratch", "epochs": 2, "renew": false})).await;
+    deployment
+        .post("/vaults", plain_vault(&json!({"name": "scratch", "epochs": 2, "renew": false})))
+        .await;
     let scratch = deployment.upload("scratch", "notes.txt", &bytes(9, 200)).await;
     deployment.settle().await;
     let outage = |includes_storage_nodes| Conditions {

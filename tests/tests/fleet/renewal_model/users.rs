@@ -40,6 +40,7 @@ impl Users {
             "repack": vault.repacks,
             "access": if vault.is_secret { "private" } else { "public" },
             "serverSideEncryption": vault.is_secret,
+            "hideOldVersions": false,
         });
         self.deployment.api.has_tenant(vault.owner).await;
         self.deployment.post("/vaults", settings).await;

@@ -6,7 +6,7 @@ use http::Method;
 use serde_json::json;
 use tokio::time::Instant;
 use wcdn_proto::Span;
-use wcdn_tests::{bytes, eventually, timed::assert_within};
+use wcdn_tests::{bytes, eventually, timed::assert_within, uploader::plain_vault};
 
 use crate::support::{
     account::{success, text},
@@ -165,7 +165,7 @@ async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
     for owner in ["ann", "bob"] {
         operator.rest.has_tenant(owner).await;
         let vault = json!({"name": owner, "owner": owner, "epochs": 2, "renew": true});
-        vaults.push((text(&operator.post("/vaults", vault).await["id"]), owner));
+        vaults.push((text(&operator.post("/vaults", plain_vault(&vault)).await["id"]), owner));
         assert_eq!(operator.store(owner, "a", "shared").await["endEpoch"], 36);
     }
     // With equal terms, the vault with the higher ID is asked to pay first.

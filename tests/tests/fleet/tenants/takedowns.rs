@@ -283,7 +283,7 @@ async fn existing_names_decide_whether_a_listed_url_has_a_note() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let ann = network.tenant("ann").await;
     let operator = &network.operator;
-    ann.run("vaults create ann.docs").await;
+    ann.run("vaults create ann.docs --access public --batch=false").await;
     for name in ["annual", "annual%20report", "a.txt", "a.txt%20copy"] {
         success(ann.s3(Method::PUT, &format!("/ann.docs/{name}"), name).await);
     }

@@ -65,7 +65,7 @@ async fn tusky_account_is_imported_served_in_every_region_and_exported() {
     let aside = fs::read_dir(home.path().join("out/.wcdn-aside")).unwrap().count();
     assert_eq!((kept.as_str(), aside), ("mine", 1));
 
-    run("vaults create copies").await;
+    run("vaults create copies --access public --batch=false --renew=false").await;
     for _ in 0..2 {
         let sent = run("import list photos.csv --vault copies").await;
         assert_eq!(sent["files"].as_array().unwrap().len(), names.len(), "{sent}");

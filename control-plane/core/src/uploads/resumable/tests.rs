@@ -39,7 +39,7 @@ fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
         on_ingested: Box::new(|| {}),
         max_batched_bytes: 16 << 20,
         names: Default::default(),
-        master_key: MasterKey::new(&Default::default(), Vec::new(), KeyTransport::new([&[0; 32]])),
+        master_key: MasterKey::new(Vec::new(), KeyTransport::new([&[0; 32]])),
     };
     UploadPipeline::new(&config, parts)
 }

@@ -6,18 +6,11 @@ use crate::{records::Records, refusal::Refusal};
 
 const FIELD: &str = "server_side_encryption";
 
-pub(super) const ENABLED_BY_DEFAULT_WARNING: &str = "server-side encryption is now on, because this deployment encrypts \
-    vaults that are not public; files that are already on Walrus stay in plain text";
+pub(super) const STARTED_WARNING: &str = "server-side encryption is now on, because the vault is not public; \
+    files that are already on Walrus stay in plain text";
 
-/// Returns whether `uploads.encrypt_private` turns encryption on if this vault's access is restricted.
-///
-/// The master key is not checked, because restricting access must always succeed.
-pub(super) fn follows_restriction(records: &Records, current: &VaultSettings) -> bool {
-    records.master_key.encrypts_private_vaults()
-        && current.access == VaultAccessPolicy::Public
-        && !current.is_encrypted
-        && !current.server_side_encryption
-}
+pub(super) const ENDED_WARNING: &str = "server-side encryption is now off, because the vault is public; \
+    new files are stored on Walrus in plain text, which cannot be undone";
 
 /// Checks that the vault has no end-to-end encryption, and that the master key is usable.
 pub(super) fn check_can_enable(records: &Records, settings: &VaultSettings) -> Result<(), Refusal> {
@@ -28,21 +21,23 @@ pub(super) fn check_can_enable(records: &Records, settings: &VaultSettings) -> R
     records.master_key.check()
 }
 
-/// Checks the value in an update. Repeating the current value is always allowed.
+/// Checks the `requested` value in an update that may also change `access`.
+///
+/// Encryption that only follows from the access mode is not checked, because restricting access must always succeed.
 pub(super) fn check_update(
     records: &Records,
     current: &VaultSettings,
     requested: Option<bool>,
+    access: Option<VaultAccessPolicy>,
 ) -> Result<(), Refusal> {
+    let is_public = access.unwrap_or(current.access) == VaultAccessPolicy::Public;
     match (current.server_side_encryption, requested) {
         (false, Some(true)) => check_can_enable(records, current),
-        // As at creation, the operator's setting overrides `false`. The client may never have requested encryption.
-        (true, Some(false)) if !records.master_key.encrypts_private_vaults() => {
-            Err(Refusal::invalid(
-                FIELD,
-                "cannot be turned off; to store files in plain text, upload them to another vault",
-            ))
-        }
+        // As at creation, `false` has no effect on a vault that is not public.
+        (true, Some(false)) if is_public && !current.automatic_encryption => Err(Refusal::invalid(
+            FIELD,
+            "cannot be turned off; to store files in plain text, upload them to another vault",
+        )),
         _ => Ok(()),
     }
 }

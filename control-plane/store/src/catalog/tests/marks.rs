@@ -46,7 +46,8 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("vaults", CatalogWith("UPDATE OF revision ON vaults"),
         "id name folded owner tags epochs renews batches created_at_ms created_by backend \
          encrypted max_age_s site compress batch_delay_s server_side_encryption repacks \
-         keep_warm resize_images allowed_referrers hide_old_versions strict_images"),
+         keep_warm resize_images allowed_referrers hide_old_versions strict_images \
+         automatic_encryption defaults_version"),
     ("members", Catalog, "vault member role until_ms recipient created_at_ms created_by consent"),
     ("invitations", Catalog,
         "id hash vault role until_ms expires_at_ms uses accepted_by recipient created_at_ms \
@@ -228,6 +229,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
         "node region incarnation version edge_url strict epoch seq lost_at_ms lease_ms \
          departed_at_ms forgotten checks_signers"),
     ("unrelated_edges", STATUS, "node region epoch seen_at_ms"),
+    ("master_key_claim", STATUS, "one key_id renewed_at_ms"),
     ("master_key_problems", STATUS, "node problem seen_at_ms"),
     ("upload_rejections", STATUS, "one last_at_ms"),
     ("origin_health", STATUS, "kind name url state since_ms reason score probes record"),

@@ -28,8 +28,12 @@ const CHECKS: &[Check] = &[
         describe: |vault, access| format!("The vault {vault:?} is {access} again."),
     },
     Check {
-        select: "SELECT n.name, '' FROM main.vaults o JOIN copy.vaults n USING (id) \
-                 WHERE n.server_side_encryption < o.server_side_encryption",
+        // The next start encrypts the other vaults again.
+        select: with_states!(
+            "SELECT n.name, '' FROM main.vaults o JOIN copy.vaults n USING (id) \
+             WHERE n.server_side_encryption < o.server_side_encryption \
+             AND (n.access = {access.public} OR n.id IN (SELECT vault FROM copy.sites))"
+        ),
         describe: |vault, _| format!("The vault {vault:?} no longer encrypts new files."),
     },
     Check {

@@ -78,17 +78,21 @@ fn an_import_restores_exactly_the_settings_that_are_declared_for_exports() {
         let exported = vault("photos", settings.clone()).to_export_record().settings;
         let expected =
             if declaration.is_carried_by(Exports) { settings } else { VaultSettings::default() };
-        let expected = VaultSettings { access: VaultAccessPolicy::Private, ..expected };
-        assert_eq!(VaultSettings::from_export(&exported, false), Ok(expected), "{declaration:?}");
+        let mut expected = VaultSettings { access: VaultAccessPolicy::Private, ..expected };
+        expected.match_encryption_to_access(VaultUse::Files);
+        assert_eq!(VaultSettings::from_export(&exported), Ok(expected), "{declaration:?}");
     }
 }
 
 #[test]
-fn an_export_that_predates_repack_gets_the_default() {
-    for is_encrypted in [false, true] {
-        let row = json!({"name": "photos", "server_side_encryption": i64::from(is_encrypted)});
-        let imported = VaultSettings::from_export(&serde_json::from_value(row).unwrap(), false);
-        assert_eq!(imported.unwrap().repacks, is_encrypted);
+fn an_older_export_gets_the_defaults_that_it_predates() {
+    for is_requested in [false, true] {
+        let row = json!({"access": 1, "resize_images": 1, "server_side_encryption": i64::from(is_requested)});
+        let imported = VaultSettings::from_export(&serde_json::from_value(row).unwrap()).unwrap();
+        assert!(imported.server_side_encryption && imported.repacks);
+        assert_eq!(imported.automatic_encryption, !is_requested);
+        assert!(imported.delivery.hides_old_versions && imported.delivery.strict_images);
+        assert!(!imported.renews && !imported.batches);
     }
 }
 
@@ -96,7 +100,7 @@ fn an_export_that_predates_repack_gets_the_default() {
 fn an_export_with_an_invalid_value_is_rejected() {
     for (column, value) in [("epochs", 54), ("batch_delay_s", 3_601), ("max_age_s", -1)] {
         let row = serde_json::from_value(json!({column: value})).unwrap();
-        assert_eq!(VaultSettings::from_export(&row, false).unwrap_err().field, column);
+        assert_eq!(VaultSettings::from_export(&row).unwrap_err().field, column);
     }
 }
 

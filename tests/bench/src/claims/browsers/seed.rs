@@ -28,7 +28,8 @@ pub(super) fn start_control_plane(
 async fn create_vault(control_plane: &ControlPlane) -> anyhow::Result<()> {
     let client = Client::default();
     let url = format!("http://127.0.0.1:{}/api/v1/vaults", control_plane.http);
-    let vault = json!({"name": VAULT, "access": "public", "maxAge": MAX_AGE_SECONDS});
+    let vault =
+        json!({"name": VAULT, "access": "public", "batch": false, "maxAge": MAX_AGE_SECONDS});
     let request = client.request(Method::POST, &url).header("content-type", "application/json");
     let reply =
         request.header("x-api-key", control_plane.key()).body(vault.to_string()).send().await;

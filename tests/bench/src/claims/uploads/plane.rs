@@ -83,7 +83,7 @@ impl Plane {
         if let Some(mib) = part_mib {
             command.env("WCDN_UPLOADS__PART_SIZE", format!("{mib} MiB"));
         }
-        let mut vault = json!({"name": VAULT});
+        let mut vault = json!({"name": VAULT, "access": "public", "batch": false});
         if is_encrypted {
             let master_key = home.path().join("master.key");
             write_cluster_key(&master_key)?;

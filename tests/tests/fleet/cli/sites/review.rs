@@ -150,7 +150,7 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
     ci.succeed(&format!("{line} --accept dropped-passwords,dropped-fallback")).await;
     assert_eq!(sites::get(&fleet, 0, "wiki.localhost", "/staff/plan.html").await.status, 200);
 
-    operator.succeed("vaults create open").await;
+    operator.succeed("vaults create open --access public").await;
     operator.succeed("vaults create safe --server-side-encryption").await;
     let uploader = user_with_key(&fleet, "uploads --scope files:upload").await;
     uploader.write("a.txt", "private");

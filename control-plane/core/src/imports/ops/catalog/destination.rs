@@ -19,8 +19,7 @@ pub(super) async fn create(
     source: &VaultRow,
 ) -> Result<Vault, Refusal> {
     let owner = Owner::resolve(records, caller, String::new()).await?;
-    let encrypts_private = records.master_key.encrypts_private_vaults();
-    let mut settings = VaultSettings::from_export(source, encrypts_private)?;
+    let mut settings = VaultSettings::from_export(source)?;
     settings.owner.clone_from(&owner.name);
     let vault = ops::new_vault(caller, request.vault.clone(), settings)?;
     if request.dry_run {
