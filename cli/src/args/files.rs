@@ -58,6 +58,18 @@ pub(crate) enum FilesCommand {
         #[command(flatten)]
         list: FilesListArgs,
     },
+    /// List the files of non-public vaults that anyone can read from Walrus in plain text, and until when
+    ///
+    /// Renewal stores an uploaded file as ciphertext. The file is listed until its plain text expires.
+    #[command(after_long_help = examples(&["wcdn files exposed", "wcdn files exposed --vault invoices --json"]))]
+    Exposed {
+        /// Only list the files of this site
+        #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+        site: Option<String>,
+        /// Only list files in the vault with this name or ID
+        #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+        vault: Option<String>,
+    },
     /// Show a file's details and URLs
     #[command(after_long_help = examples(&["wcdn files show photos/cat.jpg"]))]
     Show {
@@ -166,6 +178,27 @@ pub(crate) enum FilesCommand {
         files: Vec<String>,
         #[command(flatten)]
         wait: WaitArgs,
+    },
+    /// Start or stop renewing imported files
+    ///
+    /// An import buys no storage unless it had --renew. Renewal must also be on for the vault. WCDN buys its own copy of a
+    /// deletable blob at once, and renews other blobs shortly before they expire.
+    #[command(override_usage = "wcdn files renew [OPTIONS] <FILE>...\n       \
+        wcdn files renew [OPTIONS] <--vault <VAULT>|--site <NAME>>")]
+    #[command(after_long_help = examples(&["wcdn files renew photos/cat.jpg", "wcdn files renew --vault photos"]))]
+    Renew {
+        /// File IDs or VAULT/NAME paths
+        #[arg(value_name = "FILE", required_unless_present_any = ["vault", "site"], conflicts_with_all = ["vault", "site"])]
+        files: Vec<String>,
+        /// Apply to every imported file in this site's vault
+        #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+        site: Option<String>,
+        /// Apply to every imported file in this vault
+        #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+        vault: Option<String>,
+        /// Stop renewing the files, so that they expire unless another party extends their storage
+        #[arg(long)]
+        stop: bool,
     },
     /// Retry failed uploads to Walrus, using the control plane's saved copy of each file
     #[command(override_usage = "wcdn files retry [OPTIONS] <FILE>...\n       \

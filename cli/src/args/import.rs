@@ -17,8 +17,8 @@ pub(crate) enum ImportCommand {
     /// Import the vaults, folders, files and versions from an account at the Tusky storage service
     ///
     /// Files that are already on Walrus are added by their IDs, without transferring data. Files that the Tusky storage
-    /// service has not stored on Walrus are copied. No file is imported twice, so you can rerun the command to watch a
-    /// running import or to resume an interrupted one.
+    /// service has not stored on Walrus are copied, which needs --renew. No file is imported twice, so you can rerun the
+    /// command to watch a running import or to resume an interrupted one.
     #[command(after_long_help = examples(&[
         "wcdn vaults import tusky old-account --dry-run",
         "wcdn vaults import tusky old-account --vault-prefix tusky-",
@@ -54,6 +54,10 @@ pub(crate) struct ImportAccountArgs {
     /// Show what would be imported, without importing it
     #[arg(long)]
     pub(crate) dry_run: bool,
+    /// Buy storage: copy the files that are not on Walrus, and renew the imported files, including those of earlier
+    /// imports. By default, the import buys nothing
+    #[arg(long)]
+    pub(crate) renew: bool,
     /// Prefix to add to the names of the imported vaults
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub(crate) vault_prefix: String,
@@ -73,6 +77,9 @@ pub(crate) struct ImportListArgs {
     /// Show what would be imported, without importing it
     #[arg(long)]
     pub(crate) dry_run: bool,
+    /// Renew the files, including those that were imported before. By default, WCDN buys no storage for them
+    #[arg(long)]
+    pub(crate) renew: bool,
     /// Skip invalid lines. By default, a single invalid line cancels the whole import
     #[arg(long)]
     pub(crate) lenient: bool,
@@ -96,6 +103,10 @@ pub(crate) struct ImportCatalogArgs {
     /// Add new versions to files that exist with other content. By default, those files are reported and left unchanged
     #[arg(long)]
     pub(crate) overwrite: bool,
+    /// Renew the files, including those that were imported before. Use this to move a vault here. By default, WCDN buys no
+    /// storage for them
+    #[arg(long)]
+    pub(crate) renew: bool,
     /// Check the files and their keys, without importing them
     #[arg(long)]
     pub(crate) dry_run: bool,

@@ -3,7 +3,9 @@
 mod batch;
 mod delete_version;
 mod export_key;
+mod exposed;
 pub(super) mod print;
+mod renew;
 mod retry;
 pub(super) mod signed;
 pub(super) mod validity;
@@ -42,6 +44,10 @@ pub(super) async fn run(
     let Some(command) = args.command else { return list(client, output, args.list).await };
     match command {
         C::List { list: args } => list(client, output, args).await,
+        C::Exposed { vault, site } => {
+            let vault = site_option::vault_of(client, site).await?.or(vault);
+            exposed::run(client, output, vault.unwrap_or_default()).await
+        }
         C::Show { file } => {
             let file = fetch_file(client, file).await?;
             let extras = fetch_display_details(client, output, &file).await;
@@ -82,6 +88,10 @@ pub(super) async fn run(
             batch::move_to_trash(client, output, files, force, &wait).await
         }
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
+        C::Renew { files, vault, site, stop } => {
+            let vault = site_option::vault_of(client, site).await?.or(vault);
+            renew::run(client, output, files, vault, !stop).await
+        }
         C::Retry { files, vault, site } => {
             let vault = site_option::vault_of(client, site).await?.or(vault);
             retry::run(client, output, files, vault).await

@@ -19,6 +19,8 @@ use crate::{
     output::Output,
 };
 
+const NOT_RENEWED: &str = "the imported files are not renewed; to pay for their storage, run the same command with --renew";
+
 /// A parsed import command.
 pub(super) enum ImportAction {
     Account(ImportAccountArgs),

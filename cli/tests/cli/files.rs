@@ -144,7 +144,7 @@ async fn a_file_moves_to_another_vault_under_the_same_name_or_another() {
     assert_eq!(
         last_asked(&control_plane),
         "UpdateFileRequest { file: \"photos/cat.png\", revision: 0, name: Some(\"2026/cat.png\"), \
-         vault: Some(\"archive\"), tags: None, metadata: None, force: false }"
+         vault: Some(\"archive\"), tags: None, metadata: None, force: false, renew: None }"
     );
     shell.run("files mv fil_2 archive/").await.done();
     let moved = control_plane.state().shelf.files[1].clone();

@@ -2,6 +2,7 @@
 //!
 //! It is computed from the times that the backup job has recorded, so a job that hangs becomes overdue on every replica.
 
+mod keys;
 pub mod metrics;
 
 use std::time::Duration;
@@ -13,6 +14,8 @@ use wcdn_store::{
     backups::{BackupState, KeyFingerprint},
     now_ms,
 };
+
+pub(crate) use self::keys::KeysNotBackedUp;
 
 /// Time beyond two intervals before a backup is overdue. It allows for a large segment, or for a slow snapshot and the pause after it.
 const CATALOG_ALLOWANCE: Duration = Duration::from_secs(5 * 60);

@@ -31,6 +31,7 @@ use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
 pub(crate) use self::linking::ExistingWalrusContent;
+pub(crate) use self::linking::check_vault_renews;
 use self::presence::ContentPresenceProber;
 use crate::{
     committee::CommitteeTracker,

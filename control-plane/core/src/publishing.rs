@@ -66,6 +66,7 @@ use self::{
     publishers::Publishers, schedule::JobQueue, tusky::TuskyEndpointState,
 };
 use crate::{
+    backups::{BackupMonitor, KeysNotBackedUp},
     committee::CommitteeTracker,
     fleet::Nodes,
     jobs::{Job, Jobs, LeasedJobs},
@@ -125,6 +126,7 @@ struct PublishingContext {
     batching: BatchingLimits,
     empty_blob: BlobId,
     records: Records,
+    backups: BackupMonitor,
     spool: Spool,
     hasher: ContentHasher,
     nodes: Arc<Nodes>,
@@ -186,6 +188,7 @@ impl Publishing {
             encoding,
             batching,
             records,
+            backups: BackupMonitor::new(&config.backup),
             spool,
             hasher,
             nodes,
@@ -224,11 +227,21 @@ impl Publishing {
     pub fn max_batched_bytes(&self) -> u64 {
         self.0.batching.max_bytes
     }
+
+    /// Returns whether renewals store private plain text as ciphertext.
+    pub(crate) async fn encrypts_at_renewal(&self) -> Result<bool, StoreError> {
+        Ok(self.0.find_key_risk().await?.is_none())
+    }
 }
 
 impl PublishingContext {
     fn price(&self) -> PriceModel {
         self.committees.prices().current()
+    }
+
+    async fn find_key_risk(&self) -> Result<Option<KeysNotBackedUp>, StoreError> {
+        let Records { store, master_key, .. } = &self.records;
+        self.backups.find_key_risk(store, master_key.ids().first()).await
     }
 
     /// Returns the batching limits for the connected edges. An older edge needs every file on Walrus, and soon.

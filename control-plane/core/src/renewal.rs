@@ -30,7 +30,7 @@ use wcdn_walrus::Encoding;
 
 pub use self::{
     budgets::Budgets,
-    census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
+    census::{Census, Group, GroupKey, Health, PlainFiles, Role, renewal_epochs},
     forecast::{Cost, Forecast},
     losses::export_expiry_losses,
     outlook::{FundedUntil, Outlook},

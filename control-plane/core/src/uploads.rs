@@ -44,7 +44,8 @@ use wcdn_store::{
 };
 
 pub(crate) use self::{
-    admission::MAX_SMALL_BYTES, encryption::encrypt_pending_blob, staging::small_file_cid,
+    admission::MAX_SMALL_BYTES, encryption::encrypt_pending_blob,
+    identity::encrypting::HashingEncryptor, staging::small_file_cid,
 };
 pub use self::{
     checksum::Checksum,

@@ -1,6 +1,7 @@
 //! REST handlers for files and their versions.
 
 pub(crate) mod delete_version;
+pub(crate) mod exposed;
 pub(crate) mod keys;
 mod wait;
 

@@ -184,6 +184,7 @@ fn api_routes() -> Endpoints {
         .routes(route!(signed_urls, rotate))
         .routes(route!(files, list))
         .routes(route!(uploads, create))
+        .routes(route!(files::exposed, list))
         .routes(route!(files, get))
         .routes(route!(files, update))
         .routes(route!(files, delete))

@@ -156,6 +156,7 @@ fn metric_sources(
         planner: services.planner.clone(),
         backups: BackupMonitor::new(&config.backup),
         uploads: UploadMonitor::new(&config.storing),
+        master_key: services.records.master_key.clone(),
         jobs: services.jobs.clone(),
         has_chain: config.walrus.chain().is_some(),
     }

@@ -213,6 +213,12 @@ impl Store {
         Ok(keys.collect())
     }
 
+    /// Checks whether the latest recovery file has the key with this ID.
+    pub async fn is_in_recovery_file(&self, key_id: &str) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT name FROM backup_keys WHERE id = $1 AND is_saved = 1");
+        Ok(select.bind(key_id).fetch_optional(&self.readers).await?.is_some())
+    }
+
     /// Returns the keys that a retained backup needs, but that the recovery file lacks.
     pub async fn keys_missing_from_recovery_file(&self) -> Result<Vec<KeyFingerprint>, StoreError> {
         let select = sqlx::query_as(

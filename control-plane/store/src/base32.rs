@@ -15,6 +15,11 @@ pub fn encode(bytes: &[u8]) -> String {
     CROCKFORD.encode(bytes)
 }
 
+/// Reverses [`encode`].
+pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
+    CROCKFORD.decode(text.as_bytes()).ok()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

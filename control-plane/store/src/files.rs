@@ -8,6 +8,7 @@ pub mod deployed;
 mod encryption;
 pub(crate) mod etag;
 pub(crate) mod expired;
+pub mod exposed;
 pub(crate) mod last_copy;
 pub(crate) mod last_modified;
 mod list;
@@ -20,6 +21,7 @@ pub mod selected;
 pub(crate) mod serve_pending;
 pub(crate) mod served;
 pub mod split_ids;
+pub mod stable_id;
 pub mod stored_content;
 pub(crate) mod tags;
 pub(crate) mod version_numbers;
@@ -73,6 +75,7 @@ from_row! {
         needs_operator: i64,
         renewal_problem: String,
         is_recovering: i64,
+        skips_renewal: i64,
         publisher: String,
         end_epoch: i64,
         cost_frost: i64,
@@ -116,7 +119,8 @@ macro_rules! select {
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
              AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator \
-             ELSE 0 END AS needs_operator, CASE WHEN v.renews = 1 AND ",
+             ELSE 0 END AS needs_operator, b.skips_renewal, \
+             CASE WHEN v.renews = 1 AND b.skips_renewal = 0 AND ",
             $is_live,
             " AND f.trashed_at_ms = 0 AND b.state IN ({blob.certified}, {blob.expired}) \
              THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 AND ",
@@ -180,6 +184,7 @@ impl Row {
                     error: self.renewal_problem.clone(),
                     is_recovering: self.is_recovering != 0,
                 },
+                skips_renewal: self.skips_renewal != 0,
                 publisher: self.publisher.clone(),
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),

@@ -37,6 +37,7 @@ from_row! {
         publisher: String,
         prefix: String,
         is_dry: i64,
+        renews: i64,
         state: i64,
         problem: String,
         begun_at_ms: i64,
@@ -50,7 +51,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, publisher, prefix, is_dry, state, problem, begun_at_ms, ended_at_ms, key, \
-             begun_by FROM imports ",
+             begun_by, renews FROM imports ",
             $rest
         )
     };
@@ -76,6 +77,7 @@ impl Row {
             publisher: self.publisher,
             prefix: self.prefix,
             is_dry_run: self.is_dry != 0,
+            renews: self.renews != 0,
             state: state.ok_or(CORRUPT_IMPORT_ERROR)?,
             problem: self.problem,
             started_at_ms: number(self.begun_at_ms),
@@ -91,6 +93,7 @@ fn audit_entry(action: AuditAction, import: &Import, author: Author) -> AuditDra
     let detail = json!({
         "publisher": import.publisher,
         "dryRun": import.is_dry_run,
+        "renew": import.renews,
         "linked": files(ImportOutcome::Linked),
         "copied": files(ImportOutcome::Copied),
         "known": files(ImportOutcome::Known),
@@ -168,8 +171,8 @@ impl Store {
             }
             sqlx::query(with_states!(
                 "INSERT INTO imports (id, publisher, prefix, is_dry, state, problem, begun_at_ms, \
-                 ended_at_ms, key, begun_by) \
-                 VALUES ($1, $2, $3, $4, {import.reading}, '', $5, 0, $6, $7)"
+                 ended_at_ms, key, begun_by, renews) \
+                 VALUES ($1, $2, $3, $4, {import.reading}, '', $5, 0, $6, $7, $8)"
             ))
             .bind(new.id.as_str())
             .bind(&new.publisher)
@@ -178,6 +181,7 @@ impl Store {
             .bind(sql(new.started_at_ms))
             .bind(&new.author.key_id)
             .bind(&new.author.name)
+            .bind(i64::from(new.renews))
             .execute(&mut *tx)
             .await?;
             let entry = audit_entry(AuditAction::IMPORT_BEGIN, new, new.author.clone());

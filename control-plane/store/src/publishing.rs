@@ -17,8 +17,9 @@ pub(crate) mod live_version;
 pub mod lost;
 pub mod mixed;
 pub mod pending;
-mod plain_text;
+pub(crate) mod plain_text;
 pub mod price;
+pub mod reencryption;
 mod remote;
 pub mod remote_upload;
 mod renewal;
@@ -77,7 +78,8 @@ pub(crate) async fn enqueue_received_blob(
     let cid = blob.cid.as_ref().map(ToString::to_string).unwrap_or_default();
     let content = if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() };
 
-    let mut update = Statement::new(tx, "UPDATE blobs SET retained = '', epochs = ");
+    let mut update =
+        Statement::new(tx, "UPDATE blobs SET retained = '', skips_renewal = 0, epochs = ");
     term::push_term_after_upload(&mut update, blob.epochs, vault.settings.epochs);
     update.push(", own_epochs = ");
     RequestedEpochs::exactly(blob.epochs).push_merged(&mut update, "own_epochs");

@@ -239,6 +239,7 @@ async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 | "GetFile"
                 | "ListFiles"
                 | "UpdateFile"
+                | "ListExposedFiles"
                 | "ListVersions"
                 | "UseVersion"
                 | "DeleteVersion"

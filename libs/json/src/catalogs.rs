@@ -59,6 +59,10 @@ pub struct CatalogImport {
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
+    /// Renew the files, including those that were imported before. An existing vault must renew. By default, WCDN buys no
+    /// storage for them.
+    #[serde(default)]
+    renew: bool,
 }
 
 /// The result of importing a part of a catalog.
@@ -104,9 +108,16 @@ impl From<admin::ExportCatalogResponse> for CatalogPage {
 
 impl From<CatalogImport> for admin::ImportCatalogRequest {
     fn from(import: CatalogImport) -> Self {
-        let CatalogImport { vault, catalog, create_vault, allow_wider_access, overwrite, dry_run } =
-            import;
-        Self { vault, catalog, create_vault, allow_wider_access, overwrite, dry_run }
+        let CatalogImport {
+            vault,
+            catalog,
+            create_vault,
+            allow_wider_access,
+            overwrite,
+            dry_run,
+            renew,
+        } = import;
+        Self { vault, catalog, create_vault, allow_wider_access, overwrite, dry_run, renew }
     }
 }
 

@@ -1,5 +1,6 @@
 //! JSON types for files and their versions.
 
+mod exposed;
 mod parts;
 
 use std::collections::BTreeMap;
@@ -8,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub use self::parts::VersionPart;
+pub use self::{exposed::ExposedFile, parts::VersionPart};
 use crate::{keys::given, purge::Change, some, time, word};
 
 /// A file and its current version.
@@ -28,6 +29,12 @@ pub struct File {
     pub metadata: BTreeMap<String, String>,
     #[serde(flatten)]
     pub current: Version,
+    /// ID of the current version that is known from its upload on, and that does not change when batches merge or repack.
+    /// WCDN edges serve it like `blobId` once the version is certified. For a batched file, Walrus does not know it, so use
+    /// `blobId` outside WCDN. Omitted for a split file, and until `blobId` is known for a file that may or may not join a batch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub stable_id: Option<String>,
     /// Number of versions that the file has had, including deleted ones.
     pub versions: u32,
     /// Named URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
@@ -104,6 +111,11 @@ pub struct Version {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub renewal_problem: Option<String>,
+    /// True if the version was imported without renewal, and omitted otherwise. WCDN then buys no storage for it, even if its
+    /// vault renews.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub skips_renewal: bool,
     pub size: u64,
     /// True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
     /// only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
@@ -208,6 +220,10 @@ pub struct FilePatch {
     /// Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed.
     #[serde(default, with = "given")]
     metadata: Option<Option<BTreeMap<String, Option<String>>>>,
+    /// Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
+    /// must also be on for the vault.
+    #[serde(default)]
+    renew: Option<bool>,
 }
 
 /// The version to set as a file's current version.
@@ -286,6 +302,7 @@ impl From<admin::File> for File {
             tags: file.tags,
             metadata: file.metadata.into_iter().collect(),
             current: file.current.unwrap_or_default().into(),
+            stable_id: some(file.stable_id),
             versions: file.versions,
             url: some(file.url),
             urls_by_name: file.urls.into_iter().collect(),
@@ -311,6 +328,7 @@ impl From<admin::Version> for Version {
             next_try_at: time(version.next_try_at_ms),
             needs_operator: version.needs_operator,
             renewal_problem: some(version.renewal_problem),
+            skips_renewal: version.skips_renewal,
             size: version.size,
             server_side_encryption: version.server_side_encryption,
             content_type: version.media_type,
@@ -442,6 +460,7 @@ impl FilePatch {
             tags: self.tags.map(tags),
             metadata: self.metadata.map(merged),
             force: false,
+            renew: self.renew,
         }
     }
 }

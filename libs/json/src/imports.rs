@@ -62,6 +62,10 @@ pub struct NewImport {
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
+    /// Allow the import to buy storage: copy the files that are not on Walrus, and renew the imported files if their vault
+    /// renews. This includes the files of earlier imports. By default, the import buys nothing.
+    #[serde(default)]
+    renew: bool,
 }
 
 /// The result of importing one file from the Tusky storage service.
@@ -101,6 +105,10 @@ pub struct ImportFilesRequest {
     #[serde(default)]
     #[schema(example = true)]
     dry_run: bool,
+    /// Renew the files, including those that were imported before. The vault must renew. By default, WCDN buys no storage
+    /// for them.
+    #[serde(default)]
+    renew: bool,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -180,8 +188,8 @@ impl From<admin::Import> for Import {
 
 impl From<NewImport> for admin::BeginImportRequest {
     fn from(import: NewImport) -> Self {
-        let NewImport { publisher, vault_prefix, dry_run } = import;
-        Self { publisher, vault_prefix, dry_run }
+        let NewImport { publisher, vault_prefix, dry_run, renew } = import;
+        Self { publisher, vault_prefix, dry_run, renew }
     }
 }
 
@@ -201,7 +209,7 @@ impl From<admin::ImportFile> for ImportFile {
 
 impl From<ImportFilesRequest> for admin::ImportFilesRequest {
     fn from(list: ImportFilesRequest) -> Self {
-        let ImportFilesRequest { vault, files, dry_run } = list;
+        let ImportFilesRequest { vault, files, dry_run, renew } = list;
         let file = |file: FileToImport| admin::ListedFile {
             name: file.name,
             content_id: file.blob_id,
@@ -209,7 +217,7 @@ impl From<ImportFilesRequest> for admin::ImportFilesRequest {
             tags: file.tags,
             size: file.size,
         };
-        Self { vault, files: files.into_iter().map(file).collect(), dry_run }
+        Self { vault, files: files.into_iter().map(file).collect(), dry_run, renew }
     }
 }
 

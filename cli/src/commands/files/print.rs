@@ -75,7 +75,10 @@ pub(super) fn print_file_list(
     for file in &files {
         let version = file.current.clone().unwrap_or_default();
         let mut expires = text::date(version.ends_at_ms).unwrap_or_else(|| NOTHING.to_owned());
-        if file.trashed_at_ms == 0 && renews.get(&file.vault_id) == Some(&true) {
+        if file.trashed_at_ms == 0
+            && !version.skips_renewal
+            && renews.get(&file.vault_id) == Some(&true)
+        {
             expires.push_str(" (renews)");
         }
         table.row([
@@ -217,6 +220,12 @@ fn print_fields(
     }
     if version.server_side_encryption {
         output.line(&format!("{:<15} server-side", "encrypted"))?;
+    }
+    if version.skips_renewal {
+        output.line(&format!(
+            "{:<15} off for this imported file; see `wcdn files renew`",
+            "renewal"
+        ))?;
     }
     if version.split {
         return print_parts(output, version);

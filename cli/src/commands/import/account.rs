@@ -51,8 +51,8 @@ pub(super) async fn import_account(
     output: &Output,
     args: ImportAccountArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let ImportAccountArgs { publisher, dry_run, vault_prefix } = args;
-    let req = BeginImportRequest { publisher, vault_prefix, dry_run };
+    let ImportAccountArgs { publisher, dry_run, renew, vault_prefix } = args;
+    let req = BeginImportRequest { publisher, vault_prefix, dry_run, renew };
     let rpc = async |admin: &mut Admin, request| admin.imports.begin_import(request).await;
     let response = client.call(CALL_LABEL, req, rpc).await?;
     let mut import = client.present(CALL_LABEL, response.import, "no import")?;
@@ -74,6 +74,13 @@ pub(super) async fn import_account(
              wcdn vaults import stop {id}"
         ));
         return Ok(CommandOutcome::Interrupted);
+    }
+    if !renew
+        && !output.is_json()
+        && !output.is_quiet()
+        && import.linked.is_some_and(|linked| linked.files > 0)
+    {
+        complain(super::NOT_RENEWED);
     }
     report_result(client, output, &import).await
 }

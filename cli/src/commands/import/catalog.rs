@@ -125,6 +125,7 @@ impl CatalogImport {
             allow_wider_access: self.args.allow_wider_access,
             overwrite: self.args.overwrite,
             dry_run: self.args.dry_run,
+            renew: self.args.renew,
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.import_catalog(request).await;
         client.call(CALL_LABEL, request, rpc).await

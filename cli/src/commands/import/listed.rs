@@ -143,6 +143,7 @@ impl ListImport {
             vault: self.args.vault.clone(),
             files: rows.iter().map(file).collect(),
             dry_run: self.args.dry_run,
+            renew: self.args.renew,
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.import_files(request).await;
         match client.call(CALL_LABEL, request.clone(), rpc).await {
@@ -177,11 +178,12 @@ impl ListImport {
         }
         if let Some(cost) = cost {
             complain(&format!(
-                "vault {} has renewal enabled: imported blobs that are deletable, expire soon or have no \
-                 known expiry will be stored again, which costs about {}",
-                self.args.vault,
+                "imported blobs that are deletable, expire soon or have no known expiry will be stored \
+                 again, which costs about {}",
                 wal(cost)
             ));
+        } else if !self.args.renew && !succeeded.is_empty() && !output.is_quiet() {
+            complain(super::NOT_RENEWED);
         }
         let action = if self.args.dry_run { "would be imported" } else { "imported" };
         output.remark(&format!(

@@ -7,12 +7,12 @@ use wcdn_proto::pb::admin::v1::{
     DeleteFilesRequest, DeleteFilesResponse, DeleteVersionRequest, DeleteVersionResponse,
     EstimateCostRequest, EstimateCostResponse, ExportFileKeyRequest, ExportFileKeyResponse, File,
     FileResult, GetFileRequest, GetFileResponse, GetUploadRequest, GetUploadResponse,
-    ListFilesRequest, ListFilesResponse, ListVersionsRequest, ListVersionsResponse, PurgeRequest,
-    PurgeResponse, RestoreFilesRequest, RestoreFilesResponse, RetryUploadsRequest,
-    RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse, UpdateFileRequest,
-    UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest,
-    UseVersionResponse, Version, VersionState, WatchFileRequest, WatchFileResponse,
-    file_service_server::FileService,
+    ListExposedFilesRequest, ListExposedFilesResponse, ListFilesRequest, ListFilesResponse,
+    ListVersionsRequest, ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest,
+    RestoreFilesResponse, RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest,
+    TrashFilesResponse, UpdateFileRequest, UpdateFileResponse, UploadFileRequest,
+    UploadFileResponse, UploadHead, UseVersionRequest, UseVersionResponse, Version, VersionState,
+    WatchFileRequest, WatchFileResponse, file_service_server::FileService,
 };
 
 use super::{
@@ -211,6 +211,13 @@ impl FileService for Service {
         file.vault = asked.vault.unwrap_or_else(|| file.vault.clone());
         file.tags = asked.tags.map_or_else(|| file.tags.clone(), |tags| tags.tags);
         Ok(Response::new(UpdateFileResponse { file: Some(file.clone()), change }))
+    }
+
+    async fn list_exposed_files(
+        &self,
+        _: Request<ListExposedFilesRequest>,
+    ) -> Result<Response<ListExposedFilesResponse>, Status> {
+        Err(Status::unimplemented("the fleet tests cover this call"))
     }
 
     async fn list_versions(

@@ -252,6 +252,19 @@ fn data_loss_rules() -> Vec<Rule> {
              error. WCDN retries automatically.",
         ),
         build_rule(
+            "renewals-unencrypted",
+            Warning,
+            // The first backup after a start takes a moment.
+            threshold_above(
+                AlertMetric::FilesRenewingUnencrypted,
+                GroupBy::Ungrouped,
+                0.0,
+                15 * MINUTE_SECS,
+            ),
+            "Anyone can read these files from Walrus. Fix the cause, and their next renewal encrypts them. To stop \
+             renewing a file's plain text sooner, upload the file again. `wcdn files exposed` lists the files.",
+        ),
+        build_rule(
             "renewals-overdue",
             Critical,
             threshold_above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),

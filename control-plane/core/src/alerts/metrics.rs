@@ -129,6 +129,8 @@ figures! {
     RenewalsOverdue = "renewals_overdue", Count [] "files at risk of expiry",
         "Files that are due for renewal, and will not be renewed a week before they expire";
     RenewalsFailing = "renewals_failing", Count [] "failing renewals", "Files whose last renewal failed";
+    FilesRenewingUnencrypted = "files_renewing_unencrypted", Count [] "private files that renew in plain text",
+        "Private files whose plain text is renewed on Walrus, because the keys are not backed up or encryption failed";
     RenewingFilesExpired = "renewing_files_expired", Count [] "files that expired despite renewal",
         "Files that expired although their vault renews, until an operator acknowledges them";
     BudgetShortfalls = "budget_shortfalls", Count [Budget] "budgets that are too small for renewals",
@@ -201,6 +203,7 @@ impl AlertMetric {
                 | Self::UploadsOverdue
                 | Self::RenewalsOverdue
                 | Self::RenewalsFailing
+                | Self::FilesRenewingUnencrypted
                 | Self::RenewingFilesExpired
                 | Self::BudgetShortfalls
                 | Self::WalletShortfalls

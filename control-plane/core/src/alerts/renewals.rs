@@ -9,6 +9,8 @@ use super::{
     readings::MetricReadings,
 };
 use crate::{
+    backups::BackupMonitor,
+    master_key::MasterKey,
     renewal::{
         BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, Wallets, funding, text,
     },
@@ -44,6 +46,28 @@ pub(super) async fn read_upload_health(
     let rejection = health.describe_rejection();
     readings.set_count(AlertMetric::UploadsRejected, u64::from(rejection.is_some()), rejection);
     readings.set_count(AlertMetric::UploadsOverdue, health.overdue, health.describe_overdue());
+    Ok(())
+}
+
+/// Counts the private files whose plain text renewal keeps on Walrus.
+pub(super) async fn read_unencrypted(
+    planner: &RenewalPlanner,
+    backups: &BackupMonitor,
+    master_key: &MasterKey,
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let plain = planner.saved_census().await?.plain_files();
+    let risk = match plain.files {
+        0 => None,
+        _ => backups.find_key_risk(store, master_key.ids().first()).await?,
+    };
+    let (files, cause) = match risk {
+        Some(risk) => (plain.files, format!("their keys would have no backup: {risk}")),
+        None => (plain.failed, format!("they could not be encrypted: {}", plain.problem)),
+    };
+    let summary = format!("private files are renewed in plain text ({files}), because {cause}");
+    readings.set_count(AlertMetric::FilesRenewingUnencrypted, files, Some(summary));
     Ok(())
 }
 

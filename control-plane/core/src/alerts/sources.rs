@@ -35,6 +35,7 @@ use crate::{
         tracker::{NodeStatus, State},
     },
     jobs::{Jobs, record_item},
+    master_key::MasterKey,
     metrics::Metrics,
     origins::Monitor,
     renewal::RenewalPlanner,
@@ -59,6 +60,7 @@ pub struct MetricSources {
     pub planner: RenewalPlanner,
     pub backups: BackupMonitor,
     pub uploads: UploadMonitor,
+    pub master_key: MasterKey,
     pub jobs: Jobs,
     /// Whether a Sui full node is configured to report the epoch.
     pub has_chain: bool,
@@ -108,6 +110,17 @@ impl MetricSources {
                 "backups",
                 recovery::read_backups(&self.backups, &self.store, has_publisher, &mut readings)
                     .await,
+            ),
+            (
+                "private plain text",
+                renewals::read_unencrypted(
+                    &self.planner,
+                    &self.backups,
+                    &self.master_key,
+                    &self.store,
+                    &mut readings,
+                )
+                .await,
             ),
             ("event log", recovery::read_unrelated_edges(&self.store, &mut readings).await),
             ("master keys", recovery::read_master_keys(&self.store, &mut readings).await),

@@ -43,6 +43,7 @@ impl Reading<'_> {
             FilesExpiring => self.count("file", WILL, "expire within 14 days without renewal"),
             RenewalsOverdue => self.count("file", IS, "at risk of expiring before renewal"),
             RenewalsFailing => self.count("file", HAS, "failed to renew"),
+            FilesRenewingUnencrypted => self.count("private file", IS, "renewed in plain text"),
             RenewingFilesExpired => self.count("file", HAS, "expired although renewal is on"),
             BudgetShortfalls => self.count("daily budget", IS, "too small for the next renewals"),
             WalletShortfalls => self.count("balance", IS, "too low for the next renewals"),

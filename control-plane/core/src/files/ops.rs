@@ -2,6 +2,7 @@
 
 mod delete;
 mod export_key;
+pub mod exposed;
 pub mod ipfs_aliases;
 pub mod list;
 pub mod names;
@@ -34,6 +35,7 @@ pub use self::{
 };
 use crate::{
     auth::Caller,
+    imports::check_vault_renews,
     ops::{
         page::{PageBuilder, invalid_page_token_error},
         parse,
@@ -115,8 +117,16 @@ pub async fn update(
     let tags = request.tags.map(|all| parse::replaced_tags(all.tags, &before.tags));
     let fields = before.metadata.len();
     let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
-    let change =
-        FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
+    if let Some(renew) = request.renew {
+        check_renewal(records, caller, &before, vault.as_ref(), renew).await?;
+    }
+    let change = FileChange {
+        name,
+        vault,
+        tags: tags.transpose()?,
+        metadata: metadata.transpose()?,
+        renews: request.renew,
+    };
     let author = caller.author().with_force(request.force);
     let file = records.store.update_file(&before.id, request.revision, change, &author).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name)
@@ -124,6 +134,25 @@ pub async fn update(
     let change =
         notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
+}
+
+/// Checks that turning a file's renewal on or off has that effect. `destination` is the vault that the file moves to.
+async fn check_renewal(
+    records: &Records,
+    caller: &Caller,
+    file: &File,
+    destination: Option<&VaultId>,
+    renew: bool,
+) -> Result<(), Refusal> {
+    if renew {
+        let vault = ops::find(records, caller, destination.unwrap_or(&file.vault).as_str()).await?;
+        return check_vault_renews(&vault);
+    }
+    if file.current.to_stored().digest.is_some() && !file.current.stored.skips_renewal {
+        let problem = "can be turned off only for imported files; an uploaded file follows its vault's setting";
+        return Err(Refusal::invalid("renew", problem));
+    }
+    Ok(())
 }
 
 /// Checks that the new name is allowed for the media type of every version, because all versions are served under it.

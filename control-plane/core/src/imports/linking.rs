@@ -3,8 +3,9 @@
 use wcdn_proto::ContentId;
 use wcdn_site::media_type::MediaType;
 use wcdn_store::{
+    audit::author::Author,
     files::{
-        media_type,
+        FileChange, media_type,
         model::{File, FileId, NewVersion, ReceivedBlob},
     },
     imports::model::LinkedContent,
@@ -19,10 +20,12 @@ use crate::{refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
 pub(crate) struct ExistingWalrusContent {
     pub(crate) content: ContentId,
     pub(crate) bytes: u64,
-    /// The epoch at whose start the content expires; 0 if that is unknown, or the vault does not renew.
+    /// The epoch at whose start the content expires; 0 if that is unknown, or the content is not renewed.
     pub(crate) end_epoch: u32,
     /// Estimated cost of the purchase that follows the import, in FROST; 0 if none is due.
     pub(crate) renewal_cost_frost: u64,
+    /// Whether the user has asked to renew the content.
+    pub(crate) renews: bool,
 }
 
 impl Importer {
@@ -34,10 +37,11 @@ impl Importer {
         &self,
         vault: &Vault,
         content: ContentId,
+        renews: bool,
     ) -> Result<ExistingWalrusContent, Refusal> {
         let (presence, (end_epoch, quilt_bytes)) = tokio::join!(
             self.0.sources.probe(&content),
-            self.0.end_epoch_and_quilt_size(vault, content)
+            self.0.end_epoch_and_quilt_size(content, renews)
         );
         let bytes = match presence {
             ContentPresence::Present { bytes } => bytes,
@@ -45,45 +49,53 @@ impl Importer {
             ContentPresence::Unknown => return Err(Refusal::NoSource { id: content }),
         };
         let next_epoch = self.0.committees.epoch().map_or(0, |current| current.saturating_add(1));
-        let is_due = vault.settings.renews && end_epoch <= next_epoch;
+        let is_due = renews && end_epoch <= next_epoch;
         let renewal_cost_frost =
             if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
-        Ok(ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost })
+        Ok(ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost, renews })
     }
 
     /// Adds a version that refers to content on Walrus, unless the file has or had that content. Sending the same list
-    /// again therefore changes nothing.
+    /// again therefore changes nothing, except that it can turn on renewal.
     ///
     /// # Errors
     /// The same refusals as an upload.
     pub(crate) async fn import_by_reference(
         &self,
         spec: &UploadSpec,
-        ExistingWalrusContent { content, bytes, end_epoch, .. }: ExistingWalrusContent,
+        ExistingWalrusContent { content, bytes, end_epoch, renews, .. }: ExistingWalrusContent,
     ) -> Result<FileId, Refusal> {
         let known =
             self.0.store.find_file_by_name_and_content(&spec.vault.id, &spec.name, &content);
         match self.0.store.in_time(known).await? {
+            Some(file) if renews => self.renew_file(&file, &spec.author).await.map(|()| file),
             Some(file) => Ok(file),
             None => Ok(self
                 .0
-                .add_linked_version(spec, LinkedContent { content, end_epoch }, bytes)
+                .add_linked_version(spec, LinkedContent { content, end_epoch, renews }, bytes)
                 .await?
                 .id),
         }
+    }
+
+    /// Turns on renewal for a file that an earlier import has added.
+    pub(crate) async fn renew_file(&self, file: &FileId, author: &Author) -> Result<(), Refusal> {
+        let change = FileChange { renews: Some(true), ..FileChange::default() };
+        Box::pin(self.0.store.update_file(file, 0, change, author)).await??;
+        Ok(())
     }
 }
 
 impl ImporterInner {
     /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
     ///
-    /// Only a vault that renews needs them. In another vault a recorded end would expire the file even if the blob's owner extends it.
+    /// Only content that is renewed needs them. Otherwise a recorded end would expire the file even if the blob's owner extends it.
     async fn end_epoch_and_quilt_size(
         &self,
-        vault: &Vault,
         content: ContentId,
+        renews: bool,
     ) -> (u32, Option<u64>) {
-        if !vault.settings.renews {
+        if !renews {
             return (0, None);
         }
         let (blob, is_quilt) = match content {
@@ -151,6 +163,17 @@ pub(super) fn linked_blob(link: &LinkedContent, length: u64, epochs: u32) -> Rec
         epochs,
         chunk_hashes: Vec::new(),
     }
+}
+
+/// Rejects a request to renew imported files in a vault that renews nothing.
+pub(crate) fn check_vault_renews(vault: &Vault) -> Result<(), Refusal> {
+    if vault.settings.renews {
+        return Ok(());
+    }
+    let name = &vault.name;
+    let problem =
+        format!("needs a vault that renews; run `wcdn vaults update {name} --renew` first");
+    Err(Refusal::invalid("renew", problem))
 }
 
 /// Rejects encrypted vaults, which must not link to publicly readable content.

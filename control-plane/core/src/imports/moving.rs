@@ -24,6 +24,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Delay before a retry when the spool is full.
 const SPOOL_FULL_DELAY: Duration = Duration::from_secs(15);
 
+const NEEDS_PURCHASE: &str = "the file is not on Walrus, and storing it costs WAL; \
+    to allow that, import again with --renew (REST: renew=true)";
+
 const TRANSFER_PHASE_STATE: ImportState = ImportState::Moving;
 
 impl ImportWorker {
@@ -107,7 +110,11 @@ impl ImportWorker {
         loop {
             match self
                 .shared
-                .add_linked_version(&spec, LinkedContent { content, end_epoch }, bytes)
+                .add_linked_version(
+                    &spec,
+                    LinkedContent { content, end_epoch, renews: import.renews },
+                    bytes,
+                )
                 .await
             {
                 Ok(file) => return Ok(FileImportResult::Linked(file.id)),
@@ -125,6 +132,9 @@ impl ImportWorker {
         file: &ImportFile,
         mut spec: UploadSpec,
     ) -> Result<FileImportResult, ImportStopReason> {
+        if !import.renews {
+            return Ok(FileImportResult::Failed(NEEDS_PURCHASE.to_owned()));
+        }
         let Ok(id) = file.remote_id.parse::<RemoteId>() else {
             return Ok(FileImportResult::Failed(
                 "the file's Tusky ID is not valid in a URL path".to_owned(),

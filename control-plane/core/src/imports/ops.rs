@@ -16,7 +16,9 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::{ExistingWalrusContent, Importer, ciphertext, linking::check_not_encrypted};
+use super::{
+    ExistingWalrusContent, Importer, check_vault_renews, ciphertext, linking::check_not_encrypted,
+};
 use crate::{
     auth::{Caller, Operation},
     ops::{page::PageBuilder, parse},
@@ -41,7 +43,7 @@ pub async fn begin(
     caller: &Caller,
     request: admin::BeginImportRequest,
 ) -> Result<admin::BeginImportResponse, Refusal> {
-    let admin::BeginImportRequest { publisher, vault_prefix, dry_run } = request;
+    let admin::BeginImportRequest { publisher, vault_prefix, dry_run, renew } = request;
     if !importing.accounts().any(|name| name == publisher) {
         let known = importing.accounts().collect::<Vec<_>>().join(", ");
         let known = if known.is_empty() { "none configured".to_owned() } else { known };
@@ -54,6 +56,7 @@ pub async fn begin(
         publisher,
         prefix: prefix(vault_prefix)?,
         is_dry_run: dry_run,
+        renews: renew,
         state: ImportState::Reading,
         problem: String::new(),
         started_at_ms: now_ms(),
@@ -62,6 +65,13 @@ pub async fn begin(
         counts: ImportCounts::default(),
     };
     let begun = records.store.begin_import(&import).await?;
+    if renew && !dry_run && !begun.renews {
+        let id = &begun.id;
+        let problem = format!(
+            "cannot be added to the running import; wait for it, or run `wcdn vaults import stop {id}`"
+        );
+        return Err(Refusal::invalid("renew", problem));
+    }
     importing.wake();
     Ok(admin::BeginImportResponse { import: Some(begun.to_wire()) })
 }
@@ -121,8 +131,11 @@ pub async fn add(
     caller: &Caller,
     request: admin::ImportFilesRequest,
 ) -> Result<admin::ImportFilesResponse, Refusal> {
-    let admin::ImportFilesRequest { vault, files, dry_run } = request;
+    let admin::ImportFilesRequest { vault, files, dry_run, renew } = request;
     let vault = ops::find(records, caller, &vault).await?;
+    if renew {
+        check_vault_renews(&vault)?;
+    }
     if files.is_empty() || files.len() > MAX_LISTED {
         let problem = format!("has {} entries; expected 1 to {MAX_LISTED}", files.len());
         return Err(Refusal::invalid("files", problem));
@@ -131,7 +144,7 @@ pub async fn add(
         let vault = vault.clone();
         async move {
             let name = file.name.clone();
-            (name, Box::pin(found(importing, caller, vault, file)).await)
+            (name, Box::pin(found(importing, caller, vault, file, renew)).await)
         }
     });
     let looked: Vec<_> = stream::iter(looking).buffered(AT_ONCE).collect().await;
@@ -165,6 +178,7 @@ async fn found(
     caller: &Caller,
     vault: Vault,
     file: admin::ListedFile,
+    renews: bool,
 ) -> Result<(UploadSpec, ExistingWalrusContent), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
@@ -184,7 +198,7 @@ async fn found(
         remaining_files: None,
     };
     check_not_encrypted(&head.vault)?;
-    let linkable = importing.resolve_content(&head.vault, content).await?;
+    let linkable = importing.resolve_content(&head.vault, content, renews).await?;
     check_size(caller, linkable.bytes)?;
     ciphertext::check_listed_size(head.size, linkable.bytes)?;
     if importing.is_mislabeled_age_file(&head.media_type, head.name.as_str(), linkable).await {

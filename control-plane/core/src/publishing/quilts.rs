@@ -63,13 +63,6 @@ impl PublishingLeader {
         self.store().retry_forever("assign patch ids", assign).await
     }
 
-    /// Keeps the planned patch IDs of files working after the files have joined another quilt.
-    async fn keep_planned_patch_ids(&self, files: &[PendingBlob]) {
-        let keys = Vec::from_iter(files.iter().map(|file| file.id));
-        let keep = || self.store().keep_planned_patch_ids(self.fence, &keys);
-        self.store().retry_forever("keep patch ids", keep).await;
-    }
-
     /// Removes the files that were deleted, trashed or moved since planning. Returns whether there were any.
     async fn drop_unwanted_files(&self, files: &mut Vec<PendingBlob>) -> bool {
         let count = files.len();
@@ -97,10 +90,7 @@ impl PublishingLeader {
         // The ID differs if a file was deleted or lost.
         let is_unchanged = quilt.blob.id == id
             && files.iter().all(|file| file.vault == *payer && !file.needs_encryption);
-        if self.must_be_divided(&id, &files).await {
-            self.keep_planned_patch_ids(&files).await;
-            self.discard_planned_quilt(id, &files).await;
-        } else if is_unchanged {
+        if is_unchanged && !self.must_be_divided(&id, &files).await {
             self.publish_quilt(&files, parts, quilt).await;
         } else {
             self.discard_planned_quilt(id, &files).await;

@@ -3,6 +3,8 @@
 //! One job takes the census, and another runs a round over the blobs that are due.
 
 mod attempt;
+mod ciphertext;
+mod encrypt;
 mod order;
 mod planning;
 mod progress;
@@ -28,6 +30,7 @@ use self::{
 };
 use super::{MAX_PAUSE_AFTER_SCAN, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::{
+    backups::KeysNotBackedUp,
     fleet::tracker::State,
     jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _, record_item},
     renewal::Outlook,
@@ -38,6 +41,9 @@ const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Delay after the first round in which a renewal failed. It doubles up to [`INTERVAL`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_secs(60);
+
+/// Time for which renewals wait for a backup that is behind. After downtime, the first round would otherwise renew private plain text.
+const MAX_BACKUP_WAIT: Duration = Duration::from_secs(120);
 
 const ROUND_FAILED: &str = "some files could not be renewed; `wcdn doctor` shows the cause";
 
@@ -73,6 +79,8 @@ struct Renewer {
     improved_at_ms: u64,
     /// The start of a pass over all due blobs that the previous round did not finish.
     unfinished_since_ms: Option<u64>,
+    /// The time since which the next round has been waiting for a backup.
+    awaits_backup_since: Option<Instant>,
 }
 
 /// The state of the census job: what it knew at the start of its last census.
@@ -90,10 +98,21 @@ impl Renewer {
         self.have_conditions_improved();
         let leader = &*self.leader;
         let started_ms = now_ms();
+        let outlook = leader.plan_renewals().await;
+        let key_risk = leader.key_risk().await;
+        if key_risk == Some(KeysNotBackedUp::Behind)
+            && outlook.as_ref().is_some_and(|it| it.census.plain_files().files > 0)
+            && self.awaits_backup_since.get_or_insert_with(Instant::now).elapsed() < MAX_BACKUP_WAIT
+        {
+            return Ok(Next::Idle);
+        }
+        self.awaits_backup_since = None;
         let pass_started_ms = self.unfinished_since_ms.take().unwrap_or(started_ms);
         let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
-        let has_failed = match leader.plan_renewals().await {
-            Some(outlook) => Box::pin(Round::new(leader, &outlook, retries).run()).await,
+        let has_failed = match &outlook {
+            Some(outlook) => {
+                Box::pin(Round::new(leader, outlook, retries, key_risk.is_none()).run()).await
+            }
             None => false,
         };
         leader.shared.metrics.renewal.record_round(started_ms);
@@ -152,10 +171,11 @@ impl PublishingLeader {
             conditions: self.conditions(),
             improved_at_ms: now_ms(),
             unfinished_since_ms: None,
+            awaits_backup_since: None,
         };
         let renew = Job::new("renew-files", renewer, |renewer| renewer.run_round().boxed())
             .every(INTERVAL)
-            .due_when(tick, Renewer::have_conditions_improved)
+            .due_when(tick, |it| it.have_conditions_improved() || it.awaits_backup_since.is_some())
             .retry(Backoff::new(FIRST_RETRY_DELAY, INTERVAL))
             .without_time_limit();
         leased.add(renew);
@@ -168,6 +188,11 @@ impl PublishingLeader {
         let outlook = self.store().retry_forever("plan renewals", plan).await?;
         *self.reserves.lock() = Arc::new(outlook.reserves());
         Some(outlook)
+    }
+
+    /// Returns why renewals must not encrypt private plain text, if they must not.
+    async fn key_risk(&self) -> Option<KeysNotBackedUp> {
+        self.store().retry_forever("check key backups", || self.shared.find_key_risk()).await
     }
 
     /// Saves a new census, and updates the reserves and metrics. Returns whether the store is small.

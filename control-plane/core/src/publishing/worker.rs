@@ -182,6 +182,7 @@ impl PublishingLeader {
         Certification {
             blobs,
             moves: Vec::new(),
+            encrypted: Vec::new(),
             announced,
             publisher: publisher.to_string(),
             object,

@@ -41,6 +41,18 @@ pub struct Group {
     pub repack_saving_units: u64,
     /// The renewal problem of one of the blobs; empty if they have none.
     pub problem: String,
+    /// The private files in plain text, which their renewal should encrypt.
+    #[serde(default)]
+    pub plain: PlainFiles,
+}
+
+/// A count of private files that are on Walrus in plain text.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlainFiles {
+    pub files: u64,
+    /// Those that were renewed in plain text because their encryption failed, and the error of one of them.
+    pub failed: u64,
+    pub problem: String,
 }
 
 /// The properties that all blobs of a group share.
@@ -124,10 +136,29 @@ impl Census {
         self.groups.iter().filter(|group| group.is_recovering()).map(|group| group.files).sum()
     }
 
+    /// Counts the private files that renew, and that are in plain text.
+    pub fn plain_files(&self) -> PlainFiles {
+        let mut total = PlainFiles::default();
+        for Group { plain, .. } in self.groups.iter().filter(|group| group.renews()) {
+            total.add(plain.files, plain.failed, &plain.problem);
+        }
+        total
+    }
+
     /// Returns the IDs of the vaults that have files whose renewal failed, or that expired although the vault renews.
     pub fn vaults_with_problems(&self) -> BTreeSet<&str> {
         let groups = self.groups.iter().filter(|it| it.is_failing() || it.is_recovering());
         groups.map(|group| group.key.vault.as_str()).collect()
+    }
+}
+
+impl PlainFiles {
+    fn add(&mut self, files: u64, failed: u64, problem: &str) {
+        self.files += files;
+        self.failed += failed;
+        if self.problem.is_empty() {
+            problem.clone_into(&mut self.problem);
+        }
     }
 }
 
@@ -205,6 +236,10 @@ impl CensusBuilder {
             let group =
                 self.groups.entry(key).or_insert_with_key(|key| new_group(key, holder, blob));
             group.files += holder.files;
+            if let Some(plain) = &holder.plain {
+                let failed = if plain.problem.is_empty() { 0 } else { plain.files };
+                group.plain.add(plain.files, failed, &plain.problem);
+            }
             if !can_repack || role != Role::Pays {
                 group.add_blob(self.encoding, bytes);
                 continue;
@@ -298,5 +333,6 @@ fn new_group(key: &GroupKey, holder: &Holder, blob: &StoredBlob) -> Group {
         largest_units: 0,
         repack_saving_units: 0,
         problem: blob.problem.message.clone(),
+        plain: PlainFiles::default(),
     }
 }

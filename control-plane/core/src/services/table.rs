@@ -90,6 +90,7 @@ handlers! {
     GetUpload               => uploads::ops::get(records, intake, publishing, file_view).await;
     GetFile                 => files::ops::get(records, file_view).await;
     ListFiles               => files::ops::list(records, file_view).await;
+    ListExposedFiles        => files::ops::exposed::list(records, publishing, file_view).await;
     UpdateFile              => files::ops::update(records, intake, file_view).await;
     ListVersions            => files::ops::list_file_versions(records, file_view).await;
     UseVersion              => files::ops::set_current_version(records, file_view).await;

@@ -6,6 +6,7 @@
 //! the work on the blob ID is left for the end.
 
 mod disk;
+pub(super) mod encrypting;
 mod hash_task;
 mod part;
 mod progress;

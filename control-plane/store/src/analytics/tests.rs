@@ -148,6 +148,7 @@ async fn blob_traffic_is_billed_to_its_first_uploader(on: Backend) {
     let blob = BlobId::from_bytes([1; 32]);
     let certification = Certification {
         moves: Vec::new(),
+        encrypted: Vec::new(),
         blobs: vec![CertificationEntry { id: blob.into(), content: ContentId::Blob(blob) }],
         announced: CertifiedBlob { id: blob, length: 10, digest: [1; 32] },
         publisher: "one".to_owned(),

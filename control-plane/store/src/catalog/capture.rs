@@ -41,13 +41,14 @@ pub(super) const RULES: &[Rule] = &[
     rule("UPDATE OF key_id ON versions", "snapshot", "''"),
     rule("DELETE ON versions", "file", "OLD.file"),
     rule(
-        "UPDATE OF state, content, end_epoch, vault, spool ON blobs",
+        "UPDATE OF state, content, end_epoch, vault, spool, skips_renewal ON blobs",
         "file",
         "file FROM versions WHERE blob = COALESCE(NEW.split_of, NEW.id)",
     )
     .when(
         "NEW.state <> OLD.state OR NEW.content <> OLD.content OR NEW.end_epoch <> OLD.end_epoch \
-         OR NEW.vault <> OLD.vault OR NEW.spool <> OLD.spool",
+         OR NEW.vault <> OLD.vault OR NEW.spool <> OLD.spool \
+         OR NEW.skips_renewal <> OLD.skips_renewal",
     ),
     rule("INSERT ON vaults", "vault", "NEW.id"),
     rule(

@@ -167,6 +167,9 @@ table_rows! {
         etag_from_upload: i64,
         etag_id: Option<Binary>,
         etag_has_headers: i64,
+        plain_blob: Option<Binary>,
+        plain_content: Option<Binary>,
+        plain_end_epoch: Option<i64>,
     }
 
     struct BlobRow in "blobs" {
@@ -213,6 +216,7 @@ table_rows! {
         extend_epochs: i64,
         own_epochs: Option<i64>,
         is_rejected: i64,
+        skips_renewal: i64,
     }
 
     struct FormerPatchRow in "former_patches" {

@@ -21,6 +21,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{states::with_states, transaction::lock_vaults_of_files},
+    imports::link,
     now_ms, number,
     publishing::scope,
     purge::bulk,
@@ -39,6 +40,18 @@ pub struct FileChange {
     pub vault: Option<VaultId>,
     pub tags: Option<Vec<String>>,
     pub metadata: Option<BTreeMap<String, String>>,
+    /// Whether to renew the file's imported versions.
+    pub renews: Option<bool>,
+}
+
+impl FileChange {
+    /// Returns whether viewers and S3 clients see no difference, so that the file keeps its modification time.
+    fn is_only_renewal(&self) -> bool {
+        matches!(
+            self,
+            Self { name: None, vault: None, tags: None, metadata: None, renews: Some(_) }
+        )
+    }
 }
 
 impl Store {
@@ -57,6 +70,17 @@ impl Store {
             if revision != 0 && revision != before.revision {
                 let revision = before.revision;
                 return Ok(Rollback(Err(FileRefused::RevisionMismatch { revision })));
+            }
+            if let Some(renews) = change.renews
+                && link::set_renewal(&mut tx, &[id.as_str()], renews).await?
+            {
+                let detail = json!({"name": before.name.as_str(), "renew": renews});
+                let draft = audit_draft(AuditAction::FILE_UPDATE, id, None, detail, author);
+                audit::append(&mut tx, &[draft]).await?;
+            }
+            if change.is_only_renewal() {
+                let after = load_existing_file(&mut tx, id).await?;
+                return Ok(Commit(tx, Ok(after)));
             }
             let change = change.clone();
             let name = change.name.unwrap_or_else(|| before.name.clone());

@@ -8,7 +8,7 @@ use wcdn_proto::{CertifiedBlob, ContentId, QuiltPatchId};
 use super::model::FileId;
 use crate::{
     jobs::fence::FencingToken,
-    publishing::blob_key::BlobKey,
+    publishing::{blob_key::BlobKey, reencryption::EncryptedRow},
     vaults::model::{VaultId, VaultScope},
 };
 
@@ -53,6 +53,8 @@ pub struct Certification {
     pub blobs: Vec<CertificationEntry>,
     /// For a repacked quilt, where each of `blobs` comes from. Otherwise empty.
     pub moves: Vec<PatchMove>,
+    /// The rows of private plain text whose ciphertext this purchase completes. In a quilt, each also has a move.
+    pub encrypted: Vec<EncryptedRow>,
     /// The blob on Walrus, as announced to edges.
     pub announced: CertifiedBlob,
     pub publisher: String,

@@ -146,6 +146,8 @@ pub struct BlobStorageStatus {
     /// Whether retries will fail until an operator intervenes.
     pub needs_operator: bool,
     pub renewal: RenewalStatus,
+    /// Whether the bytes were imported without renewal.
+    pub skips_renewal: bool,
     /// The current or most recent publisher.
     pub publisher: String,
     /// The epoch at whose start the storage expires; 0 if unknown.

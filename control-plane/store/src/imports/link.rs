@@ -4,7 +4,8 @@ use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
 use super::{CORRUPT_IMPORT_ERROR, model::LinkedContent};
 use crate::{
-    Store, StoreError, Tx,
+    ROWS, Store, StoreError, Tx,
+    db::statement::Statement,
     files::model::{FileId, FileName},
     now_ms,
     publishing::blob_key::BlobKey,
@@ -32,7 +33,36 @@ pub(crate) async fn mark_linked_blob_certified(
     .bind(key.to_vec())
     .execute(&mut **tx)
     .await?;
+    // An import without renewal must not end the renewal of another file with the same content.
+    let update = sqlx::query(
+        "UPDATE blobs SET skips_renewal = $1 WHERE id = $2 \
+         AND ($1 = 0 OR NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = $2))",
+    );
+    update.bind(i64::from(!link.renews)).bind(key.to_vec()).execute(&mut **tx).await?;
     Ok(())
+}
+
+/// Turns the renewal of these files' imported versions on or off. Returns whether that changed anything.
+pub(crate) async fn set_renewal(
+    tx: &mut Tx,
+    files: &[&str],
+    renews: bool,
+) -> Result<bool, StoreError> {
+    let mut has_changed = false;
+    for files in files.chunks(ROWS) {
+        let mut update = Statement::new(
+            tx,
+            if renews {
+                "UPDATE blobs SET skips_renewal = 0 WHERE skips_renewal = 1"
+            } else {
+                "UPDATE blobs SET skips_renewal = 1 WHERE skips_renewal = 0 AND LENGTH(digest) = 0"
+            },
+        );
+        update.push(" AND id IN (SELECT r.blob FROM versions r WHERE r.file IN ");
+        update.list(files.iter().copied()).push(")");
+        has_changed |= update.build().execute(&mut **tx).await?.rows_affected() > 0;
+    }
+    Ok(has_changed)
 }
 
 impl Store {

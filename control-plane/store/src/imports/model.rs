@@ -31,6 +31,8 @@ pub struct Import {
     pub prefix: String,
     /// Whether this is a dry run.
     pub is_dry_run: bool,
+    /// Whether the import may buy storage, by copying files or by renewing them.
+    pub renews: bool,
     pub state: ImportState,
     /// Human-readable reason why the import failed or is waiting.
     pub problem: String,
@@ -85,6 +87,8 @@ pub struct LinkedContent {
     pub content: ContentId,
     /// The epoch at whose start the storage expires; 0 if unknown.
     pub end_epoch: u32,
+    /// Whether the user has asked to renew the content.
+    pub renews: bool,
 }
 
 /// Key derivation context for the IDs of quilt patches whose own blob ID was never computed.
@@ -163,7 +167,7 @@ mod tests {
     #[test]
     fn patches_of_one_quilt_get_distinct_ids() {
         let quilt = BlobId::from_bytes([7; 32]);
-        let link = |content| LinkedContent { content, end_epoch: 0 }.id();
+        let link = |content| LinkedContent { content, end_epoch: 0, renews: false }.id();
         let patch = |start| ContentId::Patch(QuiltPatchId::new(quilt, start, 9).unwrap());
         assert_eq!(link(ContentId::Blob(quilt)), quilt);
         assert_eq!(link(patch(1)), link(patch(1)));

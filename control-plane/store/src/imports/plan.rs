@@ -113,7 +113,7 @@ fn select_remaining(connection: &AnyConnection, import: &Import, limit: u32) -> 
     select
 }
 
-/// Selects those of these remote IDs that have already been imported.
+/// Selects those of these remote IDs that have already been imported, each with its file ID.
 fn select_already_imported(
     connection: &AnyConnection,
     publisher: &str,
@@ -121,7 +121,7 @@ fn select_already_imported(
 ) -> Statement {
     let mut select = Statement::new(
         connection,
-        "SELECT i.remote FROM imported i JOIN files f ON f.id = i.file WHERE i.publisher = ",
+        "SELECT i.remote, i.file FROM imported i JOIN files f ON f.id = i.file WHERE i.publisher = ",
     );
     select.bind(publisher.to_owned()).push(" AND i.remote IN ").list(remotes);
     select
@@ -192,11 +192,12 @@ impl Store {
         }
         let (publisher, mut readers) = (&import.publisher, self.readers.acquire().await?);
         let remotes = files.iter().map(|file| file.remote_id.clone());
-        let already_imported: Vec<String> = select_already_imported(&readers, publisher, remotes)
-            .build_scalar()
-            .fetch_all(&mut *readers)
-            .await?;
-        let already_imported: BTreeSet<String> = already_imported.into_iter().collect();
+        let already_imported: Vec<(String, String)> =
+            select_already_imported(&readers, publisher, remotes)
+                .build_as()
+                .fetch_all(&mut *readers)
+                .await?;
+        let already_imported = BTreeMap::from_iter(already_imported);
         let mut names: BTreeMap<&str, BTreeSet<Vec<u8>>> = BTreeMap::new();
         for file in files {
             names.entry(&file.vault).or_default().insert(file.name.as_str().as_bytes().to_vec());
@@ -219,7 +220,9 @@ impl Store {
             );
             insert.rows(files, |row, file| {
                 let (outcome, problem) = match file.outcome {
-                    _ if already_imported.contains(&file.remote_id) => (ImportOutcome::Known, ""),
+                    _ if already_imported.contains_key(&file.remote_id) => {
+                        (ImportOutcome::Known, "")
+                    }
                     ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
                     _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT_MESSAGE),
                     outcome => (outcome, ""),
@@ -237,6 +240,10 @@ impl Store {
             });
             insert.push(" ON CONFLICT DO NOTHING");
             insert.build().execute(&mut *tx).await?;
+            if import.renews && !import.is_dry_run {
+                let known = Vec::from_iter(already_imported.values().map(String::as_str));
+                super::link::set_renewal(&mut tx, &known, true).await?;
+            }
             Ok(Commit(tx, ()))
         })
         .await

@@ -66,6 +66,7 @@ fn new_import(is_dry: bool) -> Import {
         publisher: "tusky".to_owned(),
         prefix: String::new(),
         is_dry_run: is_dry,
+        renews: true,
         state: ImportState::Reading,
         problem: String::new(),
         started_at_ms: now_ms(),
@@ -217,7 +218,7 @@ async fn second_import_request_returns_the_running_import(on: Backend) {
 async fn file_on_walrus_is_certified_and_can_be_uploaded_later(on: Backend) {
     let scene = scene(on).await;
     let id = BlobId::from_bytes([7; 32]);
-    let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 40 };
+    let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 40, renews: true };
     let version = scene.version("a.txt", id);
     let adding = scene.store.add_version_from_link(&version, &link, Some(scene.fence));
     let added = adding.await.unwrap().unwrap();
@@ -277,7 +278,7 @@ async fn linked_file_cannot_purge_another_owners_quilt(on: Backend) {
     scene.store.add_vault(&others, &Author::internal("test")).await.unwrap().unwrap();
     let link = async |of: &Vault, start: u16| {
         let content = ContentId::Patch(QuiltPatchId::new(quilt, start, start + 1).unwrap());
-        let link = LinkedContent { content, end_epoch: 0 };
+        let link = LinkedContent { content, end_epoch: 0, renews: true };
         let new = NewVersion { vault: of.id.clone(), ..scene.version("a.txt", link.id()) };
         scene.store.add_version_from_link(&new, &link, None).await.unwrap().unwrap().file.id
     };
@@ -319,7 +320,7 @@ async fn a_catalog_file_that_exceeds_the_quota_adds_no_version(on: Backend) {
     store.add_vault(&small, &Author::internal("test")).await.unwrap().unwrap();
     let version = |n: u8| {
         let content = ContentId::Blob(BlobId::from_bytes([n; 32]));
-        let link = LinkedContent { content, end_epoch: 0 };
+        let link = LinkedContent { content, end_epoch: 0, renews: true };
         let mut new = NewVersion { vault: small.id.clone(), ..scene.version("a.txt", link.id()) };
         new.blob.length = 10;
         (new, link, None)

@@ -10,7 +10,7 @@ use serde_json::json;
 use wcdn_proto::BlobId;
 
 pub use self::{
-    blob::{Audience, Holder, RenewalProblem, StoredBlob, StoredLength},
+    blob::{Audience, Holder, PrivatePlainFiles, RenewalProblem, StoredBlob, StoredLength},
     losses::ExpiryLoss,
     page::{Cohort, ExpiryPage, PAGE_ROWS},
     totals::ExpiryTotals,

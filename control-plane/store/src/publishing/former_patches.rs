@@ -9,7 +9,7 @@ use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    files::selected::blob_rows::disable_jit,
+    files::{selected::blob_rows::disable_jit, stable_id},
 };
 
 /// Follows repacks within one transaction. Until the first repack, it costs one query for all of its changes.
@@ -30,13 +30,13 @@ const BY_CURRENT_ID: &str = " FROM a CROSS JOIN blobs b CROSS JOIN former_patche
     WHERE b.content >= a.id AND b.content < a.upper_id AND m.blob = b.id";
 
 impl Store {
-    /// Returns the current patch ID for each of `patches` whose file has been repacked.
+    /// Returns the current patch ID for each of `patches` whose file has been repacked, or that is a file's stable ID.
     pub async fn current_patches(
         &self,
         patches: &[QuiltPatchId],
     ) -> Result<BTreeMap<QuiltPatchId, QuiltPatchId>, StoreError> {
         let mut connection = self.readers.acquire().await?;
-        let mut current = BTreeMap::new();
+        let mut current = stable_id::resolve(&mut connection, patches).await?;
         for patches in patches.chunks(ROWS) {
             let mut select = Statement::new(
                 &connection,
@@ -185,6 +185,20 @@ impl FormerPatches {
         }
         Ok(matches!(self, Self::Present))
     }
+}
+
+/// Records the patch IDs that these pending rows are about to lose.
+pub(super) async fn keep_planned(tx: &mut Tx, keys: &[BlobKey]) -> Result<(), StoreError> {
+    for keys in keys.chunks(ROWS) {
+        let mut insert = Statement::new(
+            tx,
+            "INSERT INTO former_patches (patch, blob) SELECT content, id FROM blobs \
+             WHERE LENGTH(content) > 32 AND LENGTH(spool) > 0 AND id IN ",
+        );
+        insert.list(keys.iter().map(|key| key.to_vec())).push(" ON CONFLICT DO NOTHING");
+        insert.build().execute(&mut **tx).await?;
+    }
+    Ok(())
 }
 
 /// Deletes the former patch IDs of these deleted rows of `blobs`, and returns them by row.

@@ -1,5 +1,14 @@
 //! The versions that are renewed, forecast and reported when they expire.
 
+/// SQL that is true if the vault `v` renews the row `b`. It does not renew an import unless a user has asked for that.
+macro_rules! vault_renews_row {
+    () => {
+        "(v.renews <> 0 AND CASE WHEN b.split_of IS NULL THEN b.skips_renewal \
+         ELSE (SELECT w.skips_renewal FROM blobs w WHERE w.id = b.split_of) END = 0)"
+    };
+}
+pub(crate) use vault_renews_row;
+
 /// SQL that is true if the version `r`, whose row `b` is certified or expired, is the current one of the file `f`, or the one that its
 /// name falls back to because no later version is served by ID, or one that a deploy uses. Use it inside `with_states!`.
 ///

@@ -18,6 +18,30 @@ macro_rules! needs_encryption {
 }
 pub(super) use needs_encryption;
 
+/// SQL that is true if the vault with this alias keeps its files secret. A public vault does not, even with encryption: the IDs of
+/// its plain files may have been published.
+macro_rules! is_secret_vault {
+    ($vault:literal) => {
+        concat!($vault, ".access > {access.public} AND ", $vault, ".server_side_encryption = 1")
+    };
+}
+pub(crate) use is_secret_vault;
+
+/// SQL that is true if a renewal must encrypt the row `b`, or the file that it is a part of: it was uploaded in plain text, and only
+/// secret vaults use it. Tusky renews its own files. Use it inside `with_states!`.
+macro_rules! is_private_plain {
+    () => {
+        concat!(
+            "(LENGTH(b.digest) > 0 AND b.length > 0 AND b.skips_renewal = 0 \
+             AND COALESCE((SELECT MIN(CASE WHEN s.key_id IS NULL THEN (SELECT COUNT(*) FROM vaults u \
+             WHERE u.id = (SELECT g.vault FROM files g WHERE g.id = s.file) AND u.backend = '' AND ",
+            $crate::publishing::plain_text::is_secret_vault!("u"),
+            ") ELSE 0 END) FROM versions s WHERE s.blob = COALESCE(b.split_of, b.id)), 0) = 1)"
+        )
+    };
+}
+pub(crate) use is_private_plain;
+
 /// Returns whether any of these rows must be encrypted before it is sent.
 pub(super) async fn any_needs_encryption(
     tx: &mut Tx,

@@ -8,7 +8,7 @@ use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
     CORRUPT_BLOB_ERROR, blob_key::BlobKey, budget, content_id_upper_bound,
-    live_version::is_deployed_version,
+    live_version::is_deployed_version, plain_text::is_private_plain,
 };
 use crate::{
     Commit, ROWS, Store, StoreError,
@@ -43,6 +43,8 @@ pub struct QuiltFile {
     /// The BLAKE3 digest; `None` if the file was imported by ID.
     pub digest: Option<[u8; 32]>,
     pub media_type: String,
+    /// Whether the new quilt should hold its ciphertext instead.
+    pub is_private_plain: bool,
 }
 
 from_row! {
@@ -58,6 +60,8 @@ from_row! {
         repacks: i64,
         backend: String,
         is_needed: i64,
+        is_private_plain: i64,
+        skips_renewal: i64,
     }
 }
 
@@ -86,7 +90,9 @@ const SELECT_QUILT_ROWS: &str = with_states!(concat!(
     "SELECT b.id, b.content, b.length, b.digest, b.media_type, b.vault AS row_vault, b.planned_quilt, \
      v.id AS file_vault, v.repacks, v.backend, CAST(MAX(CASE WHEN ",
     is_needed!(),
-    " THEN 1 ELSE 0 END) AS BIGINT) AS is_needed \
+    " THEN 1 ELSE 0 END) AS BIGINT) AS is_needed, b.skips_renewal, CAST(CASE WHEN ",
+    is_private_plain!(),
+    " THEN 1 ELSE 0 END AS BIGINT) AS is_private_plain \
      FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
      WHERE b.content >= $1 AND b.content < $2 AND r.blob = b.id AND f.id = r.file AND v.id = f.vault \
      AND CASE WHEN b.end_epoch <= $3 AND ",
@@ -112,6 +118,10 @@ impl Store {
             .fetch_all(&mut *tx)
             .await?;
         tx.rollback().await?;
+        if rows.iter().any(|row| row.is_private_plain != 0) {
+            // WCDN does not renew these rows, and a copy of them in the new quilt could repeat the private plain text.
+            rows.retain(|row| row.backend.is_empty() && row.skips_renewal == 0);
+        }
         rows.retain(|row| is_pinned || row.is_needed != 0);
         let mut files = BTreeMap::new();
         for row in &rows {
@@ -183,6 +193,7 @@ impl Row {
             length: number(self.length),
             digest: self.digest[..].try_into().ok(),
             media_type: self.media_type.clone(),
+            is_private_plain: self.is_private_plain != 0,
         }))
     }
 

@@ -57,11 +57,12 @@ impl Store {
     }
 }
 
-/// Records the patch ID of a recoverable row, before an upload clears it.
+/// Records the patch ID of a failed or recoverable row, before an upload clears it.
 pub(super) async fn record_former_patch(tx: &mut Tx, key: BlobKey) -> Result<(), StoreError> {
     let insert = sqlx::query(with_states!(
         "INSERT INTO former_patches (patch, blob) SELECT content, id FROM blobs WHERE id = $1 \
-         AND state = {blob.expired} AND recoverable = 1 AND LENGTH(content) > 32 ON CONFLICT DO NOTHING"
+         AND (state = {blob.failed} OR (state = {blob.expired} AND recoverable = 1)) \
+         AND LENGTH(content) > 32 ON CONFLICT DO NOTHING"
     ));
     let inserted = insert.bind(key.to_vec()).execute(&mut **tx).await?;
     if inserted.rows_affected() > 0 {

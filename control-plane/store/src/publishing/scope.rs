@@ -180,9 +180,11 @@ async fn assign_blob_row_to_vault(
         let part = BlobKey::parse(&part).ok_or(CORRUPT_BLOB_ERROR)?;
         copy_row(tx, part, BlobKey::random(part.blob()), Some(copy), vault).await?;
     }
+    // A client may also know the planned patch ID that the copy has left.
     sqlx::query(
         "INSERT INTO former_patches (patch, blob) SELECT patch, $1 FROM former_patches \
-         WHERE blob = $2",
+         WHERE blob = $2 UNION SELECT b.content, $1 FROM blobs b CROSS JOIN blobs c \
+         WHERE b.id = $2 AND c.id = $1 AND b.content <> c.content",
     )
     .bind(copy.to_vec())
     .bind(key.to_vec())
@@ -215,7 +217,7 @@ async fn copy_row(
          retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
          publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
          preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, split_offset, \
-         split_epochs, extend_epochs, own_epochs, split_of) \
+         split_epochs, extend_epochs, own_epochs, skips_renewal, split_of) \
          SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
          CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
          problem, CASE WHEN NOT ",
@@ -224,7 +226,8 @@ async fn copy_row(
          ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
          ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
          served, preload_skipped, chunk_hashes, walrus_length, recoverable, is_split, \
-         split_offset, split_epochs, extend_epochs, own_epochs, $7 FROM blobs b WHERE id = $5"
+         split_offset, split_epochs, extend_epochs, own_epochs, skips_renewal, $7 \
+         FROM blobs b WHERE id = $5"
     )))
     .bind(copy.to_vec())
     .bind(vault.id.as_str())

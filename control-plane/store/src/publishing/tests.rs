@@ -173,6 +173,7 @@ impl Scene {
         Certification {
             blobs: blobs.collect(),
             moves: Vec::new(),
+            encrypted: Vec::new(),
             announced: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
             publisher: "one".to_owned(),
             object: "0x7".to_owned(),

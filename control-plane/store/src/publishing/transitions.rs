@@ -6,7 +6,7 @@ use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 use super::{
     attempts::{self, BeginAttemptOutcome, PublishAttempt, encode_blob_keys},
     blob_key::BlobKey,
-    budget,
+    budget, former_patches,
     pending::PendingBlob,
     plain_text::any_needs_encryption,
     split::progress,
@@ -177,7 +177,8 @@ impl Store {
         .await
     }
 
-    /// Records the patch IDs of a planned quilt, or clears them if the quilt has changed.
+    /// Records the patch IDs of a planned quilt, or clears them if the quilt has changed. A client may have saved the ID that a file
+    /// had before, so that ID follows the file.
     ///
     /// Returns false, and records nothing, if a row has been deleted or has left `vault` since the quilt was planned.
     pub async fn assign_patch_ids(
@@ -187,6 +188,8 @@ impl Store {
         assignments: &[(BlobKey, Option<ContentId>)],
     ) -> Result<bool, StoreError> {
         self.transaction(fence, |mut tx| async {
+            let keys = Vec::from_iter(assignments.iter().map(|(key, _)| *key));
+            former_patches::keep_planned(&mut tx, &keys).await?;
             for (id, content) in assignments {
                 let row_vault: Option<String> = sqlx::query_scalar(
                     "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",

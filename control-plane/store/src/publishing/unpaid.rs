@@ -6,9 +6,8 @@ use wcdn_proto::BlobId;
 
 use super::{CORRUPT_BLOB_ERROR, RequestedEpochs, blob_key::BlobKey, plain_text::needs_encryption};
 use crate::{
-    Commit, ROWS, Store, StoreError,
-    db::{row::from_row, statement::Statement, states::with_states},
-    jobs::FencingToken,
+    Store, StoreError,
+    db::{row::from_row, states::with_states},
     number,
 };
 
@@ -42,27 +41,6 @@ from_row! {
 }
 
 impl Store {
-    /// Records the planned patch IDs of files that are about to be merged. A client may have saved one, so it must follow its file.
-    pub async fn keep_planned_patch_ids(
-        &self,
-        fence: FencingToken,
-        files: &[BlobKey],
-    ) -> Result<(), StoreError> {
-        self.transaction(fence, |mut tx| async {
-            for files in files.chunks(ROWS) {
-                let mut insert = Statement::new(
-                    &tx,
-                    "INSERT INTO former_patches (patch, blob) SELECT content, id FROM blobs \
-                     WHERE LENGTH(content) > 32 AND id IN ",
-                );
-                insert.list(files.iter().map(|key| key.to_vec())).push(" ON CONFLICT DO NOTHING");
-                insert.build().execute(&mut *tx).await?;
-            }
-            Ok(Commit(tx, ()))
-        })
-        .await
-    }
-
     /// Lists the unpaid batches of a vault. It omits those with a block or pin, which would not follow a file to a new patch ID,
     /// and those with a file that must be encrypted first.
     pub async fn unpaid_batches(

@@ -19,14 +19,20 @@ use crate::{
     },
     now_ms,
     publishing::{
-        content_id_upper_bound, epoch::saved_clock, expiry::parts::IS_USEFUL_SQL,
-        live_version::is_live_version,
+        content_id_upper_bound,
+        epoch::saved_clock,
+        expiry::parts::IS_USEFUL_SQL,
+        live_version::{is_live_version, vault_renews_row},
     },
 };
 
 /// SQL that is true if the version `r` is the live one of the file `f`, and its vault `v` renews.
-const IS_RENEWING_FILE_SQL: &str =
-    with_states!(concat!(" AND f.trashed_at_ms = 0 AND v.renews <> 0 AND ", is_live_version!()));
+const IS_RENEWING_FILE_SQL: &str = with_states!(concat!(
+    " AND f.trashed_at_ms = 0 AND ",
+    vault_renews_row!(),
+    " AND ",
+    is_live_version!()
+));
 
 /// Finds the content at risk within one transaction. While nothing has expired, it costs two queries for all of its purges.
 #[derive(Debug, Default)]

@@ -114,6 +114,11 @@ impl Store {
             if !has_bytes(&mut tx, key).await? {
                 return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
             }
+            if !is_same_vault {
+                // The copy counts as an upload, even if the vault had imported the same blob.
+                let renew = sqlx::query("UPDATE blobs SET skips_renewal = 0 WHERE id = $1");
+                renew.bind(key.to_vec()).execute(&mut *tx).await?;
+            }
             let put = Put { new, write: Some(write.clone()), source: put::Source::Copy(key) };
             let result =
                 Box::pin(write_one(&mut tx, &vault, &put)).await?.map(|(_, written)| written);

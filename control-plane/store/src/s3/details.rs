@@ -113,8 +113,8 @@ impl StoredDetails {
     }
 }
 
-/// Returns a version's ETag. If S3 recorded none, it is derived from the blob ID, which every version has and which changes
-/// only if an unsent version is encrypted. The suffix marks it as multipart, so that clients do not compare it with an MD5 hash.
+/// Returns a version's ETag. If S3 recorded none, it is derived from the key of the version's row, or of its plain row if
+/// a renewal has encrypted it. It changes only if an unsent version is encrypted. The suffix marks it as multipart, so that clients do not compare it with an MD5 hash.
 pub(super) fn etag_of_version(recorded: String, blob_key: &[u8]) -> String {
     match blob_key.first_chunk::<16>() {
         Some(id) if recorded.is_empty() => format!("{}-1", HEXLOWER.encode(id)),

@@ -17,7 +17,7 @@ use crate::{
 
 /// Selects files with their versions. The caller appends the condition.
 const SELECT_OBJECTS_SQL: &str = files::select!(
-    "f.tags, f.metadata, r.etag, r.s3_details, \
+    "f.tags, f.metadata, r.etag, r.s3_details, COALESCE(r.plain_blob, r.blob) AS etag_blob, \
      CASE WHEN f.spelling_of = f.name THEN f.spelling ELSE f.name END AS spelling, \
      CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS spool",
     "JOIN blobs b ON b.id = r.blob WHERE "
@@ -27,6 +27,7 @@ from_row! {
     struct Row {
         spelling: Vec<u8>,
         etag: String,
+        etag_blob: Vec<u8>,
         s3_details: String,
         media_type: String,
         spool: String,
@@ -44,7 +45,7 @@ fn decode_object(row: &AnyRow) -> Result<(File, Object), StoreError> {
         (stored, is_same_type)
     };
     let version = file.current.clone();
-    let mut details = stored.with_etag(etag_of_version(row.etag, version.blob.as_bytes()));
+    let mut details = stored.with_etag(etag_of_version(row.etag, &row.etag_blob));
     if !has_content_type && !version.media_type.is_empty() {
         details.attributes.headers.insert("content-type".to_owned(), version.media_type.clone());
     }

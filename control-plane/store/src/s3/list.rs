@@ -37,7 +37,8 @@ macro_rules! select_files {
         concat!(
             "SELECT ",
             $key,
-            ", COALESCE(r.plain_size, b.length, f.s3_size), f.changed_at_ms, COALESCE(r.etag, f.s3_etag), r.blob FROM files f \
+            ", COALESCE(r.plain_size, b.length, f.s3_size), f.changed_at_ms, COALESCE(r.etag, f.s3_etag), \
+             COALESCE(r.plain_blob, r.blob) FROM files f \
              LEFT JOIN versions r ON r.file = CASE WHEN f.s3_version <> f.current THEN f.id END \
              AND r.number = f.current LEFT JOIN blobs b ON b.id = r.blob WHERE f.trashed_at_ms = 0 AND ",
             $condition

@@ -41,6 +41,7 @@ from_row! {
         number: i64,
         blob: Vec<u8>,
         etag: String,
+        etag_blob: Vec<u8>,
         from_s3: i64,
         media_type: String,
         created_by: String,
@@ -156,6 +157,7 @@ const SELECT_VERSIONS: &str = with_states!(concat!(
     "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
      CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
      r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, r.key_id, \
+     COALESCE(r.plain_blob, r.blob) AS etag_blob, \
      COALESCE(r.plain_size, b.length) AS length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
     " AS in_sent_quilt, CAST(CASE WHEN ",
@@ -238,7 +240,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             is_in_sent_quilt: row.in_sent_quilt != 0,
             is_stored: row.is_stored != 0,
             is_absent: is_absent(state, row.in_spool != 0, &row.problem),
-            etag: etag_of_version(row.etag, &row.blob),
+            etag: etag_of_version(row.etag, &row.etag_blob),
             created_by: row.created_by,
         };
         let id = row.id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)?;

@@ -88,6 +88,7 @@ async fn certify(store: &Store, n: u8) {
     let content = ContentId::Blob(blob(n));
     let certification = Certification {
         moves: Vec::new(),
+        encrypted: Vec::new(),
         blobs: vec![CertificationEntry { id: blob(n).into(), content }],
         announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "mine".to_owned(),

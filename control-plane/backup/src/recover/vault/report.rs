@@ -64,7 +64,7 @@ impl VaultReport {
         let settings = &self.vault.settings;
         let mut notes = vec![
             "The new vault is private and does not renew, so the import buys nothing. Its files \
-             are lost when their storage expires, unless you turn on renewal."
+             are lost when their storage expires, unless you add --renew to the command."
                 .to_owned(),
             "The import checks each file on Walrus, and names those that have expired since."
                 .to_owned(),

@@ -176,6 +176,7 @@ operations! {
     // Files
     GetFile             [FilesRead]                  Viewer      -                    [getFile(404)];
     ListFiles           [FilesRead]                  Viewer      -                    [listFiles(404)];
+    ListExposedFiles    [FilesRead]                  Viewer      -                    [listExposedFiles(404)];
     UpdateFile          [FilesWrite]                 Contributor FILE_UPDATE          [updateFile(404, 409, 412, 428)];
     ListVersions        [FilesRead]                  Viewer      -                    [listVersions(404)];
     UseVersion          [FilesWrite]                 Contributor FILE_USE             [useVersion(404, 409)];

@@ -82,6 +82,16 @@ impl FileView {
         self.committees.first_epoch_from(time_ms).unwrap_or(0)
     }
 
+    /// Returns the latest epoch that has certainly begun, or 0.
+    pub(super) fn confirmed_epoch(&self) -> u32 {
+        self.committees.confirmed_epoch().unwrap_or(0)
+    }
+
+    /// Returns the estimated time at which storage with this end epoch expires, or 0.
+    pub(super) fn expiry_ms(&self, end_epoch: u32) -> u64 {
+        self.committees.epoch_start_ms(end_epoch).unwrap_or(0)
+    }
+
     /// Returns the vault settings, list price and expiry that apply to an upload.
     pub(crate) fn upload_terms(&self, spec: &UploadSpec) -> admin::UploadTerms {
         let vault = spec.vault.to_wire();
@@ -178,6 +188,10 @@ impl FileView {
             warning: file.warning.clone(),
             site_url: self.url_on_site(file).unwrap_or_default(),
             url: url.unwrap_or_default(),
+            stable_id: file
+                .stable_id(self.quilt_bytes)
+                .map(|id| id.to_string())
+                .unwrap_or_default(),
             urls: path.map(|path| edges.bases.by_region(&path)).unwrap_or_default(),
         }
     }
@@ -234,6 +248,7 @@ impl FileView {
             next_try_at_ms: stored.next_try_at_ms,
             needs_operator: stored.needs_operator,
             renewal_problem: text::status(&stored.renewal),
+            skips_renewal: stored.skips_renewal,
             created_at_ms: version.created_at_ms,
             created_by: version.created_by.clone(),
             end_epoch: stored.end_epoch,
@@ -345,6 +360,7 @@ mod tests {
             next_try_at_ms: 0,
             needs_operator: false,
             renewal: RenewalStatus::default(),
+            skips_renewal: false,
             publisher: String::new(),
             end_epoch: 0,
             cost_frost: 0,

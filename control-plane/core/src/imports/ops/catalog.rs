@@ -17,7 +17,7 @@ use wcdn_store::{
     catalog::record::FileRecord,
     files::{
         media_type::for_name,
-        model::{Encryption, NewVersion},
+        model::{Encryption, FileId, NewVersion},
     },
     imports::{
         model::LinkedContent,
@@ -58,6 +58,8 @@ struct CatalogImport<'a> {
 /// The versions of a file that the vault lacks, in the order of writing.
 #[derive(Default)]
 struct FilePlan {
+    /// The file, if an earlier import has added it.
+    known: Option<FileId>,
     versions: Vec<VerifiedVersion>,
     warnings: Vec<String>,
 }
@@ -133,10 +135,10 @@ pub async fn import(
 impl CatalogImport<'_> {
     async fn plan(&self, record: &FileRecord) -> Result<FilePlan, Refusal> {
         let file = CatalogFile::parse(record, &self.catalog.sealer)?;
-        let imported = self.count_imported(&file).await?;
+        let (known, imported) = self.count_imported(&file).await?;
         let missing = &file.versions[imported..];
         let verified = join_all(missing.iter().map(|it| Box::pin(self.verify(&file, it)))).await;
-        let mut plan = FilePlan::default();
+        let mut plan = FilePlan { known, ..FilePlan::default() };
         for (version, verified) in missing.iter().zip(verified) {
             match verified {
                 Ok(verified) => plan.versions.push(verified),
@@ -155,12 +157,13 @@ impl CatalogImport<'_> {
         Ok(plan)
     }
 
-    /// Returns how many of the file's versions an earlier import has processed. The vault's current version marks its progress.
-    async fn count_imported(&self, file: &CatalogFile) -> Result<usize, Refusal> {
+    /// Returns the file that an earlier import has added, and how many of its versions that import has processed. The vault's
+    /// current version marks its progress.
+    async fn count_imported(&self, file: &CatalogFile) -> Result<(Option<FileId>, usize), Refusal> {
         let store = &self.records.store;
         let object = store.in_time(store.find_object(&self.vault.id, &file.key)).await?;
         let Some(object) = object.and_then(|it| it.content) else {
-            return Ok(0);
+            return Ok((None, 0));
         };
         let current = &object.version;
         let content = if current.is_split() {
@@ -174,9 +177,9 @@ impl CatalogImport<'_> {
                 // Earlier releases imported ciphertext from a list, without its key.
                 let lacks_key =
                     file.versions[index].encryption.is_some() && current.encryption.is_none();
-                Ok(if lacks_key { index } else { index + 1 })
+                Ok((Some(object.file), if lacks_key { index } else { index + 1 }))
             }
-            None if self.request.overwrite => Ok(0),
+            None if self.request.overwrite => Ok((None, 0)),
             None => Err(Refusal::FileNameTaken { name: file.key.name().to_string() }),
         }
     }
@@ -192,8 +195,8 @@ impl CatalogImport<'_> {
             return Err(Refusal::ContentBlocked);
         }
         let Location { whole, first, parts } =
-            Box::pin(locate(self.importer, self.vault, version)).await?;
-        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } = whole;
+            Box::pin(locate(self.importer, self.vault, version, self.request.renew)).await?;
+        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost, renews } = whole;
         if bytes != version.length {
             let problem =
                 format!("expects {} bytes in {content}, but Walrus has {bytes}", version.length);
@@ -201,7 +204,7 @@ impl CatalogImport<'_> {
         }
         check_size(self.caller, version.encryption.as_ref().map_or(bytes, |it| it.size))?;
         let encryption = self.verify_encryption(version, first).await?;
-        let link = LinkedContent { content, end_epoch };
+        let link = LinkedContent { content, end_epoch, renews };
         let mut details = version.details.clone();
         details.attributes.tags.clone_from(&file.tags);
         let name = file.key.name().as_str();
@@ -288,6 +291,9 @@ impl CatalogImport<'_> {
         let count = u32::try_from(versions.len()).unwrap_or(u32::MAX);
         if !self.request.dry_run && count > 0 {
             Box::pin(self.records.store.add_versions_with_parts(versions, &parts)).await??;
+        }
+        if let Some(file) = plan.known.filter(|_| self.request.renew && !self.request.dry_run) {
+            self.importer.renew_file(&file, &self.caller.author()).await?;
         }
         result.versions_added = count;
         (result.renewal_blob_id, result.renewal_cost_frost) = renewal.unwrap_or_default();

@@ -115,7 +115,6 @@ impl PublishingLeader {
             file.attempts = attempts;
         }
         let Some((parts, quilt)) = self.build_from_parts(&files, parts).await else { return };
-        self.keep_planned_patch_ids(&files).await;
         // If a file has been deleted or moved meanwhile, the batches stay as they are, and the next turn merges them.
         if self.record_members(&vault, &quilt).await {
             Box::pin(self.publish_quilt(&files, parts, quilt)).await;

@@ -38,6 +38,9 @@ pub(super) enum RenewalError {
     /// The files cannot form a new quilt. Nothing was ordered.
     #[error("the files cannot be repacked: {0}")]
     Unrepackable(String),
+    /// Private plain text could not be encrypted.
+    #[error("the file cannot be encrypted: {0}")]
+    Unencryptable(String),
     /// The files were deleted or extended after the round had found them.
     #[error("the files no longer need a renewal")]
     Obsolete,

@@ -21,6 +21,8 @@ pub(super) struct TaskPlanner<'a> {
     leader: &'a PublishingLeader,
     plan: &'a Plan,
     packer: Packer<MergeKey, DueQuilt>,
+    /// Whether private plain text is stored as ciphertext.
+    encrypts: bool,
 }
 
 /// The properties that all quilts of one merge share.
@@ -54,9 +56,9 @@ enum Route {
 }
 
 impl<'a> TaskPlanner<'a> {
-    pub(super) fn new(leader: &'a PublishingLeader, plan: &'a Plan) -> Self {
+    pub(super) fn new(leader: &'a PublishingLeader, plan: &'a Plan, encrypts: bool) -> Self {
         let limits = QuiltLimits::new(&leader.shared.config, leader.shared.encoding);
-        Self { leader, plan, packer: Packer::new(limits) }
+        Self { leader, plan, packer: Packer::new(limits), encrypts }
     }
 
     /// Returns the tasks that can start. A quilt is held back while later ones may be merged with it.
@@ -77,10 +79,9 @@ impl<'a> TaskPlanner<'a> {
         let id = due.blob.id;
         let payer = match due.blob.holders.first() {
             Some(payer) if !due.blob.file_sizes.is_empty() => payer.clone(),
-            _ => return Route::Alone(vec![Task::Renew(due)]),
+            _ => return Route::Alone(Task::for_blobs(vec![due], self.encrypts)),
         };
-        let find_blocked = || store.has_blocked_deleted_file(&id);
-        let is_forced = store.retry_forever("find blocked files", find_blocked).await;
+        let is_forced = self.leader.must_repack(&id, self.encrypts).await;
         // An expired quilt keeps its ID if possible, because edges serve it from their caches.
         // The block of a whole quilt would cover the files that are merged with it.
         let is_wanted = payer.repacks && !due.cohort.is_expired() && !due.blob.is_blocked;

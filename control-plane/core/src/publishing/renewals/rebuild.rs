@@ -135,6 +135,7 @@ mod tests {
                 length: content.len() as u64,
                 digest: Some(digest),
                 media_type: String::new(),
+                is_private_plain: false,
             };
             change(&mut file);
             file

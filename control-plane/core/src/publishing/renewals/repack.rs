@@ -12,6 +12,7 @@ use wcdn_store::{
         blob_key::BlobKey,
         expiry::{Cohort, Holder},
         pending::PendingBlob,
+        reencryption::EncryptedRow,
         repack::{QuiltContents, QuiltFile},
     },
 };
@@ -42,16 +43,34 @@ use crate::{
 type Extractor = fn(SpooledQuilt, Vec<QuiltFile>) -> Result<Vec<(QuiltFile, QuiltPart)>, String>;
 
 impl PublishingLeader {
-    /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`.
-    pub(super) async fn repack(&self, task: &Task, payer: &Holder) -> Result<(), RenewalError> {
+    /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`. If it `encrypts`, the new quilt has
+    /// the ciphertext of the private plain files.
+    pub(super) async fn repack(
+        &self,
+        task: &Task,
+        payer: &Holder,
+        encrypts: bool,
+    ) -> Result<(), RenewalError> {
         let store = self.store();
         let first = task.first();
         let quilts: Vec<_> = task.blobs().iter().map(|due| (due.blob.id, due.cohort)).collect();
-        let KeptFiles { files, ordered, is_from_ordered } = if matches!(task, Task::Salvage(_)) {
+        let KeptFiles { mut files, ordered, is_from_ordered } = if matches!(task, Task::Salvage(_))
+        {
             Box::pin(self.collect_remains(&first.blob.id, first.cohort)).await?
         } else {
             Box::pin(self.collect_from_quilts(&quilts, &payer.vault)).await?
         };
+        let mut encrypted = Vec::new();
+        if encrypts {
+            match Box::pin(self.encrypt_patches(&mut files)).await {
+                Ok(rows) => encrypted = rows,
+                // The files have expired, and there is no old quilt to renew instead.
+                Err(error @ RenewalError::Unencryptable(_)) if matches!(task, Task::Salvage(_)) => {
+                    self.report_unencrypted(&first.blob.id, &error.to_string()).await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
         let RebuiltQuilt { blob, parts, moves } = self.build_repacked(files, &payer.vault).await?;
         let keys = Vec::from_iter(moves.iter().map(|it| it.key));
         self.charge_abandoned_orders(ordered, &blob.id, &payer.vault, &keys).await;
@@ -78,7 +97,7 @@ impl PublishingLeader {
                 return Err(failure.into());
             }
         };
-        self.certify_repack(&request, blob, moves, certificate).await;
+        self.certify_repack(&request, blob, moves, encrypted, certificate).await;
         // No edge has the new quilt. Other files may never be requested, and would only displace cached content.
         if first.blob.is_live_site {
             self.preloads.submit(blob.id);
@@ -86,8 +105,8 @@ impl PublishingLeader {
         Ok(())
     }
 
-    /// Stores an upload whose bytes are in a sparse quilt, or in one with a deleted and blocked file, by repacking that quilt instead
-    /// of extending it. Returns false if the upload must be stored in the usual way.
+    /// Stores an upload whose bytes are in a sparse quilt, or in one that [must be repacked](Self::must_repack), by repacking
+    /// that quilt instead of extending it. Returns false if the upload must be stored in the usual way.
     pub(in crate::publishing) async fn store_in_repacked_quilt(
         &self,
         upload: &PendingBlob,
@@ -100,14 +119,14 @@ impl PublishingLeader {
             return false;
         }
         let cohort = Cohort::Certified(end_epoch);
-        let find_blocked = || store.has_blocked_deleted_file(&quilt);
-        let is_forced = store.retry_forever("find blocked files", find_blocked).await;
+        let encrypts = self.key_risk().await.is_none();
+        let is_forced = self.must_repack(&quilt, encrypts).await;
         if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort, &upload.vault)).await {
             return false;
         }
         let quilts = [(quilt, cohort)];
         let collect = self.collect_from_quilts(&quilts, &upload.vault);
-        let kept = match Box::pin(collect).await {
+        let mut kept = match Box::pin(collect).await {
             Ok(kept) => kept,
             Err(RenewalError::NoSource(_)) => {
                 self.postpone_without_quilt(&quilt, upload).await;
@@ -119,6 +138,15 @@ impl PublishingLeader {
             }
             Err(_) => return false,
         };
+        let mut encrypted = Vec::new();
+        if encrypts {
+            match Box::pin(self.encrypt_patches(&mut kept.files)).await {
+                Ok(rows) => encrypted = rows,
+                // The upload is still queued, and its next attempt reads the quilt's files again.
+                Err(RenewalError::Obsolete) => return true,
+                Err(error) => self.report_unencrypted(&quilt, &error.to_string()).await,
+            }
+        }
         let Ok(rebuilt) = self.build_repacked(kept.files, &upload.vault).await else {
             return false;
         };
@@ -139,13 +167,22 @@ impl PublishingLeader {
         };
         match Box::pin(self.publish(&request)).await {
             Ok(certificate) => {
-                self.certify_repack(&request, blob, moves, certificate).await;
+                self.certify_repack(&request, blob, moves, encrypted, certificate).await;
                 self.preloads.submit(blob.id);
             }
             Err(failure) => self.retry_or_give_up(&blob.id, &[upload], &failure).await,
         }
         self.release_spooled_uploads(&[upload]).await;
         true
+    }
+
+    /// Checks whether a quilt holds bytes that must not stay on Walrus: a deleted and blocked file, or private plain text.
+    pub(super) async fn must_repack(&self, quilt: &BlobId, encrypts: bool) -> bool {
+        let store = self.store();
+        let find_blocked = || store.has_blocked_deleted_file(quilt);
+        let find_private = || store.has_private_plain_text(quilt);
+        store.retry_forever("find blocked files", find_blocked).await
+            || (encrypts && store.retry_forever("find private files", find_private).await)
     }
 
     /// Bills `payer` for the earlier orders that `replacement` makes useless.
@@ -317,12 +354,13 @@ impl PublishingLeader {
         request: &PublishRequest,
         blob: CertifiedBlob,
         moves: Vec<PatchMove>,
+        encrypted: Vec<EncryptedRow>,
         certificate: PublishConfirmation,
     ) {
         let files = Vec::from_iter(moves.iter().map(PatchMove::to_entry));
         let count = files.len();
         let plain = self.certification(blob, files, &request.payer, request.epochs, certificate);
-        Box::pin(self.append_certification(Certification { moves, ..plain })).await;
+        Box::pin(self.append_certification(Certification { moves, encrypted, ..plain })).await;
         tracing::info!(quilt = %blob.id, files = count, "files were repacked into a new quilt");
     }
 }

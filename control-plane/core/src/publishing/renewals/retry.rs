@@ -67,7 +67,7 @@ pub(super) fn retry_at_ms(
             let max_ms = if awaits_salvage { HOUR_MS } else { MAX_EXPIRED_DELAY_MS };
             (now_ms.saturating_sub(expiry_ms) / 4).min(max_ms)
         }
-        RenewalError::Local(..) => return STUCK_UNTIL_NEXT_ROUND,
+        RenewalError::Local(..) | RenewalError::Unencryptable(_) => return STUCK_UNTIL_NEXT_ROUND,
         RenewalError::Obsolete
         | RenewalError::Budget
         | RenewalError::NoSource(_)

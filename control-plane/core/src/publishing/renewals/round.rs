@@ -1,5 +1,6 @@
 //! One renewal round: visits the blobs that are due in order of priority, and admits those that can be paid for.
 
+mod encryption;
 mod parts;
 
 use std::collections::BTreeSet;
@@ -36,6 +37,8 @@ pub(super) struct Round<'a> {
     outlook: &'a Outlook,
     started_ms: u64,
     retries: RetryGate,
+    /// Whether private plain text is stored as ciphertext.
+    encrypts: bool,
     /// Admits blobs one at a time, in order of arrival.
     gate: AsyncMutex<()>,
     progress: Mutex<Progress<Task>>,
@@ -71,12 +74,14 @@ impl<'a> Round<'a> {
         leader: &'a PublishingLeader,
         outlook: &'a Outlook,
         retries: RetryGate,
+        encrypts: bool,
     ) -> Self {
         Self {
             leader,
             outlook,
             started_ms: now_ms(),
             retries,
+            encrypts,
             gate: AsyncMutex::new(()),
             progress: Mutex::new(Progress::new()),
             problems: Mutex::default(),
@@ -109,7 +114,7 @@ impl<'a> Round<'a> {
     async fn sweep(&self, cohort: Cohort, tier: Tier) {
         let store = self.leader.store();
         let config = &self.leader.shared.config;
-        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan);
+        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan, self.encrypts);
         let mut last = None;
         let mut visited_parts = BTreeSet::new();
         while self.is_plan_current() {
@@ -228,11 +233,13 @@ impl<'a> Round<'a> {
             (Ok(payer), _) => payer,
             (Err(Hold::Wallet | Hold::Budget), Some(cheaper)) => return cheaper,
             (Err(Hold::TooExpensive), _) if matches!(task, Task::Repack(_)) => {
-                return task.fallback(encoding);
+                let fallback = task.fallback(encoding);
+                self.report_plain_renewals(&task, &fallback, TOO_EXPENSIVE_PROBLEM).await;
+                return fallback;
             }
             (Err(hold), _) => {
                 self.hold_back(&task, &hold);
-                return Vec::new();
+                return self.plan_other_vaults(&task);
             }
         };
         // The gate stays closed until this attempt has shown that the publishers work.
@@ -245,15 +252,25 @@ impl<'a> Round<'a> {
         };
         let renewal = match &task {
             Task::Renew(due) => leader.renew_blob(&due.blob, due.cohort, payer).boxed(),
-            Task::Repack(_) | Task::Salvage(_) => leader.repack(&task, payer).boxed(),
+            Task::Repack(_) | Task::Salvage(_) => {
+                leader.repack(&task, payer, self.encrypts).boxed()
+            }
+            Task::Encrypt(row, _) => leader.encrypt_file(&task, *row, payer).boxed(),
         };
         let result = expect_within(BLOB_TIME_LIMIT, "a renewal", renewal).await;
         let Err(error) = result else {
             self.progress.lock().record_success();
-            return Vec::new();
+            return self.plan_other_vaults(&task);
         };
         leader.release_budget(&task.claim_id()).await;
-        self.record_failure(&task, &error)
+        let alternatives = self.record_failure(&task, &error);
+        self.report_plain_renewals(&task, &alternatives, &error.to_string()).await;
+        match error {
+            RenewalError::Obsolete | RenewalError::Budget if alternatives.is_empty() => {
+                self.plan_other_vaults(&task)
+            }
+            _ => alternatives,
+        }
     }
 
     /// Claims the cost from the budget of the first vault that can pay. One owner's budget must not let another owner's file
@@ -264,10 +281,10 @@ impl<'a> Round<'a> {
         let claim_id = task.claim_id();
         let encoded = shared.encoding.encoded_len(task.length(shared.encoding)).unwrap_or(u64::MAX);
         let mut hold = Hold::TooExpensive;
-        let DueBlob { blob, cohort, .. } = task.first();
-        for payer in &blob.holders {
+        let is_shared = !matches!(task, Task::Encrypt(..));
+        for payer in task.payers() {
             // A vault pays no earlier than it would for its own files. With a shorter term, it might not even extend the blob.
-            if self.urgency(*cohort, payer) == Urgency::NotDue {
+            if is_shared && self.urgency(task.first().cohort, payer) == Urgency::NotDue {
                 continue;
             }
             let epochs = renewal_epochs(payer.epochs);
@@ -279,7 +296,7 @@ impl<'a> Round<'a> {
                 estimated_frost: price.estimate(encoded, epochs),
                 max_frost_per_day: budgets.deployment,
             };
-            if !payer.renews || !budgets.can_ever_pay(&payer.owner, purchase.estimated_frost) {
+            if !budgets.can_ever_pay(&payer.owner, purchase.estimated_frost) {
                 continue;
             }
             self.check_publishers(purchase.estimated_frost)?;

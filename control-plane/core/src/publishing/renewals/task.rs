@@ -1,7 +1,10 @@
 //! The purchases of a renewal round, and the alternatives when one fails. Performs no I/O.
 
 use wcdn_proto::BlobId;
-use wcdn_store::publishing::expiry::{Cohort, StoredBlob};
+use wcdn_store::publishing::{
+    blob_key::BlobKey,
+    expiry::{Cohort, Holder, StoredBlob},
+};
 use wcdn_walrus::Encoding;
 
 use super::attempt::RenewalError;
@@ -25,7 +28,7 @@ pub(super) struct DueBlob {
 #[derive(Debug, Clone)]
 pub(super) struct DueQuilt {
     pub(super) due: DueBlob,
-    /// Whether it holds a file that was deleted and blocked.
+    /// Whether it holds a file that was deleted and blocked, or private plain text.
     pub(super) is_forced: bool,
     /// The quilt that an earlier attempt ordered in its place.
     pub(super) planned: Option<BlobId>,
@@ -40,6 +43,8 @@ pub(super) enum Task {
     Repack(Vec<Candidate<DueQuilt>>),
     /// Store the files of an expired quilt that edges or an unconfirmed repack still have as a new one.
     Salvage(DueBlob),
+    /// Store the private file with this row as ciphertext, in place of its due blob or parts. There is at least one.
+    Encrypt(BlobKey, Vec<DueBlob>),
 }
 
 impl DueBlob {
@@ -49,6 +54,39 @@ impl DueBlob {
 }
 
 impl Task {
+    /// Returns the tasks for blobs that are not quilts. If it `encrypts`, a blob with a private file is renewed only for the
+    /// vaults that [remain](Self::remaining_blobs) afterwards.
+    pub(super) fn for_blobs(mut blobs: Vec<DueBlob>, encrypts: bool) -> Vec<Self> {
+        let mut tasks = Vec::new();
+        let find_row =
+            |blobs: &[DueBlob]| blobs.iter().flat_map(|due| due.blob.payers()).find_map(plain_row);
+        while let Some(row) = find_row(&blobs).filter(|_| encrypts) {
+            let has_row =
+                |due: &mut DueBlob| due.blob.payers().any(|it| plain_row(it) == Some(row));
+            tasks.push(Self::Encrypt(row, blobs.extract_if(.., has_row).collect()));
+        }
+        tasks.extend(blobs.into_iter().map(Self::Renew));
+        tasks
+    }
+
+    /// Returns the blobs of an encryption as the other vaults with the same bytes hold them.
+    pub(super) fn remaining_blobs(&self) -> Vec<DueBlob> {
+        let Self::Encrypt(row, blobs) = self else { return Vec::new() };
+        let mut blobs = blobs.clone();
+        for due in &mut blobs {
+            due.blob.holders.retain(|holder| plain_row(holder) != Some(*row));
+        }
+        blobs
+    }
+
+    /// Returns the vaults that may pay, in the order in which they are asked. A vault pays for its own ciphertext.
+    pub(super) fn payers(&self) -> impl Iterator<Item = &Holder> {
+        self.first().blob.payers().filter(move |payer| match self {
+            Self::Encrypt(row, _) => plain_row(payer) == Some(*row),
+            Self::Renew(_) | Self::Repack(_) | Self::Salvage(_) => true,
+        })
+    }
+
     /// Returns the cheapest way to renew quilts whose files fit into one.
     pub(super) fn for_quilts(encoding: Encoding, quilts: Vec<Candidate<DueQuilt>>) -> Vec<Self> {
         let is_due = quilts.first().is_some_and(|first| first.quilt.due.is_due());
@@ -78,6 +116,7 @@ impl Task {
         match self {
             Self::Renew(due) | Self::Salvage(due) => vec![due],
             Self::Repack(quilts) => quilts.iter().map(|it| &it.quilt.due).collect(),
+            Self::Encrypt(_, blobs) => blobs.iter().collect(),
         }
     }
 
@@ -91,6 +130,7 @@ impl Task {
         match self {
             Self::Renew(due) | Self::Salvage(due) => due,
             Self::Repack(quilts) => &quilts[0].quilt.due,
+            Self::Encrypt(_, blobs) => &blobs[0],
         }
     }
 
@@ -102,18 +142,25 @@ impl Task {
     /// Estimates the length of the blob to buy.
     pub(super) fn length(&self, encoding: Encoding) -> u64 {
         match self {
-            Self::Renew(due) => due.blob.length.bytes(encoding.columns()),
+            // Each further part of a ciphertext is checked against the budgets when it is sent.
+            Self::Renew(_) | Self::Encrypt(..) => {
+                self.first().blob.length.bytes(encoding.columns())
+            }
             Self::Repack(quilts) => repacked_length(encoding, quilts),
             Self::Salvage(due) => quilt_length(encoding, &due.blob.file_sizes),
         }
     }
 
-    /// Returns the tasks that replace a repack that cannot be done: each quilt on its own, and finally a plain renewal.
+    /// Returns the tasks that replace one that cannot be done: each quilt on its own, and finally a plain renewal.
     pub(super) fn fallback(&self, encoding: Encoding) -> Vec<Self> {
-        let Self::Repack(quilts) = self else { return Vec::new() };
-        match &quilts[..] {
-            [only] => vec![Self::Renew(only.quilt.due.clone())],
-            _ => Self::for_each_quilt(encoding, quilts.clone()),
+        match self {
+            Self::Repack(quilts) if quilts.len() > 1 => {
+                Self::for_each_quilt(encoding, quilts.clone())
+            }
+            Self::Repack(_) | Self::Encrypt(..) => {
+                self.blobs().into_iter().cloned().map(Self::Renew).collect()
+            }
+            Self::Renew(_) | Self::Salvage(_) => Vec::new(),
         }
     }
 
@@ -143,15 +190,24 @@ impl Task {
             (RenewalError::PartlyCached, Self::Renew(due)) if may_salvage(&due.blob) => {
                 vec![Self::Salvage(due.clone())]
             }
-            // A plain renewal would publish the blocked file for another term.
-            (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), Self::Repack(quilts))
-                if quilts.len() == 1
-                    && quilts[0].quilt.is_forced
-                    && first.urgency < Urgency::Urgent =>
-            {
-                Vec::new()
+            (
+                RenewalError::Unrepackable(_)
+                | RenewalError::Unencryptable(_)
+                | RenewalError::Rejected(_),
+                _,
+            ) => {
+                // A plain renewal would publish the blocked or private file for another term.
+                let can_wait = self.is_forced() && first.urgency < Urgency::Urgent;
+                if can_wait { Vec::new() } else { self.fallback(encoding) }
             }
-            (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
+            // The budget covers the claim, but not the slightly larger ciphertext.
+            (RenewalError::Budget, Self::Repack(_)) if is_late && self.is_forced() => {
+                self.fallback(encoding)
+            }
+            // The other parts must not expire while one cannot be downloaded.
+            (RenewalError::NoSource(_) | RenewalError::Local(..), Self::Encrypt(_, blobs))
+                if is_late && blobs.len() > 1 =>
+            {
                 self.fallback(encoding)
             }
             (RenewalError::NoSource(id) | RenewalError::Local(id, _), Self::Repack(quilts))
@@ -164,10 +220,23 @@ impl Task {
         }
     }
 
+    /// Returns whether the only alternative is a plain renewal of content that should leave Walrus.
+    fn is_forced(&self) -> bool {
+        match self {
+            Self::Repack(quilts) => matches!(&quilts[..], [only] if only.quilt.is_forced),
+            Self::Encrypt(..) => true,
+            Self::Renew(_) | Self::Salvage(_) => false,
+        }
+    }
+
     fn planned_quilt(&self) -> Option<BlobId> {
         let Self::Repack(quilts) = self else { return None };
         quilts[0].quilt.planned
     }
+}
+
+fn plain_row(holder: &Holder) -> Option<BlobKey> {
+    holder.plain.as_ref().map(|plain| plain.row)
 }
 
 /// Returns whether to salvage the files of a blob that no edge returned whole. That changes their patch IDs, and the edge with
@@ -179,151 +248,4 @@ fn may_salvage(blob: &StoredBlob) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use wcdn_store::publishing::expiry::{Audience, Holder, RenewalProblem, StoredLength};
-
-    use super::*;
-
-    const ENCODING: Encoding = Encoding::PUBLIC;
-
-    fn id(number: u8) -> BlobId {
-        BlobId::from_bytes([number; 32])
-    }
-
-    /// Returns a quilt of the smallest size, which only a merge makes cheaper.
-    fn quilt(number: u8) -> Candidate<DueQuilt> {
-        let blob = StoredBlob {
-            id: id(number),
-            length: StoredLength::Exact(1_000),
-            holders: Vec::new(),
-            file_sizes: vec![10],
-            is_exclusive: true,
-            is_live_site: false,
-            is_pinned: false,
-            is_blocked: false,
-            audience: Audience::Unpublished,
-            certified_at_ms: 0,
-            problem: RenewalProblem::default(),
-        };
-        let due = DueBlob { blob, cohort: Cohort::Certified(60), urgency: Urgency::Due };
-        let quilt = DueQuilt { due, is_forced: false, planned: None };
-        Candidate { quilt, length: 1_000, file_sizes: vec![10] }
-    }
-
-    fn describe(tasks: &[Task]) -> Vec<String> {
-        let describe = |task: &Task| {
-            let kind = match task {
-                Task::Renew(_) => "renew",
-                Task::Repack(_) => "repack",
-                Task::Salvage(_) => "salvage",
-            };
-            let numbers = task.blobs().into_iter().map(|due| due.blob.id.as_bytes()[0]);
-            format!("{kind} {:?}", Vec::from_iter(numbers))
-        };
-        tasks.iter().map(describe).collect()
-    }
-
-    fn after(task: &Task, error: RenewalError) -> Vec<String> {
-        describe(&task.alternatives(ENCODING, &error))
-    }
-
-    #[test]
-    fn a_quilt_is_repacked_if_that_saves_or_is_forced() {
-        let mut forced = quilt(1);
-        forced.quilt.is_forced = true;
-        let plan = |quilts| describe(&Task::for_quilts(ENCODING, quilts));
-        assert_eq!(plan(vec![quilt(1)]), ["renew [1]"]);
-        assert_eq!(plan(vec![forced]), ["repack [1]"]);
-        assert_eq!(plan(vec![quilt(1), quilt(2)]), ["repack [1, 2]"]);
-    }
-
-    #[test]
-    fn a_repack_that_cannot_be_done_ends_in_plain_renewals() {
-        let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
-        quilts[2].quilt.is_forced = true;
-        let has_time = Task::Repack(vec![quilts[2].clone()]);
-        quilts[2].quilt.due.urgency = Urgency::Urgent;
-        let alone = Task::Repack(vec![quilts[2].clone()]);
-        let merge = Task::Repack(quilts);
-        let impossible = || RenewalError::Unrepackable(String::new());
-        assert_eq!(after(&merge, impossible()), ["renew [1]", "renew [2]", "repack [3]"]);
-        assert!(after(&has_time, impossible()).is_empty());
-        assert_eq!(after(&alone, impossible()), ["renew [3]"]);
-        assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
-        assert!(after(&alone, RenewalError::NoSource(id(3))).is_empty());
-        assert_eq!(after(&alone, RenewalError::PartlyCached), ["salvage [3]"]);
-        let renewal = Task::Renew(alone.first().clone());
-        assert_eq!(after(&renewal, RenewalError::AlreadyRepacked), ["salvage [3]"]);
-        assert!(after(&Task::Salvage(alone.first().clone()), impossible()).is_empty());
-    }
-
-    #[test]
-    fn a_vault_with_repack_off_is_salvaged_only_after_a_second_search() {
-        let after_search = |repacks, previous: String| {
-            let mut due = quilt(1).quilt.due;
-            due.blob.problem.message = previous;
-            due.blob.holders.push(Holder {
-                vault: "id".to_owned(),
-                vault_name: "photos".to_owned(),
-                owner: "ann".to_owned(),
-                renews: true,
-                repacks,
-                is_remote: false,
-                epochs: 5,
-                files: 1,
-            });
-            after(&Task::Renew(due), RenewalError::PartlyCached)
-        };
-        assert_eq!(after_search(true, String::new()), ["salvage [1]"]);
-        assert!(after_search(false, "no funds".to_owned()).is_empty());
-        assert_eq!(after_search(false, RenewalError::PartlyCached.to_string()), ["salvage [1]"]);
-    }
-
-    #[test]
-    fn an_ordered_repack_is_changed_only_when_its_files_are_at_risk() {
-        let ordered = |urgency| {
-            let mut quilts = vec![quilt(1), quilt(2)];
-            for candidate in &mut quilts {
-                candidate.quilt.planned = Some(id(9));
-                candidate.quilt.due.urgency = urgency;
-            }
-            Task::Repack(quilts)
-        };
-        let timeout = || RenewalError::Publishers("timed out".to_owned());
-        let urgent = ordered(Urgency::Urgent);
-        assert_eq!(urgent.claim_id(), id(9));
-        assert!(after(&urgent, timeout()).is_empty());
-        assert!(after(&urgent, RenewalError::NoSource(id(1))).is_empty());
-        let late = ordered(Urgency::Late);
-        assert!(after(&late, timeout()).is_empty());
-        assert!(after(&late, RenewalError::Budget).is_empty());
-        assert_eq!(after(&late, RenewalError::NoSource(id(1))), ["renew [2]"]);
-    }
-
-    #[test]
-    fn quilts_that_are_not_due_are_renewed_only_with_one_that_is() {
-        let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
-        for later in &mut quilts[1..] {
-            later.quilt.due.urgency = Urgency::NotDue;
-        }
-        let merge = Task::Repack(quilts);
-        assert_eq!(after(&merge, RenewalError::Rejected(String::new())), ["renew [1]"]);
-        assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
-        assert!(after(&merge, RenewalError::NoSource(id(1))).is_empty());
-    }
-
-    #[test]
-    fn a_merge_that_cannot_be_paid_for_leaves_out_later_quilts() {
-        let shrink = |end_epoch, planned, urgency| {
-            let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
-            quilts[0].quilt.planned = planned;
-            quilts[0].quilt.due.urgency = urgency;
-            quilts[2].quilt.due.cohort = Cohort::Certified(end_epoch);
-            describe(&Task::Repack(quilts).without_later_quilts(ENCODING).unwrap_or_default())
-        };
-        assert!(shrink(60, None, Urgency::Due).is_empty());
-        assert_eq!(shrink(61, None, Urgency::Due), ["repack [1, 2]"]);
-        assert!(shrink(61, Some(id(9)), Urgency::Due).is_empty());
-        assert_eq!(shrink(61, Some(id(9)), Urgency::Urgent), ["repack [1, 2]"]);
-    }
-}
+mod tests;

@@ -43,6 +43,7 @@ pub(in crate::renewal) fn group(owner: &str, end_epoch: u32, blobs: u64) -> Grou
         units: blobs,
         largest_units: 1,
         problem: String::new(),
+        plain: crate::renewal::PlainFiles::default(),
     }
 }
 

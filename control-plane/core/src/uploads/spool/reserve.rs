@@ -37,7 +37,7 @@ pub(super) struct Reserve {
 pub(super) struct ReservedFile {
     file: File,
     max_bytes: u64,
-    _permit: OwnedSemaphorePermit,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Spool {
@@ -49,12 +49,30 @@ impl Spool {
     /// # Errors
     /// [`SpoolError::Full`] if `length` exceeds `uploads.max_spool`.
     pub(crate) async fn reserve_entry(&self, length: u64) -> Result<ReservedEntry, SpoolError> {
-        let reserve = Arc::clone(&self.reserve);
+        let reserve = &self.reserve;
         if length > reserve.max_entry_bytes {
             return Err(SpoolError::Full);
         }
         let acquire = Arc::clone(&reserve.permits).acquire_many_owned(reserve.permits_for(length));
         let permit = acquire.await.expect("the semaphore is never closed");
+        self.create_reserved_entry(length, Some(permit)).await
+    }
+
+    /// Creates an empty entry for the ciphertext of a download. It takes no space from the reserve, because its writer could
+    /// otherwise wait forever for the space that the download holds.
+    pub(crate) async fn reserve_extra_entry(
+        &self,
+        length: u64,
+    ) -> Result<ReservedEntry, SpoolError> {
+        self.create_reserved_entry(length, None).await
+    }
+
+    async fn create_reserved_entry(
+        &self,
+        length: u64,
+        permit: Option<OwnedSemaphorePermit>,
+    ) -> Result<ReservedEntry, SpoolError> {
+        let reserve = Arc::clone(&self.reserve);
         let directory = match &self.backend {
             SpoolBackend::Folder(folder) => folder.path().to_owned(),
             SpoolBackend::Table(_) => std::env::temp_dir(),

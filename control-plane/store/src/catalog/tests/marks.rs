@@ -62,7 +62,11 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("versions", CatalogWith("UPDATE OF revision ON files"),
         "file number created_at_ms created_by served_at_ms key_id wrapped_key master_key_id \
          plain_size plain_digest plain_cid etag_from_upload etag_id etag_has_headers"),
-    ("blobs", Catalog, "state content end_epoch vault spool"),
+    ("versions", CatalogWith("UPDATE OF blob ON versions"),
+        "plain_blob plain_content plain_end_epoch"),
+    ("blobs", Catalog, "state content end_epoch vault spool skips_renewal"),
+    ("blobs", SafeToLose("the plain text stays in use, and its renewal starts again with a new key"),
+        "encryption_plan encryption_problem"),
     ("blobs", CatalogWith("UPDATE OF state ON blobs"),
         "id length digest owner media_type epochs batches received_at_ms next_at_ms attempts \
          asked problem publisher object cost_frost certified_at_ms served remote cid \
@@ -201,7 +205,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("retained_spool", SPOOL, "name"),
     ("imports", Snapshot, "state"),
     ("imports", SafeToLose("an import can be run again, and its files are in the catalog"),
-        "id publisher prefix is_dry problem begun_at_ms ended_at_ms key begun_by"),
+        "id publisher prefix is_dry problem begun_at_ms ended_at_ms key begun_by renews"),
     ("import_files", SafeToLose("an import can be run again, and its files are in the catalog"),
         "import remote vault name media_type bytes content metadata created_at_ms expires_at_ms \
          end_epoch outcome problem"),

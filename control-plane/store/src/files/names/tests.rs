@@ -135,6 +135,7 @@ impl Scene {
     async fn certify(&self, n: u8) -> Vec<Change> {
         let certification = Certification {
             moves: Vec::new(),
+            encrypted: Vec::new(),
             blobs: vec![CertificationEntry {
                 id: blob(n).into(),
                 content: ContentId::Blob(blob(n)),
@@ -262,7 +263,7 @@ async fn losing_and_restoring_a_blob_updates_all_its_names(on: Backend) {
     assert_eq!(scene.store.expire_blobs(scene.fence().await, 9).await.unwrap(), 1);
     let lost = Led::from([scene.nowhere("1.txt"), scene.nowhere("2.txt")]);
     assert_eq!(scene.told().await, lost);
-    let link = LinkedContent { content: ContentId::Blob(blob(1)), end_epoch: 0 };
+    let link = LinkedContent { content: ContentId::Blob(blob(1)), end_epoch: 0, renews: true };
     let third = scene.version("3.txt", 1);
     let linked = scene.store.add_version_from_link(&third, &link, None);
     let three = linked.await.unwrap().unwrap().file;

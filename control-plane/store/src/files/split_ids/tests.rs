@@ -82,7 +82,7 @@ pub(crate) async fn add_split_file(
         remaining_files: None,
         encryption: None,
     };
-    let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 0 };
+    let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 0, renews: true };
     let parts = BTreeMap::from([(id, parts)]);
     Box::pin(store.add_versions_with_parts(vec![(new, link, None)], &parts))
         .await
@@ -118,6 +118,7 @@ async fn renew(store: &Store, fence: FencingToken, vault: &VaultId, n: u8) {
     let certification = Certification {
         blobs: store.uploads_in_blob(&blob(n)).await.unwrap(),
         moves: Vec::new(),
+        encrypted: Vec::new(),
         announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "one".to_owned(),
         object: String::new(),

@@ -13,7 +13,10 @@ use crate::{
         split_ids,
     },
     fleet::pins,
-    publishing::{aliases, certify, former_patches, repack::switch, reupload},
+    publishing::{
+        aliases, certify, former_patches, reencryption, reencryption::switch::ReplacedRow,
+        repack::switch, reupload,
+    },
     purge::{
         block_matching::{is_blocked, skip_split_files},
         blocks,
@@ -33,12 +36,19 @@ pub(super) async fn apply(
 ) -> Result<ChangeEffect, StoreError> {
     let mut certified = Cow::Borrowed(certification);
     let mut moved = Vec::new();
-    if !certification.moves.is_empty() {
+    let mut replaced = Vec::new();
+    if !certification.moves.is_empty() || !certification.encrypted.is_empty() {
         // A superseded request fails without a rollback, so this comes before the first write.
         certification.fence.hold(tx).await?;
+        replaced = Box::pin(reencryption::switch::replace_rows(tx, certification, now)).await?;
         moved = switch::move_rows(tx, certification).await?;
-        certified.to_mut().blobs = moved.iter().map(PatchMove::to_entry).collect();
+        let entries =
+            moved.iter().map(PatchMove::to_entry).chain(replaced.iter().map(|it| it.entry));
+        certified.to_mut().blobs = entries.collect();
+        moved.extend(replaced.iter().filter_map(ReplacedRow::to_move));
+        replaced.retain(|row| row.to_move().is_none());
     }
+    reencryption::extend_plain_copies(tx, certification).await?;
     let (mut queued_names, blobs) = certify::mark_certified(tx, &certified, now).await?;
     let reuploaded = if certification.moves.is_empty() {
         reupload::settle_moves(tx, &blobs).await?
@@ -68,6 +78,9 @@ pub(super) async fn apply(
         queued_names += names::enqueue_for_blobs(tx, &keys).await?;
         switch::record(tx, &quilt, &moved).await?;
     }
+    for row in &replaced {
+        queued_names += Box::pin(follow_ciphertext(tx, row, now, &mut effect)).await?;
+    }
     if queued_names > 0 {
         // The newest pending names of a kind are taken first, so these are included.
         let limit = u32::try_from(queued_names).unwrap_or(u32::MAX).saturating_add(NAME_BATCH_SIZE);
@@ -93,6 +106,33 @@ async fn follow_moves(
     effect.unpinned = pins::delete_unused(tx, &settled).await?;
     effect.names = switch::invalidations(tx, moves).await?;
     Ok(())
+}
+
+/// Gives the ciphertext of a file outside any quilt the blocks and pins of its plain text. Returns the number of queued names.
+async fn follow_ciphertext(
+    tx: &mut Tx,
+    row: &ReplacedRow,
+    now: i64,
+    effect: &mut ChangeEffect,
+) -> Result<u64, StoreError> {
+    for plain in &row.plain_blobs {
+        if is_blocked(tx, ContentId::Blob(*plain)).await? {
+            let ids = row.blobs.iter().chain([plain]).copied();
+            let group = ids.map(ContentId::Blob).map(RemovalTarget::from).collect();
+            effect.blocked.extend(blocks::complete(tx, &[group], now).await?);
+            break;
+        }
+    }
+    let pinned = pins::among(tx, &row.plain_blobs).await?;
+    for blob in row.blobs.iter().filter(|_| pinned.count > 0) {
+        if switch::copy_pin(tx, &row.plain_blobs, blob).await? {
+            effect.pinned.push(*blob);
+        }
+    }
+    effect.unpinned.extend(pins::delete_unused(tx, &row.plain_blobs).await?);
+    effect.names.extend(switch::version_invalidations(tx, &[row.key]).await?);
+    row.record(tx).await?;
+    names::enqueue_for_blobs(tx, &[row.key.to_vec()]).await
 }
 
 /// Blocks the certified bytes under all of their IDs if they are blocked under one. Returns the IDs that were not blocked yet.

@@ -8,6 +8,7 @@ use crate::{
     StoreError, Tx,
     db::states::with_states,
     files::served::is_served_by_id,
+    files::stable_id,
     log::{Batch, model::Action},
     publishing::{aliases, content_id_upper_bound},
     purge::split_blocks::{BlockState, affected_parts},
@@ -23,6 +24,15 @@ impl Batch {
         let mut groups = aliases::all_content_aliases(&mut self.tx, targets).await?;
         Box::pin(add_parts(&mut self.tx, targets, state, &mut groups)).await?;
         groups.extend(self.former_patches.block_groups(&mut self.tx, targets).await?);
+        let patches = Vec::from_iter(targets.iter().filter_map(|target| match target.id() {
+            ContentId::Patch(patch) => Some(patch),
+            ContentId::Blob(_) => None,
+        }));
+        for (stable, current) in stable_id::resolve(&mut self.tx, &patches).await? {
+            let ids = [current, stable].map(ContentId::Patch).map(RemovalTarget::from);
+            let aliases = aliases::all_content_aliases(&mut self.tx, &[&ids[0]]).await?;
+            groups.push(aliases.into_iter().flatten().chain(ids).collect());
+        }
         Ok(groups)
     }
 

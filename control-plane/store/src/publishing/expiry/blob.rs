@@ -2,6 +2,8 @@
 
 use wcdn_proto::BlobId;
 
+use crate::publishing::blob_key::BlobKey;
+
 /// A blob or quilt that holds the current version of at least one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredBlob {
@@ -48,6 +50,7 @@ pub struct Holder {
     pub vault: String,
     pub vault_name: String,
     pub owner: String,
+    /// Whether the vault renews any of its files in the blob.
     pub renews: bool,
     pub repacks: bool,
     /// Whether a Tusky account stores the vault's files.
@@ -56,6 +59,18 @@ pub struct Holder {
     pub epochs: u32,
     /// A split file counts only for the first of its parts that renew alike.
     pub files: u64,
+    /// The files whose renewal should store them as ciphertext, if there are any.
+    pub plain: Option<PrivatePlainFiles>,
+}
+
+/// The files of one vault that are private, and that a blob holds in plain text.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PrivatePlainFiles {
+    /// The row of one of them. For a part, it is that of the whole file.
+    pub row: BlobKey,
+    pub files: u64,
+    /// The reason why an earlier renewal could not encrypt them; empty if none has failed.
+    pub problem: String,
 }
 
 /// The reason why a blob has not been renewed. The default is no problem.

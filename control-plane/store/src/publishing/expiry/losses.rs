@@ -12,7 +12,7 @@ use crate::{
     },
     db::{row::from_row, statement::Statement, states::with_states},
     now_ms, number,
-    publishing::live_version::{is_deployed_version, is_live_version},
+    publishing::live_version::{is_deployed_version, is_live_version, vault_renews_row},
     sql,
     webhooks::model::AffectedFile,
 };
@@ -121,9 +121,11 @@ async fn live_versions(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>
     for keys in keys.chunks(ROWS) {
         let mut select = Statement::new(
             tx,
-            "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, v.renews, \
+            "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, \
              (SELECT COUNT(*) FROM blobs b WHERE b.id = r.blob AND ",
         );
+        select.push(vault_renews_row!());
+        select.push(") AS renews, (SELECT COUNT(*) FROM blobs b WHERE b.id = r.blob AND ");
         select.push(is_deployed_version!());
         select.push(
             ") AS deployed FROM versions r CROSS JOIN files f CROSS JOIN vaults v WHERE f.id = r.file \

@@ -9,15 +9,20 @@ use serde::{Deserialize, Serialize};
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId};
 
-use super::blob::{Audience, Holder, RenewalProblem, StoredBlob, StoredLength};
+use super::blob::{Audience, Holder, PrivatePlainFiles, RenewalProblem, StoredBlob, StoredLength};
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement, states::with_states},
     files::served::is_served_by_id,
     number,
     publishing::{
-        CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound,
-        expiry::parts::IS_USEFUL_SQL, live_version::is_live_version, term::renewal_term,
+        CORRUPT_BLOB_ERROR,
+        blob_key::BlobKey,
+        content_id_upper_bound,
+        expiry::parts::IS_USEFUL_SQL,
+        live_version::{is_live_version, vault_renews_row},
+        plain_text::{is_private_plain, is_secret_vault},
+        term::renewal_term,
     },
 };
 
@@ -71,6 +76,9 @@ from_row! {
         split_of: Option<Vec<u8>>,
         /// Whether an earlier part of the same file is in the cohort, and has a problem if this one has.
         is_later_part: i64,
+        /// The key of the whole file's row, if a renewal must encrypt it.
+        plain_row: Option<Vec<u8>>,
+        encryption_problem: String,
     }
 }
 
@@ -285,16 +293,22 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
             vault: row.vault.clone(),
             vault_name: row.vault_name.clone(),
             owner: row.owner.clone(),
-            renews: row.renews != 0,
+            renews: false,
             repacks: row.repacks != 0,
             is_remote: !row.backend.is_empty(),
             epochs: 0,
             files: 0,
+            plain: None,
         });
         let epochs = renewal_term(row.own_epochs, row.epochs, row.vault_epochs, default_epochs);
         holder.epochs = holder.epochs.max(epochs);
-        if row.is_later_part == 0 {
-            holder.files += number(row.files);
+        holder.renews |= row.renews != 0;
+        let files = if row.is_later_part == 0 { number(row.files) } else { 0 };
+        holder.files += files;
+        if let Some(key) = row.plain_row.as_deref().and_then(BlobKey::parse) {
+            let problem = row.encryption_problem.clone();
+            holder.plain.get_or_insert(PrivatePlainFiles { row: key, files: 0, problem }).files +=
+                files;
         }
     }
     let mut holders: Vec<Holder> = by_vault.into_values().collect();
@@ -364,7 +378,7 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
          ORDER BY p.split_offset DESC LIMIT 1), 0) END AS BIGINT) AS is_later_part, \
          b.certified_at_ms, b.renewal_problem, \
          b.renewal_failed_ms, b.renewal_retry_ms, v.id AS vault, v.name AS vault_name, v.owner, \
-         v.backend, v.renews, v.repacks, \
+         v.backend, v.repacks, b.encryption_problem, \
          CAST(CASE WHEN LENGTH(b.digest) > 0 THEN 1 ELSE 0 END AS BIGINT) AS is_uploaded, \
          CAST(MAX(CASE WHEN LENGTH(b.content) = 32 THEN 0 ELSE (SELECT COUNT(*) FROM pins k \
          WHERE k.content = SUBSTR(b.content, 1, 32)) END) AS BIGINT) AS is_pinned, \
@@ -381,10 +395,20 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
          AND (SELECT t.live FROM sites t WHERE t.vault = f.vault LIMIT 1) <> '' THEN 1 \
          WHEN SUBSTR(f.folded, 17, 1) = '/' \
          AND EXISTS (SELECT 1 FROM sites t CROSS JOIN deploy_files d WHERE t.vault = f.vault \
-         AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site \
-         FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = COALESCE(b.split_of, b.id) AND f.id = r.file AND v.id = f.vault AND ",
+         AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site, ",
     );
+    select.push(with_states!(concat!(
+        "CAST(CASE WHEN ",
+        vault_renews_row!(),
+        " THEN 1 ELSE 0 END AS BIGINT) AS renews, CASE WHEN ",
+        // The first test spares most rows the subquery.
+        is_secret_vault!("v"),
+        " AND COUNT(r.key_id) = 0 AND ",
+        is_private_plain!(),
+        " THEN COALESCE(b.split_of, b.id) END AS plain_row \
+         FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
+         WHERE r.blob = COALESCE(b.split_of, b.id) AND f.id = r.file AND v.id = f.vault AND "
+    )));
     select.push(with_states!(is_live_version!())).push(" AND ");
     select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));
     select.push(" AND ").push(IS_USEFUL_SQL);

@@ -13,6 +13,7 @@ use crate::{
         etag,
         log_change::{Certification, PatchMove},
     },
+    publishing::blob_key::BlobKey,
     purge::{block_matching::is_blocked, blocks},
     webhooks::model::AffectedFile,
 };
@@ -28,10 +29,14 @@ pub(crate) async fn move_rows(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<Vec<PatchMove>, StoreError> {
-    let keys = Vec::from_iter(certification.moves.iter().map(|it| it.key.to_vec()));
+    // The new patch of an encrypted row has other bytes, so only a new row can refer to it.
+    let encrypted = BTreeSet::from_iter(certification.encrypted.iter().map(|it| it.plain));
+    let moves =
+        Vec::from_iter(certification.moves.iter().filter(|it| !encrypted.contains(&it.key)));
+    let keys = Vec::from_iter(moves.iter().map(|it| it.key.to_vec()));
     etag::keep_patch_ids(tx, &keys).await?;
     let mut moved = Vec::new();
-    for planned in &certification.moves {
+    for planned in moves {
         let updated = sqlx::query(with_states!(
             "UPDATE blobs SET content = $1 WHERE id = $2 AND content = $3 AND vault = $4 \
              AND end_epoch <= $5 AND state IN ({blob.certified}, {blob.expired})"
@@ -123,24 +128,39 @@ pub(crate) async fn invalidations(
     tx: &mut Tx,
     moved: &[PatchMove],
 ) -> Result<Vec<Name>, StoreError> {
-    let mut keys = Vec::from_iter(source_quilts(moved).iter().map(NameKey::of_quilt));
-    for moves in moved.chunks(ROWS) {
+    let rows = Vec::from_iter(moved.iter().map(|it| it.key));
+    let mut names =
+        Vec::from_iter(source_quilts(moved).iter().map(NameKey::of_quilt).map(invalidate));
+    names.extend(version_invalidations(tx, &rows).await?);
+    Ok(names)
+}
+
+/// Returns the events that make edges look up the version URLs of these rows again.
+pub(crate) async fn version_invalidations(
+    tx: &mut Tx,
+    rows: &[BlobKey],
+) -> Result<Vec<Name>, StoreError> {
+    let mut keys = Vec::new();
+    for rows in rows.chunks(ROWS) {
         // Edges never look up the only version of a file by its number.
         let mut select = Statement::new(
             tx,
             "SELECT r.file, r.number FROM versions r CROSS JOIN files f \
              WHERE f.id = r.file AND f.latest > 1 AND r.blob IN ",
         );
-        select.list(moves.iter().map(|it| it.key.to_vec()));
+        select.list(rows.iter().map(|key| key.to_vec()));
         select.push(" LIMIT ").bind(MAX_INVALIDATED_VERSIONS);
         let versions: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
         for (file, number) in versions {
             keys.push(NameKey::of_version(&file, u32::try_from(number).unwrap_or(0)));
         }
     }
-    // Edges of every version drop the entry of any key that has this target.
-    let invalidate = |key| Name { key, leads_to: Some(NameTarget::ChangedVault) };
     Ok(keys.into_iter().map(invalidate).collect())
+}
+
+fn invalidate(key: NameKey) -> Name {
+    // Edges of every version drop the entry of any key that has this target.
+    Name { key, leads_to: Some(NameTarget::ChangedVault) }
 }
 
 /// Writes the audit entry from which the `file.repacked` events follow.

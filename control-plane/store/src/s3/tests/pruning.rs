@@ -126,6 +126,7 @@ async fn the_outcome_of_an_attempt_skips_another_tenants_row(on: Backend) {
     let content = patch(9);
     let certification = Certification {
         moves: Vec::new(),
+        encrypted: Vec::new(),
         blobs: vec![CertificationEntry { id: key(1), content }],
         announced: CertifiedBlob { id: content.blob(), length: 10, digest: [9; 32] },
         publisher: "one".to_owned(),

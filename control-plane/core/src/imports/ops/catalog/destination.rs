@@ -7,8 +7,12 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Caller, imports::linking::check_not_encrypted, ops::owners::Owner, records::Records,
-    refusal::Refusal, vaults::ops,
+    auth::Caller,
+    imports::linking::{check_not_encrypted, check_vault_renews},
+    ops::owners::Owner,
+    records::Records,
+    refusal::Refusal,
+    vaults::ops,
 };
 
 /// Creates a private vault with the storage settings of the exported one. A dry run returns a vault that is not stored.
@@ -21,6 +25,7 @@ pub(super) async fn create(
     let owner = Owner::resolve(records, caller, String::new()).await?;
     let mut settings = VaultSettings::from_export(source)?;
     settings.owner.clone_from(&owner.name);
+    settings.renews |= request.renew;
     let vault = ops::new_vault(caller, request.vault.clone(), settings)?;
     if request.dry_run {
         return Ok(vault);
@@ -75,10 +80,18 @@ pub(super) async fn check(
         return Err(Refusal::invalid("vault", problem));
     }
     let mut warnings = Vec::new();
-    if !settings.renews {
+    if request.renew {
+        check_vault_renews(vault)?;
+    } else {
+        // The exported vault's setting does not count as a request: a catalog is untrusted, and its deployment may still renew.
+        let first = if settings.renews {
+            String::new()
+        } else {
+            format!("`wcdn vaults update {name} --renew` and ")
+        };
         warnings.push(format!(
-            "vault {name:?} does not renew, so the files are lost when their storage on Walrus expires; \
-             to keep them, run `wcdn vaults update {name} --renew`"
+            "the imported files are not renewed, so they are lost when their storage on Walrus expires; \
+             to keep them, run {first}`wcdn files renew --vault {name}`"
         ));
     }
     if source.server_side_encryption != 0 && !settings.server_side_encryption {

@@ -28,17 +28,18 @@ pub(super) async fn locate(
     importer: &Importer,
     vault: &Vault,
     version: &CatalogVersion,
+    renews: bool,
 ) -> Result<Location, Refusal> {
     let mut found: Vec<ExistingWalrusContent> = Vec::new();
     for ids in version.parts.chunks(CONCURRENT_PARTS) {
         let mut lookups = Vec::new();
         for id in ids {
-            lookups.push(Box::pin(importer.resolve_content(vault, ContentId::Blob(*id))));
+            lookups.push(Box::pin(importer.resolve_content(vault, ContentId::Blob(*id), renews)));
         }
         found.extend(try_join_all(lookups).await?);
     }
     let Some(&first) = found.first() else {
-        let whole = Box::pin(importer.resolve_content(vault, version.content)).await?;
+        let whole = Box::pin(importer.resolve_content(vault, version.content, renews)).await?;
         return Ok(Location { whole, first: whole, parts: Vec::new() });
     };
     if found.iter().any(|part| part.bytes == 0) {
@@ -48,6 +49,7 @@ pub(super) async fn locate(
         content: version.content,
         bytes: found.iter().map(|part| part.bytes).fold(0, u64::saturating_add),
         end_epoch: 0,
+        renews,
         renewal_cost_frost: found
             .iter()
             .map(|part| part.renewal_cost_frost)

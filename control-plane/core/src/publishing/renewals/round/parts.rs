@@ -24,6 +24,7 @@ impl Round<'_> {
         let page = store.retry_forever("list parts", || store.expiring_parts(cohort, file)).await;
         let mut parts = page.renewals(self.leader.shared.config.epochs);
         parts.retain(|part| self.tier(cohort, part) == tier && visited.insert(part.id));
-        parts.into_iter().filter_map(|part| self.if_due(cohort, part)).map(Task::Renew).collect()
+        let due = parts.into_iter().filter_map(|part| self.if_due(cohort, part));
+        Task::for_blobs(due.collect(), self.encrypts)
     }
 }
