@@ -175,7 +175,10 @@ async fn the_impact_includes_secrets_that_revoked_descendants_read() {
 async fn an_expired_descendant_is_listed_while_its_signed_urls_are_valid() {
     let (stage, _) = start().await;
     let ann = stage.make("ann", &["*"]).await;
-    let kid = post(&stage, &ann, "/keys", json!({"name": "kid", "scopes": ["*"]})).await.json();
+    let kid =
+        post(&stage, &ann, "/keys", json!({"name": "kid", "scopes": ["*"], "allTenants": true}))
+            .await
+            .json();
     let link = json!({"vault": "photos", "path": "a", "expiresIn": "365d"});
     post(&stage, kid["key"].as_str().unwrap(), "/links", link).await;
     stage.run_sql("UPDATE api_keys SET expires_at_ms = 1 WHERE name = 'kid'").await;
