@@ -1,7 +1,7 @@
 //! Checks of the key and certificate files. The key material itself is not exported.
 
 use wcdn_config::Config;
-use wcdn_core::{domains, secrets};
+use wcdn_core::{domains, master_key, secrets};
 use wcdn_daemon::config::Problems;
 use wcdn_gossip::frame::IssuerKey;
 
@@ -17,6 +17,7 @@ impl Secrets {
     /// [`Problems`] names each configuration key and file, and the remedy.
     pub fn check(config: &Config) -> Result<(), Problems> {
         secrets::Secrets::check(config)?;
+        master_key::check_file(config)?;
         domains::load_acme_roots(&config.sites).map(drop)
     }
 

@@ -203,6 +203,12 @@ async fn a_check_finds_what_is_wrong_and_makes_nothing() {
     let told = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(2));
     assert!(told.contains("cluster.key_file cannot be used: "), "{told}");
+
+    // Replicas on PostgreSQL do not generate a master key, because they must share one.
+    let mut replica = program(home.path());
+    replica.env("WCDN_STORE__URL", "postgres://db.invalid/wcdn").arg("--check-config");
+    let (code, _, error) = said_by(replica).await;
+    assert!(code == 2 && error.contains("encryption.master_key_file cannot be used"), "{error}");
 }
 
 /// A certificate that signed itself, in the two files; its text.

@@ -21,7 +21,7 @@ use wcdn_crypto::{
     content::{ContentKey, KeyTransport},
     sealing::Sealer,
 };
-use wcdn_daemon::secret::Key;
+use wcdn_daemon::{config::Problems, secret::Key};
 use wcdn_proto::pb::edge::v1::SealedContentKey;
 use wcdn_store::{Store, StoreError, base32, files::model::WrappedKey, jobs::FencingToken};
 
@@ -257,6 +257,24 @@ impl MasterKey {
 /// Returns the ID of a key, which is not secret.
 pub fn key_id(key: &Key) -> String {
     HEXLOWER.encode(&blake3::derive_key("wcdn 2026 master key ID", key.expose())[..8])
+}
+
+/// Checks the file of the master key for `--check-config`, without creating it.
+///
+/// # Errors
+/// [`Problems`] names the file and the remedy.
+pub fn check_file(config: &Config) -> Result<(), Problems> {
+    let path = config.master_key_file();
+    let mut problems = Problems::default();
+    let will_be_created = config.creates_master_key() && !path.exists();
+    if !will_be_created && let Err(error) = read_key(config, &path, false) {
+        let problem = format!(
+            "cannot be used: {error}; private vaults need this installation's master key, the same on \
+             every control plane; if it has never had one, create it with openssl rand -hex 32"
+        );
+        problems.push("encryption.master_key_file", problem);
+    }
+    problems.into_result()
 }
 
 fn read_key(config: &Config, path: &Path, may_create: bool) -> Result<Key, Box<dyn Error>> {

@@ -117,6 +117,10 @@ fn files(release: &Release, template: &Value, volume: &Value) -> Files {
         let config = template["metadata"]["annotations"]["wcdn/config"].as_str();
         return Files::from([(path.to_owned(), config.expect("a configuration").to_owned())]);
     }
+    // Only a cluster or the operator creates this Secret, so an offline render never has it.
+    if volume["name"] == "master-key" {
+        return Files::from([("master.key".to_owned(), "6d".repeat(32))]);
+    }
     let is_absent = |secret| release.find("Secret", secret).is_none();
     if volume["secret"]["optional"] == true && name("secret", "secretName").is_some_and(is_absent) {
         return Files::new();
