@@ -120,6 +120,28 @@ async fn a_vault_that_becomes_public_stops_encrypting_unless_that_was_requested(
 }
 
 #[tokio::test]
+async fn only_identical_files_of_one_vault_share_their_ciphertext() {
+    let stage = Stage::begin().await;
+    for name in ["docs", "other"] {
+        post(&stage, "/vaults", json!({"name": name, "batchDelay": 3_600})).await;
+    }
+    let first = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    assert!(first["cid"].is_string() && first["size"] == 4, "{first}");
+    // A file that is not batched is encrypted as a stream, instead of in memory.
+    for (batches, vault, content, is_shared) in [
+        (true, "docs", "text", true),
+        (true, "docs", "more", false),
+        (true, "other", "text", false),
+        (false, "docs", "text", true),
+    ] {
+        update(&stage, vault, json!({"batch": batches})).await;
+        let name = format!("{content}-{batches}.txt");
+        let file = upload(&stage, &stage.key, vault, &name, content).await;
+        assert_eq!(file["cid"] == first["cid"], is_shared, "{file}");
+    }
+}
+
+#[tokio::test]
 async fn an_empty_file_is_reported_as_encrypted_and_exports_a_key() {
     let stage = Stage::begin().await;
     post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;

@@ -7,7 +7,7 @@ use wcdn_crypto::content::{ContentKey, Encryptor, ciphertext_len};
 use wcdn_ipfs::{Cid, import};
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::{
-    files::model::{Encryption, NewVersion, ReceivedBlob},
+    files::model::{Encryption, NewVersion, ReceivedBlob, WrappedKey},
     publishing::pending::PendingBlob,
 };
 
@@ -174,6 +174,18 @@ impl UploadPipeline {
         Ok(vault.is_some_and(|vault| vault.settings.server_side_encryption))
     }
 
+    /// Returns the key with which the vault has encrypted this plaintext before. It yields the same blob, which is not bought again.
+    pub(super) async fn earlier_key(
+        &self,
+        spec: &UploadSpec,
+        cid: &Cid,
+        digest: &[u8; 32],
+    ) -> Result<Option<(ContentKey, WrappedKey)>, Refusal> {
+        let store = &self.0.store;
+        let wrapped = store.in_time(store.key_of_plaintext(&spec.vault.id, cid, digest)).await?;
+        Ok(wrapped.and_then(|it| Some((self.0.master_key.unwrap_key(&it).ok()?, it))))
+    }
+
     async fn encrypt_and_check(
         &self,
         spec: &UploadSpec,
@@ -197,11 +209,7 @@ impl UploadPipeline {
             let hashes = Box::pin(self.hash_entry(spec, name, 0, None)).await?;
             return Ok(spec.to_version(name, 0, media_type, hashes));
         }
-        // The same key turns the same plaintext into the same blob, which is not bought again.
-        if let Some(earlier) =
-            store.in_time(store.key_of_plaintext(&spec.vault.id, &cid, &digest)).await?
-            && let Ok(earlier_key) = master_key.unwrap_key(&earlier)
-        {
+        if let Some((earlier_key, earlier)) = self.earlier_key(spec, &cid, &digest).await? {
             drop(hash_task);
             let first = mem::replace(name, Spool::new_entry_name());
             let plaintext = self.read_age_file(&first, &key, size);

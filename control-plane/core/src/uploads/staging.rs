@@ -1,12 +1,13 @@
-//! Spooling and checking of a file that arrives in one request. A small file that will be batched is checked and hashed in memory.
+//! Spooling and checking of a file that arrives in one request. A small file that will be batched is checked, hashed and encrypted in memory.
 
 use std::pin::pin;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt as _, stream};
+use wcdn_crypto::content::{Encryptor, ciphertext_len};
 use wcdn_ipfs::Cid;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
-use wcdn_store::files::model::NewVersion;
+use wcdn_store::files::model::{Encryption, NewVersion};
 
 use super::{
     UploadPipeline, UploadSpec, UploadStream, identity::ContentHashes, media::SNIFF_LEN,
@@ -44,14 +45,19 @@ impl UploadPipeline {
             spec.remaining_files.is_some(),
             0,
         );
-        if spec.needs_encryption() {
-            return self.stage_encrypted(spec, name.to_owned(), share, bytes).await;
-        }
         let mut buffer = BytesMut::new();
-        let is_small = |length| length <= MAX_IN_MEMORY_BYTES && !self.needs_blob_id(spec, length);
+        let is_small = |size: u64| {
+            let length = if spec.needs_encryption() { ciphertext_len(size) } else { size };
+            length <= MAX_IN_MEMORY_BYTES && !self.needs_blob_id(spec, length)
+        };
         while is_small(spec.size.unwrap_or(0).max(buffer.len() as u64)) {
             match next_chunk(&mut bytes, self.0.stall_timeout).await? {
                 Some(chunk) => buffer.extend_from_slice(&chunk),
+                // `stage_encrypted` decides whether an empty file needs a key.
+                None if buffer.is_empty() && spec.needs_encryption() => {
+                    let empty = pin!(stream::empty::<Result<Bytes, Refusal>>());
+                    return self.stage_encrypted(spec, name.to_owned(), share, empty).await;
+                }
                 None => {
                     if let Some(share) = share {
                         self.grow_reservation(share, buffer.len() as u64, None).await?;
@@ -61,6 +67,9 @@ impl UploadPipeline {
             }
         }
         let mut bytes: UploadStream<'_> = pin!(stream::iter([Ok(buffer.freeze())]).chain(bytes));
+        if spec.needs_encryption() {
+            return self.stage_encrypted(spec, name.to_owned(), share, bytes).await;
+        }
         let mut early_hashing = self.early_hashing_for(spec, spec.size);
         let length = self.spool_stream(spec, name, share, &mut bytes, &mut early_hashing).await?;
         self.inspect_spooled_file(spec, name, length, early_hashing.take()).await
@@ -72,19 +81,65 @@ impl UploadPipeline {
         name: &str,
         bytes: Bytes,
     ) -> Result<NewVersion, Refusal> {
-        let version = self.inspect_small_file(spec, name, bytes.clone()).await?;
-        self.0.spool.write_entry(name, bytes.clone()).await?;
+        let (media_type, hashes) = self.inspect_small_file(spec, bytes.clone()).await?;
+        let (version, stored) = if spec.needs_encryption() {
+            Box::pin(self.encrypt_small_file(spec, name, &bytes, media_type, hashes)).await?
+        } else {
+            (spec.to_version(name, bytes.len() as u64, media_type, hashes), bytes.clone())
+        };
+        self.0.spool.write_entry(name, stored).await?;
         self.scan_for_viruses(stream::iter([Ok(bytes)]).boxed()).await?;
         Ok(version)
     }
 
-    /// Applies the size and media type rules to a file in memory, and hashes it.
-    async fn inspect_small_file(
+    /// Returns the version of an inspected file, and its age file. `plain` has the hashes of `bytes`.
+    async fn encrypt_small_file(
         &self,
         spec: &UploadSpec,
         name: &str,
+        bytes: &Bytes,
+        media_type: String,
+        plain: ContentHashes,
+    ) -> Result<(NewVersion, Bytes), Refusal> {
+        let store = &self.0.store;
+        let master_key = &self.0.master_key;
+        master_key.verify(store).await?;
+        if store.in_time(store.is_plaintext_blocked(&plain.cid)).await? {
+            return Err(Refusal::ContentBlocked);
+        }
+        let (key, wrapped) = match self.earlier_key(spec, &plain.cid, &plain.digest).await? {
+            Some(earlier) => earlier,
+            None => master_key.new_key()?,
+        };
+        let plaintext = bytes.clone();
+        let (age_file, hashes) = compute(bytes.len(), move || {
+            let mut encryptor = Encryptor::new(&key);
+            let mut age_file = encryptor.update(&plaintext);
+            age_file.extend(encryptor.finish());
+            let hashes = ContentHashes::with_placeholder_id(&age_file);
+            (age_file, hashes)
+        })
+        .await?;
+        let encryption = Encryption {
+            key: wrapped,
+            size: bytes.len() as u64,
+            digest: plain.digest,
+            cid: Some(plain.cid),
+            ciphertext_digest: Some(hashes.digest),
+        };
+        let version = NewVersion {
+            encryption: Some(encryption.into()),
+            ..spec.to_version(name, age_file.len() as u64, media_type, hashes)
+        };
+        Ok((version, age_file.into()))
+    }
+
+    /// Applies the size and media type rules to a file in memory. Returns its media type and its hashes.
+    async fn inspect_small_file(
+        &self,
+        spec: &UploadSpec,
         bytes: Bytes,
-    ) -> Result<NewVersion, Refusal> {
+    ) -> Result<(String, ContentHashes), Refusal> {
         let length = bytes.len() as u64;
         if spec.size.is_some_and(|size| size != length) {
             return Err(Refusal::UploadBroken);
@@ -100,12 +155,21 @@ impl UploadPipeline {
             TextEncoding::Other
         };
         let media_type = detected.media_type_to_store(prefix, encoding, spec.name_for_media_type());
-        let hashes = match bytes.len() <= MAX_INLINE_HASH_BYTES {
-            true => ContentHashes::with_placeholder_id(&bytes),
-            false => run_blocking(move || Ok(ContentHashes::with_placeholder_id(&bytes))).await?,
-        };
-        Ok(spec.to_version(name, length, media_type, hashes))
+        let hashes =
+            compute(bytes.len(), move || ContentHashes::with_placeholder_id(&bytes)).await?;
+        Ok((media_type, hashes))
     }
+}
+
+/// Runs a computation over `length` bytes, on a blocking thread unless that would cost more than the computation.
+async fn compute<T: Send + 'static>(
+    length: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    if length <= MAX_INLINE_HASH_BYTES {
+        return Ok(work());
+    }
+    Ok(run_blocking(move || Ok(work())).await?)
 }
 
 /// Returns the CID that a small object with these bytes gets.
