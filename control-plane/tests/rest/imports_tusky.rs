@@ -130,7 +130,7 @@ async fn scene(weather: Weather) -> Scene {
 
 impl Scene {
     async fn begin(&self, more: Value) -> String {
-        let mut asked = json!({"publisher": "old"});
+        let mut asked = json!({"publisher": "old", "renew": true});
         asked.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         let begun = self.stage.ask("POST", "/imports").json(&asked).send().await;
         assert_eq!(begun.status, 202, "{begun:?}");
@@ -226,6 +226,27 @@ async fn walrus_files_import_with_their_expiry_but_not_into_encrypted_vaults() {
     assert_eq!(files(&scene.import(json!({})).await), [3, 0, 0, 0, 0]);
     let list = scene.get("/files?vault=letters").await;
     assert_eq!((&list["items"][0]["endEpoch"], scene.weather.lock().asked), (&json!(60), 0));
+}
+
+#[tokio::test]
+async fn nothing_is_copied_without_renew() {
+    let scene = scene(Weather::default()).await;
+    let import = scene.import(json!({"renew": false})).await;
+    assert_eq!((files(&import), scene.weather.lock().asked), ([0, 0, 0, 3, 0], 0), "{import}");
+    let list = scene.get(&format!("/imports/{}/files", import["id"].as_str().unwrap())).await;
+    assert!(list["items"][0]["problem"].as_str().unwrap().contains("--renew"), "{list}");
+    assert_eq!(files(&scene.import(json!({})).await), [0, 3, 0, 0, 0]);
+}
+
+#[tokio::test]
+async fn linked_files_are_renewed_only_after_an_import_with_renew() {
+    let scene = scene(Weather { are_stored: true, ..Weather::default() }).await;
+    for (renew, skips_renewal) in [(false, json!(true)), (true, Value::Null), (false, Value::Null)]
+    {
+        scene.import(json!({"renew": renew})).await;
+        let file = scene.get("/files/letters%2Fa.txt").await;
+        assert_eq!(file["skipsRenewal"], skips_renewal, "{file}");
+    }
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Storage renewal. The five-year simulation is in `renewal_model.rs`.
 
+#[path = "renewal/encryption.rs"]
+mod encryption;
 #[path = "renewal/linked_blobs.rs"]
 mod linked_blobs;
 #[path = "renewal/recovery.rs"]

@@ -51,7 +51,7 @@ const MAX_COST_RATIO: f64 = 1.1;
 const MIXED_SEED: u64 = 8;
 
 /// Every kind of action, and the situations in which features have harmed each other.
-const MIXED_CASES: [&str; 21] = [
+const MIXED_CASES: [&str; 23] = [
     "upload",
     "overwrite",
     "delete",
@@ -60,11 +60,13 @@ const MIXED_CASES: [&str; 21] = [
     "create a protected site",
     "protect a site",
     "make a vault private",
+    "move a plain file into a private vault",
     "fill the spool",
     "free the spool",
     "restart",
     "recover",
     "repack",
+    "encryption at renewal",
     "upload after a wait for budget",
     "renewal with a full spool",
     "recovery after a site's repack",

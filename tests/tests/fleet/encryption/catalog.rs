@@ -166,7 +166,7 @@ async fn export_and_import(old: &Account, new: &Account) {
     let key = fs::read_to_string(key_file).unwrap();
     new.cli.write("key.txt", format!("\u{feff}{}\r\n", key.lines().last().unwrap()));
     for (option, imported, created) in [("--dry-run", 3, true), ("", 3, true), ("", 0, false)] {
-        let result = new.run_json(&format!("{IMPORT} --identity key.txt {option}")).await;
+        let result = new.run_json(&format!("{IMPORT} --identity key.txt --renew {option}")).await;
         assert_eq!(
             json!([result["imported"], result["vaultCreated"], result["renewalCostFrost"]]),
             json!([imported, created, 0])

@@ -6,7 +6,10 @@ use wcdn_dev::standin::chain::FIRST_PRICES;
 use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, eventually};
 
-use crate::uploads::{Uploader, fleet, id_of, purchases};
+use crate::{
+    support::account::{Account, success, text},
+    uploads::{Uploader, fleet, id_of, purchases},
+};
 
 /// Cost of a small blob for the vault's term of nine epochs, in FROST.
 const TERM_COST: u64 = FIRST_PRICES.unit_cost(9);
@@ -19,10 +22,13 @@ async fn store(fleet: &Fleet, seed: u64, query: &str) -> BlobId {
     id_of(fleet.encoding, &content)
 }
 
-/// Links a blob into a vault, and returns the result for it.
+/// Links a blob into a vault with renewal, and returns the result for it.
 async fn link(uploader: &Uploader, vault: &str, blob: BlobId) -> Value {
-    let list =
-        json!({"vault": vault, "files": [{"name": blob.to_string(), "blobId": blob.to_string()}]});
+    import(uploader, blob, json!({"vault": vault, "renew": true})).await
+}
+
+async fn import(uploader: &Uploader, blob: BlobId, mut list: Value) -> Value {
+    list["files"] = json!([{"name": blob.to_string(), "blobId": blob.to_string()}]);
     let reply =
         uploader.ask(Method::POST, "/imports/files", "application/json", list.to_string()).await;
     assert!(reply.status.is_success(), "{reply:?}");
@@ -62,11 +68,12 @@ async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_t
     let bought = link(&uploader, "photos", deletable).await;
     assert_eq!(bought["renewalCostFrost"], TERM_COST);
     // This one has no recorded end when its vault starts to renew.
-    let linked_earlier = link(&uploader, "later", later).await;
+    let linked_earlier = import(&uploader, later, json!({"vault": "later"})).await;
     assert_eq!(linked_earlier["renewalCostFrost"], Value::Null);
     let renews = json!({"renew": true}).to_string();
-    let reply = uploader.ask(Method::PATCH, "/vaults/later", "application/json", renews).await;
-    assert!(reply.status.is_success(), "{reply:?}");
+    for path in ["/vaults/later", &format!("/files/{}", text(&linked_earlier["id"]))] {
+        success(uploader.ask(Method::PATCH, path, "application/json", renews.clone()).await);
+    }
 
     renew(&mut fleet, &mut uploader).await;
     assert_eq!(ends_at(&uploader, &bought, 43).await["costFrost"], TERM_COST);
@@ -74,6 +81,26 @@ async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_t
     for (blob, count) in [(permanent, 1), (deletable, 2), (later, 1)] {
         assert_eq!(purchases(&fleet.publisher(), &blob).await, count, "{blob}");
     }
+}
+
+#[tokio::test]
+async fn an_import_into_a_renewing_vault_buys_nothing_until_asked() {
+    let (mut fleet, mut uploader) = fleet(|it| it.regions = 1).await;
+    uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
+    let unasked = store(&fleet, 1, "epochs=20").await;
+    let asked = store(&fleet, 2, "epochs=20").await;
+    let linked = import(&uploader, unasked, json!({"vault": "photos"})).await;
+    assert_eq!(linked["renewalCostFrost"], Value::Null);
+    let bought = link(&uploader, "photos", asked).await;
+
+    renew(&mut fleet, &mut uploader).await;
+    ends_at(&uploader, &bought, 43).await;
+    assert_eq!(purchases(&fleet.publisher(), &unasked).await, 1);
+    assert_eq!(uploader.file(&text(&linked["id"])).await["skipsRenewal"], true);
+
+    Account::new(&fleet, &uploader.key).run("files renew --vault photos").await;
+    renew(&mut fleet, &mut uploader).await;
+    assert_eq!(ends_at(&uploader, &linked, 43).await["costFrost"], TERM_COST);
 }
 
 #[tokio::test]

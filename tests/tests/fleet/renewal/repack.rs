@@ -29,6 +29,7 @@ struct File {
     name: String,
     content: Bytes,
     patch: QuiltPatchId,
+    stable_id: String,
 }
 
 impl Network {
@@ -62,8 +63,9 @@ impl Network {
         operator.run(&format!("vaults update {vault} --batch-delay 1s")).await;
         let mut files = Vec::new();
         for (id, name, content) in uploads {
-            let patch = patch_of(&operator.rest.sees(&id, "certified", 0).await);
-            files.push(File { id, name, content, patch });
+            let file = operator.rest.sees(&id, "certified", 0).await;
+            let stable_id = text(&file["stableId"]);
+            files.push(File { id, name, content, patch: patch_of(&file), stable_id });
         }
         self.fleet.operator().barrier().await;
         files
@@ -104,10 +106,12 @@ impl Network {
         stats.json()["paid_frost"].as_u64().unwrap()
     }
 
-    /// Checks that a file is served by name, and under its first patch ID without revealing another.
+    /// Checks that a file is served by name, by its stable ID, and under its first patch ID without revealing another.
     async fn assert_served(&self, vault: &str, file: &File) {
         let named = self.fleet.get(&format!("/cdn/n/{vault}/{}", file.name)).await;
         assert_eq!(named.body, file.content);
+        assert_eq!(self.operator.rest.file(&file.id).await["stableId"], file.stable_id);
+        assert_eq!(self.fleet.get(&format!("/cdn/{}", file.stable_id)).await.body, file.content);
         let path = format!("/cdn/{}", file.patch);
         let by_id = self.fleet.get(&path).await;
         assert_eq!(by_id.body, file.content);

@@ -51,7 +51,9 @@ pub(super) struct File {
     pub(super) id: String,
     pub(super) vault: String,
     pub(super) name: String,
+    pub(super) version: u64,
     pub(super) status: String,
+    pub(super) is_encrypted: bool,
     /// The blob or quilt that holds it now.
     pub(super) blob: Option<BlobId>,
     /// The reason why it is not stored.
@@ -75,7 +77,9 @@ impl File {
             id: text("id"),
             vault: text("vault"),
             name: text("name"),
+            version: json["version"].as_u64().unwrap(),
             status: text("status"),
+            is_encrypted: json["serverSideEncryption"] == true,
             blob: content.map(|content| content.blob()),
             problem: json["problem"].as_str().unwrap_or_default().to_owned(),
             next_try: next_try.map(|at| at.as_second().unsigned_abs()),

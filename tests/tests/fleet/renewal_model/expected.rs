@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+use super::deployment::File;
+
 /// The password of every protected site.
 pub(super) const PASSWORD: &str = "sesame";
 
@@ -41,6 +43,12 @@ pub(super) struct Deploy {
 }
 
 impl Expected {
+    /// Returns whether a file is in a private vault or a protected site.
+    pub(super) fn is_private(&self, file: &File) -> bool {
+        file.site().is_some_and(|site| self.sites[site].is_protected)
+            || self.private_vaults.contains(&file.vault)
+    }
+
     pub(super) fn write_file(&mut self, path: String, content: Bytes) {
         self.reported_files.remove(&path);
         self.changed_files.insert(path.clone());

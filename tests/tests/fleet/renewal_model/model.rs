@@ -20,7 +20,8 @@ use super::{
     harm,
     ledger::Ledger,
     player::{Interruptions, Player},
-    privacy, readable,
+    privacy::{self, PlainCopies},
+    readable,
     scenario::{BUDGET, OWNER_BUDGET, Scenario},
     users::{SPOOL_BYTES, Users},
     vaults::{FILLERS, LIMITED},
@@ -47,6 +48,7 @@ pub(super) struct Model {
     ledger: Ledger,
     expiry: Expiry,
     walrus: WalrusContents,
+    plain_copies: PlainCopies,
     /// The time of the current step.
     time: u64,
     /// Whether the last step may have left work for the next day's budget.
@@ -72,6 +74,7 @@ impl Model {
             ledger: Ledger::default(),
             expiry: Expiry::default(),
             walrus: WalrusContents::default(),
+            plain_copies: PlainCopies::default(),
             time: 0,
             is_busy: false,
             known_price_percent: 100,
@@ -205,13 +208,17 @@ impl Model {
 
     /// Checks what viewers and S3 clients can read.
     async fn check_access(&mut self) {
-        let Player { users: Users { deployment, expected, .. }, files, .. } = &mut self.player;
+        let Player { users: Users { deployment, expected, .. }, files, cases, .. } =
+            &mut self.player;
         let operator = deployment.servers.operator();
         operator.sees(1).await;
         operator.barrier().await;
         privacy::check_files(deployment, expected, files).await;
         privacy::check_sites(deployment, expected).await;
         privacy::check_walrus(deployment, expected, &mut self.walrus).await;
+        if self.plain_copies.check(deployment, expected, files) {
+            cases.insert("encryption at renewal");
+        }
         readable::check_files(deployment, expected, files).await;
         readable::check_bucket(deployment, expected).await;
         readable::check_sites(deployment, expected).await;

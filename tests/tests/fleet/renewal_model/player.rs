@@ -107,6 +107,10 @@ impl Player {
             }
             Action::ProtectSite => self.users.protect_site(SITE).await,
             Action::MakePrivate(vault) => self.users.make_private(vault).await,
+            Action::MoveToBucket(vault) => {
+                let files = self.files.iter_mut().filter(|it| it.vault == vault && it.was_stored());
+                self.users.move_to_bucket(files.min_by(|a, b| a.name.cmp(&b.name))?).await;
+            }
             Action::FillSpool => {
                 self.is_spool_full = true;
                 self.users.fill_spool().await;

@@ -1,5 +1,8 @@
 //! The second invariant: nothing is more public than before.
 
+use std::collections::BTreeMap;
+
+use wcdn_proto::BlobId;
 use wcdn_tests::eventually;
 
 use super::{
@@ -11,12 +14,9 @@ use crate::support::walrus_contents::WalrusContents;
 
 /// Checks that the edge rejects anonymous requests for private files, and serves no deleted file.
 pub(super) async fn check_files(deployment: &Deployment, expected: &Expected, files: &[File]) {
-    for file in files {
-        let is_protected = file.site().is_some_and(|site| expected.sites[site].is_protected);
-        if is_protected || expected.private_vaults.contains(&file.vault) {
-            let reply = get_by_name(deployment, &file.path()).await;
-            assert_eq!(reply.status, 403, "{file:?}: {reply:?}");
-        }
+    for file in files.iter().filter(|file| expected.is_private(file)) {
+        let reply = get_by_name(deployment, &file.path()).await;
+        assert_eq!(reply.status, 403, "{file:?}: {reply:?}");
     }
     for path in &expected.deleted_files {
         let is_gone = async || {
@@ -50,7 +50,7 @@ pub(super) async fn check_sites(deployment: &Deployment, expected: &Expected) {
     }
 }
 
-/// Checks that Walrus has never had the plain text of a protected site or of an encrypted vault.
+/// Checks that Walrus has never had the plain text of a file that was never public.
 pub(super) async fn check_walrus(
     deployment: &Deployment,
     expected: &Expected,
@@ -60,5 +60,37 @@ pub(super) async fn check_walrus(
     assert!(walrus.contains(b"/* blog */"), "the scan finds plain text in a quilt");
     for (description, content) in &expected.secrets {
         assert!(!walrus.contains(content), "Walrus has {description} in plain text");
+    }
+}
+
+/// The private files that Walrus has in plain text, because they were public once.
+#[derive(Default)]
+pub(super) struct PlainCopies {
+    /// By file ID and version: the blob, and its end epoch when the file was first seen to be private.
+    copies: BTreeMap<(String, u64), (BlobId, u32)>,
+}
+
+impl PlainCopies {
+    /// Checks that no plain copy was bought again. Returns whether a renewal has encrypted one of the files.
+    pub(super) fn check(
+        &mut self,
+        deployment: &Deployment,
+        expected: &Expected,
+        files: &[File],
+    ) -> bool {
+        let mut has_encrypted = false;
+        for file in files.iter().filter(|file| expected.is_private(file)) {
+            let Some((blob, end)) = file.blob.zip(deployment.end_epoch(file)) else { continue };
+            let key = (file.id.clone(), file.version);
+            if !file.is_encrypted {
+                let (_, first_end) = *self.copies.entry(key).or_insert((blob, end));
+                assert!(end <= first_end, "the plain text was renewed: {file:?}");
+            } else if let Some((plain, first_end)) = self.copies.get(&key) {
+                let end = deployment.simulator().end_epoch(plain);
+                assert!(end <= Some(*first_end), "the former plain text was renewed: {file:?}");
+                has_encrypted = true;
+            }
+        }
+        has_encrypted
     }
 }

@@ -40,6 +40,8 @@ pub(super) enum Action {
     /// Sets a password for the first site.
     ProtectSite,
     MakePrivate(&'static str),
+    /// Moves a stored plain file from this public vault into the private bucket, whose next renewal must encrypt it.
+    MoveToBucket(&'static str),
     /// Keeps the spool full of uploads that wait for budget, until `FreeSpool` deletes them.
     FillSpool,
     FreeSpool,
@@ -61,6 +63,7 @@ impl Action {
             Self::CreateProtectedSite => "create a protected site",
             Self::ProtectSite => "protect a site",
             Self::MakePrivate(_) => "make a vault private",
+            Self::MoveToBucket(_) => "move a plain file into a private vault",
             Self::FillSpool => "fill the spool",
             Self::FreeSpool => "free the spool",
             Self::Restart(_) => "restart",

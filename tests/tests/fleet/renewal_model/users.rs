@@ -31,22 +31,29 @@ impl Users {
     }
 
     pub(super) async fn create_vault(&mut self, vault: &Vault) {
-        let settings = json!({
-            "name": vault.name,
-            "owner": vault.owner,
-            "epochs": vault.epochs,
-            "renew": vault.renews,
-            "batch": vault.batches,
-            "repack": vault.repacks,
-            "access": if vault.is_secret { "private" } else { "public" },
-            "serverSideEncryption": vault.is_secret,
-            "hideOldVersions": false,
-        });
+        let mut settings =
+            json!({"name": vault.name, "owner": vault.owner, "epochs": vault.epochs});
+        if vault.has_defaults {
+            self.expected.private_vaults.insert(vault.name.to_owned());
+        } else {
+            settings["access"] = "public".into();
+            settings["renew"] = vault.renews.into();
+            settings["batch"] = vault.batches.into();
+            settings["repack"] = vault.repacks.into();
+            settings["hideOldVersions"] = false.into();
+        }
         self.deployment.api.has_tenant(vault.owner).await;
         self.deployment.post("/vaults", settings).await;
-        if vault.is_secret {
-            self.expected.private_vaults.insert(vault.name.to_owned());
-        }
+    }
+
+    /// Moves a file into [`BUCKET`].
+    pub(super) async fn move_to_bucket(&mut self, file: &mut File) {
+        let path = format!("/files/{}", file.id);
+        self.deployment.change(Method::PATCH, &path, json!({"vault": BUCKET.name})).await;
+        let content = self.expected.files[&file.path()].clone();
+        self.expected.delete_file(file.path());
+        BUCKET.name.clone_into(&mut file.vault);
+        self.expected.write_file(file.path(), content);
     }
 
     pub(super) async fn make_private(&mut self, vault: &str) {
@@ -73,9 +80,11 @@ impl Users {
             let bucket = Bucket::open(&self.deployment).await;
             success(bucket.send(Method::PUT, name, content.clone()).await);
             self.deployment.mark_changed();
-            self.expected.secrets.push((path.clone(), content.clone()));
         } else {
             self.deployment.upload(vault, name, &content).await;
+        }
+        if self.expected.private_vaults.contains(vault) {
+            self.expected.secrets.push((path.clone(), content.clone()));
         }
         self.expected.write_file(path, content);
     }

@@ -9,8 +9,8 @@ pub(super) struct Vault {
     pub(super) renews: bool,
     pub(super) batches: bool,
     pub(super) repacks: bool,
-    /// Whether it is private, with server-side encryption.
-    pub(super) is_secret: bool,
+    /// Whether it is created with the default settings, which make it private and encrypted. The others are public.
+    pub(super) has_defaults: bool,
     pub(super) first_files: usize,
 }
 
@@ -22,7 +22,7 @@ pub(super) const PHOTOS: Vault = Vault {
     renews: true,
     batches: false,
     repacks: false,
-    is_secret: false,
+    has_defaults: false,
     first_files: 36,
 };
 pub(super) const LIMITED: Vault = Vault { name: "scans", owner: "ann", first_files: 16, ..PHOTOS };
@@ -43,11 +43,11 @@ pub(super) const VAULTS: [Vault; 5] = [
 pub(super) const SHORT_TERM: u32 = 3;
 
 const SHORT: Vault = Vault { epochs: SHORT_TERM, first_files: 2, ..PHOTOS };
-const REPACKED: Vault =
+pub(super) const REPACKED: Vault =
     Vault { name: "archive", owner: "cy", batches: true, repacks: true, ..SHORT };
 
 /// The vault whose files are written through S3.
-pub(super) const BUCKET: Vault = Vault { name: "bucket", is_secret: true, ..REPACKED };
+pub(super) const BUCKET: Vault = Vault { name: "bucket", has_defaults: true, ..REPACKED };
 
 /// The vaults that fill the spool, because their owners' budgets pay for no blob. One owner may use only half of the spool.
 pub(super) const FILLERS: [Vault; 2] = [

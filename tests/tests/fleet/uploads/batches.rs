@@ -6,13 +6,14 @@ use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{bytes, eventually, sites, uploader};
 
 use crate::support::{
-    account::{Account, success},
+    account::{Account, success, text},
     network::{Database, Network},
 };
 
 on_both_databases!(
     deploys_and_folders_buy_the_estimated_full_batches,
     an_instant_deploy_is_live_before_it_is_stored,
+    the_ids_of_an_upload_survive_merges_and_a_deleted_neighbour,
 );
 
 /// Writes a page and `count` assets into `dist`.
@@ -163,6 +164,40 @@ async fn batches_that_waited_for_a_budget_share_one_quilt() {
         }
     }
     assert_eq!(network.purchases().await.0, 1);
+}
+
+async fn the_ids_of_an_upload_survive_merges_and_a_deleted_neighbour(database: Database) {
+    let network = Network::start(database, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    ann.run("vaults update ann --batch --batch-delay 1h").await;
+    network.operator.run("owners limit ann --budget 0.000000001").await;
+    let mut files = Vec::new();
+    for n in 0..3 {
+        let reply = success(ann.rest.send_file("ann", &n.to_string(), &bytes(n, 3_000)).await);
+        let file = &reply.json()["files"][0];
+        assert!(file["blobId"].is_null(), "the batch is open: {file}");
+        files.push((text(&file["id"]), vec![text(&file["stableId"])]));
+    }
+    ann.run("vaults update ann --batch-delay 1s").await;
+    for (file, ids) in &mut files {
+        ann.rest.is_told(file, "owner's daily storage budget").await;
+        ids.push(text(&ann.rest.file(file).await["blobId"]));
+    }
+    let (deleted, deleted_ids) = files.pop().unwrap();
+    ann.run(&format!("files delete {deleted}")).await;
+    let late = ann.rest.upload_to("ann", "late", &bytes(9, 3_000)).await;
+    ann.rest.is_told(&late, "owner's daily storage budget").await;
+
+    network.operator.run("owners limit ann --budget 0").await;
+    for (n, (file, ids)) in (0..).zip(&files) {
+        let stored = ann.rest.sees(file, "certified", 1).await;
+        assert_eq!(stored["stableId"], ids[0]);
+        assert_ne!(stored["blobId"], ids[1]);
+        for id in ids {
+            assert_eq!(network.fleet.get(&format!("/cdn/{id}")).await.body, bytes(n, 3_000));
+        }
+    }
+    assert_eq!(network.fleet.get(&format!("/cdn/{}", deleted_ids[0])).await.status, 404);
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use super::{Action, Scenario, days, pick};
 use crate::renewal_model::{
     conditions::EPOCH,
     deployment::Shutdown,
-    vaults::{BUCKET, LIMITED, MIXED_VAULTS, PHOTOS, SHORT_TERM},
+    vaults::{BUCKET, LIMITED, MIXED_VAULTS, PHOTOS, REPACKED, SHORT_TERM},
 };
 
 /// The last epoch in which users act, counted from 0.
@@ -56,6 +56,8 @@ fn actions_by_epoch(random: &mut StdRng) -> Vec<(u64, Action)> {
     // With a second deploy, the site has quilts to merge and a deploy to delete.
     let mut actions =
         vec![(1, Action::Deploy(0)), (filled, Action::FillSpool), (freed, Action::FreeSpool)];
+    // The file shares its quilt with a public one.
+    actions.push((1, Action::MoveToBucket(REPACKED.name)));
     let restart = Action::Restart(pick(random, &[Shutdown::Graceful, Shutdown::Kill]));
     for action in user_actions(random).into_iter().chain([restart]) {
         actions.push((random.random_range(1..=LAST_EPOCH), action));
