@@ -20,7 +20,8 @@ pub(super) fn confirm_enabled(vault: &Vault) -> Result<(), Failure> {
     }
     if let Some(files @ 1..) = vault.plain_text_files {
         print_warning(&format!(
-            "versions that were already sent are not encrypted; {} will remain in plain text on Walrus until the storage expires",
+            "versions that were already sent are not encrypted; {} will remain in plain text on Walrus until the storage expires; \
+             run `wcdn files exposed` to list them",
             count(files, "file")
         ));
     }

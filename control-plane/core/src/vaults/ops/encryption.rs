@@ -7,7 +7,7 @@ use crate::{records::Records, refusal::Refusal};
 const FIELD: &str = "server_side_encryption";
 
 pub(super) const STARTED_WARNING: &str = "server-side encryption is now on, because the vault is not public; \
-    files that are already on Walrus stay in plain text";
+    files that are already on Walrus stay in plain text until they expire, and `wcdn files exposed` lists them";
 
 pub(super) const ENDED_WARNING: &str = "server-side encryption is now off, because the vault is public; \
     new files are stored on Walrus in plain text, which cannot be undone";
