@@ -170,14 +170,18 @@ async fn blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_e
         }
         assert!(file["costFrost"].as_u64() > Some(0), "{file}");
     }
-    assert_eq!(deployment.wait_for_renewal(&public).await["blobId"], public["blobId"]);
+    let renewed = deployment.wait_for_renewal(&public).await;
+    assert_eq!(renewed["blobId"], public["blobId"]);
     let listed = ann.run_json("files exposed --vault safe").await["files"].take();
     assert_eq!(listed[0]["blobId"], files[0]["blobId"]);
     assert!(listed[0]["endsAt"].is_string(), "{listed}");
-    assert_eq!(deployment.exposed().await, all_in("encrypted"));
+    // The public vault keeps these bytes on Walrus.
+    let shared = json!(["shared", "encrypted", renewed["endEpoch"]]);
+    let encrypted = json!([["blob", "encrypted", end], shared, ["split", "encrypted", end]]);
+    assert_eq!(deployment.exposed().await, encrypted);
 
     deployment.skip_epochs(1);
-    eventually("no file is exposed", async || deployment.exposed().await == json!([])).await;
+    eventually("one file is left", async || deployment.exposed().await == json!([shared])).await;
     let split = &contents[2].1;
     deployment.assert_walrus_lacks(&[&contents[0].1, &split[..99], &split[2_100_000..]]).await;
     fleet.operator().purge_all().await;
