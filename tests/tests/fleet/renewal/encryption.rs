@@ -277,8 +277,12 @@ async fn an_encryption_that_failed_after_its_payment_is_not_paid_again() {
 
 #[tokio::test]
 async fn without_a_backup_choice_the_plain_text_is_renewed_and_an_alert_says_why() {
-    let no_choice = |topology: &mut Topology| topology.control.backup.destination = None;
-    let deployment = Box::pin(Deployment::start(Database::Sqlite, no_choice)).await;
+    let mut deployment = Box::pin(Deployment::start(Database::Sqlite, |_| {})).await;
+    // Only an existing installation starts without a choice.
+    let fleet = &mut deployment.network.fleet;
+    fleet.stop_control_plane().await;
+    fleet.cluster.reconfigure_control_plane(|config| config.backup.destination = None);
+    fleet.start_control_plane().await;
     let file = deployment.store_private_plain_file(&bytes(1, 5_000)).await;
     deployment.skip_epochs(TERM - 1);
     let renewed = deployment.wait_for_renewal(&file).await;
