@@ -29,7 +29,7 @@ use super::{
 use crate::{
     cache::{Lookup, fill::StoredBody, payload::PayloadSource},
     clients::Account,
-    content::Source,
+    content::{Source, etag::etag},
     entry::{self, Entry, Key, Level, Part, budget::Reservation},
     fetch::Latch,
     peer::{
@@ -204,12 +204,7 @@ impl Search<'_> {
         let provenance = received.provenance;
         let extraction = tokio::task::spawn_blocking(move || {
             let patch = quilt::read_columns(shape, &columns, count).ok()?;
-            Some(file_entry::build_file_entry(
-                patch,
-                provenance,
-                file_entry::etag(&id, true),
-                memory,
-            ))
+            Some(file_entry::build_file_entry(patch, provenance, etag(&id), memory))
         });
         let entry = Arc::new(extraction.await.ok()??);
         cache.admit(self.key, Arc::clone(&entry));
