@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What an operator loses without storage-node metadata.
 const CONSEQUENCE: &str =
-    "verification is slower, and blobs above verify.max are served unverified";
+    "edges must download a whole blob to verify it, before they send any of it";
 
 /// Returns the committee in use, with the error of a fresh attempt to read it, if that fails.
 pub(super) async fn read_committee(committees: &CommitteeTracker) -> Option<Committee> {
