@@ -1,7 +1,14 @@
 /** The secret that a tab sends with its requests, and its replacement when the tab rotates its own key. */
 
-import { Client, type MadeKey, type Operations } from "@wcdn/client";
+import { ApiError, Client, type MadeKey, type Operations, Unreachable } from "@wcdn/client";
 import { storedKey, storeKey } from "./stored-key";
+
+type RotationParams = Operations["rotateKey"]["takes"];
+
+/** How long the control plane accepts the retry of a rotation with the secret that it replaced. */
+const ROTATION_RETRY_WINDOW_MS = 3_600_000;
+
+const MAX_RETRY_DELAY_MS = 8_000;
 
 export class Credential {
   /** Client that follows rotations, so that no request fails because it raced with one. */
@@ -17,9 +24,9 @@ export class Credential {
   }
 
   /** Rotates this credential's key. Stores the new secret before any other request uses it. */
-  async rotate(params: Operations["rotateKey"]["takes"]): Promise<MadeKey> {
+  async rotate(params: RotationParams): Promise<MadeKey> {
     const old = await this.#secret;
-    const rotation = new Client({ key: old, fetch: this.#fetch }).call("rotateKey", params);
+    const rotation = rotateUntilAnswered(new Client({ key: old, fetch: this.#fetch }), params);
     this.#secret = rotation.then(
       ({ key }) => {
         // The user may have signed out in the meantime.
@@ -43,5 +50,22 @@ export class Credential {
     // The control plane did not run a request that it rejected, so repeating it is safe.
     const current = await this.#secret;
     return current === sent ? response : sendWith(current);
+  }
+}
+
+/** Repeats a rotation whose outcome is unknown. Giving up could leave the user with only a secret that no longer works. */
+async function rotateUntilAnswered(client: Client, params: RotationParams): Promise<MadeKey> {
+  // `crypto.randomUUID` is missing on pages that are served over HTTP.
+  const idempotencyKey = crypto.getRandomValues(new Uint32Array(8)).join("-");
+  const deadline = Date.now() + ROTATION_RETRY_WINDOW_MS;
+  for (let delayMs = 250; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_DELAY_MS)) {
+    try {
+      return await client.call("rotateKey", { ...params, idempotencyKey });
+    } catch (error) {
+      const isUnknown =
+        error instanceof Unreachable || (error instanceof ApiError && error.status >= 500);
+      if (!isUnknown || Date.now() > deadline) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, delayMs));
   }
 }

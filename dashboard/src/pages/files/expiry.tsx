@@ -26,11 +26,12 @@ export function ExpiryFilter({ value = "" }: { value?: string | undefined }) {
   );
 }
 
-/** Shows when a file's storage ends and whether its vault renews it. Warns only if it does not. */
+/** Shows when a file's storage ends and whether it is renewed. Warns only if it is not. */
 export function FileExpiry({ file, vault }: { file: File; vault: Vault | undefined }) {
   const time = <FormattedTimestamp at={file.endsAt} relative />;
   if (!vault || !file.endsAt || file.trashedAt || file.status !== "certified") return time;
-  const { renew, backend } = vault;
+  const { backend } = vault;
+  const renew = vault.renew && !file.skipsRenewal;
   if (file.renewalProblem) {
     return (
       <>

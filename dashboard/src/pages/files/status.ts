@@ -38,8 +38,8 @@ export function filesStatus(
   const warnings: string[] = [];
   const failed = files.filter(({ status }) => status === "failed").length;
   if (failed > 0) warnings.push(statusText.failed(failed));
-  const expiringCount =
-    vault && !vault.renew ? files.filter((file) => expiresSoon(file, now)).length : 0;
+  const notRenewed = files.filter(({ skipsRenewal }) => vault && (!vault.renew || skipsRenewal));
+  const expiringCount = notRenewed.filter((file) => expiresSoon(file, now)).length;
   if (expiringCount > 0) warnings.push(statusText.expiring(expiringCount, EXPIRY_WARNING_DAYS));
   if (full?.maxBytes) {
     const ratio = formatQuantity(percentQuantity(Math.min(1, full.bytes / full.maxBytes)));
@@ -89,7 +89,7 @@ export function expiryFilterStatus(
   if (!files) return { tone: "ok", summary: "" };
   const summary = words.expiry.summary(files.length, hasMore, days);
   const notRenewed = new Set(vaults.filter(({ renew }) => !renew).map(({ id }) => id));
-  const atRisk = files.filter(({ vaultId }) => notRenewed.has(vaultId)).length;
+  const atRisk = files.filter((file) => file.skipsRenewal || notRenewed.has(file.vaultId)).length;
   if (atRisk === 0) return { tone: "ok", summary };
   return { tone: "warn", summary, detail: words.expiry.atRisk(atRisk) };
 }

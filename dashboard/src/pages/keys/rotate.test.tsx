@@ -73,6 +73,22 @@ it("repeats a request that the rotation overtook", async () => {
   expect(listKeys).toHaveBeenCalledTimes(2);
 });
 
+it("asks again with the same idempotency key if the response is lost", async () => {
+  const api = mockControlPlane();
+  const tokens: (string | null)[] = [];
+  setApiFetch(async (url, request) => {
+    const response = await api(url, request);
+    if (!String(url).endsWith("/rotate")) return response;
+    tokens.push(new Headers(request?.headers).get("idempotency-key"));
+    if (tokens.length === 1) throw new TypeError("Failed to fetch");
+    return response;
+  });
+  await signIn("wcdn_demo");
+  const rotated = await useSession.getState().credential?.rotate({ id: OWN_KEY });
+  expect(storedKey()).toBe(rotated?.key);
+  expect(tokens).toEqual([expect.stringMatching(/^.{32,128}$/), tokens[0]]);
+});
+
 it("rotates once on a double click, and cannot be cancelled while it waits", async () => {
   const { confirm, rotateKey, respond } = await openRotation("80zvfasma4");
   confirm.click();
