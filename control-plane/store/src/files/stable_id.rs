@@ -81,7 +81,7 @@ fn encode(file: &FileId, number: u32, blob: &BlobId) -> Option<QuiltPatchId> {
 
 /// Returns the file ID and the version number, if `id` has the form of a stable ID.
 fn decode(id: &QuiltPatchId) -> Option<(String, u32)> {
-    let quilt = Some(id.quilt()).filter(|_| (id.start(), id.end()) == COLUMNS)?;
+    let quilt = ((id.start(), id.end()) == COLUMNS).then_some(id.quilt())?;
     let (file, rest) = quilt.as_bytes().split_first_chunk::<15>()?;
     Some((format!("fil_{}", base32::encode(file)), u32::from_be_bytes(*rest.first_chunk()?)))
 }

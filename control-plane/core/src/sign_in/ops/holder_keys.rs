@@ -56,7 +56,7 @@ pub async fn apply_roles(records: &Records, sign_in: &SignIn) -> Result<(), Refu
                 let Some(role) = role.filter(|_| !granted.is_empty()) else { continue };
                 outdated_grant(records, sign_in, person, role, &granted).await?.map(str::to_owned)
             }
-            Err(Refusal::NoRole { problem }) => Some(problem).filter(|_| !granted.is_empty()),
+            Err(Refusal::NoRole { problem }) => (!granted.is_empty()).then_some(problem),
             Err(refusal) => return Err(refusal),
         };
         if let Some(problem) = problem {

@@ -232,11 +232,6 @@ impl Failover {
         self.tried.push(origin.name().clone(), why);
     }
 
-    /// How many independent origins must say something that nothing proves.
-    pub(crate) fn witnesses(&self) -> usize {
-        self.witnesses
-    }
-
     /// Notes that the bytes of an origin were not the blob.
     pub(crate) fn lied(&mut self, origin: &Origin) {
         self.failures += 1;
