@@ -14,17 +14,19 @@ export interface Operations {
    */
   listChannels: { takes: Nothing; gives: Api.Page<Api.AlertChannel> };
   /**
-   * Create or replace an alert channel
+   * Create an alert channel
    *
-   * Replaces any existing channel with the same name. Responses never include a channel's secret settings.
+   * Fails if a channel has the name. Responses never include a channel's secret settings.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
-  setChannel: { takes: {
+  createChannel: { takes: {
     body: Api.AlertChannel;
   }; gives: Api.AlertChannel };
   /**
    * Delete an alert channel
+   *
+   * Fails while an alert rule names the channel.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
@@ -32,6 +34,20 @@ export interface Operations {
     /** Alert channel name. */
     id: string;
   }; gives: undefined };
+  /**
+   * Update an alert channel
+   *
+   * Replaces all settings of a channel. To keep a secret setting, send "…" as its value.
+   *
+   * Requires an API key with the scope `nodes:admin`.
+   */
+  updateChannel: { takes: {
+    /** Alert channel name. It must equal `name` in the body. */
+    id: string;
+    /** Only apply the request if the channel's current ETag is one of these ETags. Use * to match any ETag. */
+    ifMatch: string;
+    body: Api.AlertChannel;
+  }; gives: Api.AlertChannel };
   /**
    * Test an alert channel
    *
@@ -52,13 +68,13 @@ export interface Operations {
    */
   listRules: { takes: Nothing; gives: Api.AlertRules };
   /**
-   * Create or replace an alert rule
+   * Create an alert rule
    *
-   * Replaces any existing rule with the same name.
+   * Fails if a custom or built-in rule has the name.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
-  setRule: { takes: {
+  createRule: { takes: {
     body: Api.AlertRule;
   }; gives: Api.AlertRule };
   /**
@@ -72,6 +88,20 @@ export interface Operations {
     /** Alert rule name. */
     id: string;
   }; gives: undefined };
+  /**
+   * Update an alert rule
+   *
+   * Replaces all settings of a custom or built-in rule.
+   *
+   * Requires an API key with the scope `nodes:admin`.
+   */
+  updateRule: { takes: {
+    /** Alert rule name. It must equal `name` in the body. */
+    id: string;
+    /** Only apply the request if the rule's current ETag is one of these ETags. Use * to match any ETag. */
+    ifMatch: string;
+    body: Api.AlertRule;
+  }; gives: Api.AlertRule };
   /**
    * List alerts
    *
@@ -444,6 +474,23 @@ export interface Operations {
   explainUrl: { takes: {
     body: Api.UrlToExplain;
   }; gives: Api.UrlExplanation };
+  /**
+   * List exposed files
+   *
+   * Returns the versions in vaults that are not public whose plain text anyone can read from Walrus, sorted by vault, file
+   * name and version. A version that a renewal has encrypted is listed until its plain text expires. A page can be empty
+   * although another page follows.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listExposedFiles: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+    /** Only return files in the vault with this ID or name. */
+    vault?: string;
+  }; gives: Api.Page<Api.ExposedFile> };
   /**
    * List files
    *
@@ -879,7 +926,7 @@ export interface Operations {
   /**
    * Revoke an API key
    *
-   * Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
+   * Permanently disables the key, its purge hooks and its signed URLs. Revoking a key does not revoke API keys that it
    * created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
    * and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
    *
@@ -917,7 +964,7 @@ export interface Operations {
     /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.KeyPatch;
-  }; gives: Api.ChangedKey };
+  }; gives: Api.Key };
   /**
    * Get the impact of revoking an API key
    *
@@ -935,6 +982,9 @@ export interface Operations {
    *
    * Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
    *
+   * Send a random `Idempotency-Key` of at least 32 characters, such as a UUID. A retry then returns the same secret. For
+   * one hour, the retry is also accepted with the secret that the rotation replaced.
+   *
    * Requires an API key with the scope `keys:admin`.
    */
   rotateKey: { takes: {
@@ -942,6 +992,8 @@ export interface Operations {
     id: string;
     /** Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
+    /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
+    idempotencyKey?: string;
     body?: Api.Rotation | null;
   }; gives: Api.MadeKey };
   /**
@@ -1006,7 +1058,8 @@ export interface Operations {
    * Create a signed URL
    *
    * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
-   * store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
+   * store signed URLs. A signed URL is valid until it expires, your API key is revoked, or the vault's signing secret is
+   * rotated.
    *
    * If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
    * Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.
@@ -1389,7 +1442,8 @@ export interface Operations {
   /**
    * Revoke a session
    *
-   * People can revoke their own sessions. A caller who may list API keys can revoke any.
+   * Also ends the CLI logins that the session approved. People can revoke their own sessions. A caller who may list API
+   * keys can revoke any.
    */
   revokeSession: { takes: {
     /** Session ID, or `current` for the session of this request. */
@@ -1493,7 +1547,7 @@ export interface Operations {
    */
   createSite: { takes: {
     body: Api.NewSite;
-  }; gives: Api.CreatedSite };
+  }; gives: Api.Site };
   /**
    * Delete a site
    *
@@ -1773,7 +1827,7 @@ export interface Operations {
    */
   createTrustRule: { takes: {
     body: Api.NewTrustRule;
-  }; gives: Api.CreatedTrustRule };
+  }; gives: Api.TrustRule };
   /**
    * Delete a trust rule
    *
@@ -2363,12 +2417,14 @@ export interface Operations {
 /** HTTP method, path and scopes of each operation. The API key needs any one of the scopes. */
 export const OPERATIONS: Record<keyof Operations, readonly [string, string, readonly string[]]> = {
   listChannels: ["GET", "/alert-channels", ["analytics:read"]],
-  setChannel: ["POST", "/alert-channels", ["nodes:admin"]],
+  createChannel: ["POST", "/alert-channels", ["nodes:admin"]],
   deleteChannel: ["DELETE", "/alert-channels/{id}", ["nodes:admin"]],
+  updateChannel: ["PUT", "/alert-channels/{id}", ["nodes:admin"]],
   testChannel: ["POST", "/alert-channels/{id}/test", ["nodes:admin"]],
   listRules: ["GET", "/alert-rules", ["analytics:read"]],
-  setRule: ["POST", "/alert-rules", ["nodes:admin"]],
+  createRule: ["POST", "/alert-rules", ["nodes:admin"]],
   deleteRule: ["DELETE", "/alert-rules/{id}", ["nodes:admin"]],
+  updateRule: ["PUT", "/alert-rules/{id}", ["nodes:admin"]],
   listAlerts: ["GET", "/alerts", ["analytics:read"]],
   acknowledgeExpiry: ["POST", "/alerts/acknowledge", ["nodes:admin"]],
   watchTraffic: ["GET", "/analytics/live", ["analytics:read"]],
@@ -2394,6 +2450,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   estimateCost: ["POST", "/estimates", ["files:upload","sites:preview"]],
   listEvents: ["GET", "/events", ["events:read"]],
   explainUrl: ["POST", "/explain", ["files:read"]],
+  listExposedFiles: ["GET", "/exposed-files", ["files:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
   uploadFiles: ["POST", "/files", ["files:upload","sites:preview"]],
   deleteFiles: ["POST", "/files/delete", ["files:write"]],

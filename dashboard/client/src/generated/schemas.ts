@@ -52,6 +52,8 @@ export type AlertChannel = {
   name: string;
   /** Reason why notifications to the channel are failing. Null if notifications are being delivered. */
   problem?: string | null;
+  /** An opaque number that changes with every update. The ETag of revision 7 is `"r7"`. */
+  revision?: number;
   /**
    * Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
    * keep a secret setting unchanged in an update, send the placeholder "…" as its value.
@@ -97,6 +99,8 @@ export type AlertRule = {
   name: string;
   /** Advice on how to respond when the alert fires. */
   note?: string;
+  /** An opaque number that changes with every update. The ETag of revision 7 is `"r7"`. */
+  revision?: number;
   /** Severity of the rule's alerts: "notice", "warning" or "critical". */
   severity?: string;
 };
@@ -246,6 +250,11 @@ export type CatalogImport = {
   dryRun?: boolean;
   /** Add new versions to a file that exists with other content. By default, the import of that file fails. */
   overwrite?: boolean;
+  /**
+   * Renew the files, including those that were imported before. An existing vault must renew. By default, WCDN buys no
+   * storage for them.
+   */
+  renew?: boolean;
   /** ID or name of the destination vault. */
   vault: string;
 };
@@ -328,18 +337,10 @@ export type ChangedFile = File & {
   change?: Change | null;
 };
 
-/** An updated API key. */
-export type ChangedKey = Key & {
-  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
-  warning?: string;
-};
-
 /** Changed limits, and the change that applies them on the edges. */
 export type ChangedLimits = {
   change: Change;
   limits: TenantLimits;
-  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
-  warning?: string;
 };
 
 /** A site whose settings were changed. */
@@ -448,18 +449,6 @@ export type CreatedDeploy = Deploy & {
   missing: MissingFile[];
   /** Descriptions of the rules that have no effect, and of files that a password cannot protect. */
   warnings: string[];
-};
-
-/** A new site. */
-export type CreatedSite = Site & {
-  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
-  warning?: string;
-};
-
-/** A new trust rule. */
-export type CreatedTrustRule = TrustRule & {
-  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
-  warning?: string;
 };
 
 /** A new vault. */
@@ -765,6 +754,32 @@ export type Explanation = {
   restriction?: string;
 };
 
+/** A version in a vault that is not public, whose plain text anyone can read from Walrus. */
+export type ExposedFile = {
+  /** Blob ID or quilt patch ID of the plain text. Null for a split file. */
+  blobId?: string | null;
+  /** Walrus epoch at whose start the plain text's current storage expires. Null if unknown. */
+  endEpoch?: number | null;
+  /** Estimated time of that expiry. Null if unknown. */
+  endsAt?: string | null;
+  /** ID of the file. */
+  id: string;
+  name: string;
+  /**
+   * What happens to the plain text:
+   *
+   * - `scheduled`: the next renewal stores the version as ciphertext, and the plain text then expires.
+   * - `encrypted`: the version has been stored again as ciphertext, and its plain text is left to expire.
+   * - `expiring`: WCDN does not renew the version.
+   * - `renewing`: the plain text is renewed, so the exposure has no end. For example, the file was imported, or the
+   *   encryption keys are not backed up.
+   */
+  state: string;
+  /** Name of the vault that contains the file. */
+  vault: string;
+  version: number;
+};
+
 /** An invalid field of a request. */
 export type FieldProblem = {
   field: string;
@@ -827,6 +842,12 @@ export type File = Version & {
    * serve other content there. Null for other files, for a file in the trash, and if the site's `url` is null.
    */
   siteUrl?: string | null;
+  /**
+   * ID of the current version that is known from its upload on, and that does not change when batches merge or repack.
+   * WCDN edges serve it like `blobId` once the version is certified. For a batched file, Walrus does not know it, so use
+   * `blobId` outside WCDN. Omitted for a split file, and until `blobId` is known for a file that may or may not join a batch.
+   */
+  stableId?: string;
   tags: string[];
   /** Time when the file was moved to the trash. */
   trashedAt?: string | null;
@@ -907,6 +928,11 @@ export type FilePatch = {
   /** Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed. */
   metadata?: Record<string, string | null> | null;
   name?: string | null;
+  /**
+   * Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
+   * must also be on for the vault.
+   */
+  renew?: boolean | null;
   tags?: string[] | null;
   /** ID or name of the vault to move the file to. */
   vault?: string | null;
@@ -1141,15 +1167,9 @@ export type Invalidation = {
    * renewing vault. Other purges skip such files.
    */
   all?: boolean | null;
-  /**
-   * Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Has no effect. A `vault` or `owner` without `tag`, `prefix` or `pattern` needs no confirmation. */
   allFiles?: boolean;
-  /**
-   * Confirms that file filters without `vault` or `owner` select from every vault.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Has no effect. File filters without `vault` or `owner` need no confirmation. */
   allVaults?: boolean;
   /** Count the matching blobs without purging them. */
   dryRun?: boolean;
@@ -1315,9 +1335,10 @@ export type KeyImpactItem = {
   /** Time when the access expires by itself. Null if it never does, or the time is unknown. */
   expiresAt?: string | null;
   /**
-   * In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
-   * "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
-   * "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
+   * In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+   * "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
+   * "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
+   * Later versions may add kinds.
    */
   kind: string;
   /** Name of the resource, or of its vault if it has none. */
@@ -1326,10 +1347,7 @@ export type KeyImpactItem = {
 
 /** Updates to an API key. Omitted fields are unchanged, and null clears a field. */
 export type KeyPatch = {
-  /**
-   * Confirms that the update removes the key's last restriction to vaults or tenants.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Confirms that the update removes the key's last restriction to vaults or tenants. Required in that case. */
   allTenants?: boolean;
   endsIfNotRotated?: boolean | null;
   expiresAt?: string | null;
@@ -1372,7 +1390,9 @@ export type Link = {
   image?: LinkImage;
   /** Path of the signed URL, valid on any edge. */
   path: string;
-  /** Time when the URL expires. */
+  /** Whether the vault is public. Edges then serve the URL without checking its expiry, `network` or `headOnly`. */
+  public: boolean;
+  /** Time when the URL expires. Null if `public` is true. */
   until?: string | null;
   /**
    * Signed URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
@@ -1404,6 +1424,11 @@ export type LinkList = {
   dryRun?: boolean;
   /** Up to 100 files to add. */
   files: ListedFile[];
+  /**
+   * Renew the files, including those that were imported before. The vault must renew. By default, WCDN buys no storage
+   * for them.
+   */
+  renew?: boolean;
   /** ID or name of the destination vault. */
   vault: string;
 };
@@ -1525,8 +1550,6 @@ export type MadeKey = {
   id: string;
   /** The secret to send with API requests. */
   key: string;
-  /** Present if the request created a tenant. It suggests a similar name, in case of a typo. */
-  warning?: string;
 };
 
 /** A new webhook. Save the webhook's signing secret, because it cannot be retrieved later. */
@@ -1546,14 +1569,14 @@ export type Matched = {
 export type Me = {
   /** IP address of the client. */
   address?: string | null;
-  /** Whether a new vault batches small files if the request omits `batch`. Older servers omit this field. */
+  /** Whether a new vault batches small files if the request omits `batch`. Always true, except on older servers. */
   defaultBatch?: boolean;
   /**
    * Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
    * default duration. Older servers omit this field.
    */
   defaultEpochs?: number;
-  /** Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field. */
+  /** Whether a new vault renews its storage if the request omits `renew`. Always true, except on older servers. */
   defaultRenew?: boolean;
   /**
    * Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
@@ -1677,6 +1700,11 @@ export type NewImport = {
    * holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
    */
   publisher: string;
+  /**
+   * Allow the import to buy storage: copy the files that are not on Walrus, and renew the imported files if their vault
+   * renews. This includes the files of earlier imports. By default, the import buys nothing.
+   */
+  renew?: boolean;
   /** Prefix to add to the names of the imported vaults. */
   vaultPrefix?: string;
 };
@@ -1702,10 +1730,7 @@ export type NewInvitation = {
 
 /** Settings for a new API key. */
 export type NewKey = {
-  /**
-   * Confirms that the key is not restricted to vaults or tenants.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Confirms that the key is not restricted to vaults or tenants. Required in that case. */
   allTenants?: boolean;
   /** Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`. */
   endsIfNotRotated?: boolean;
@@ -1784,7 +1809,7 @@ export type NewLink = {
   image?: LinkImage | null;
   /** IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address. */
   network?: string | null;
-  /** File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault. */
+  /** File name. With `covers`, it can instead be a folder name with a trailing "/", or omitted for the whole vault. */
   path?: string;
   /** Time when the URL expires. Cannot be combined with `expiresIn`. */
   until?: string | null;
@@ -1858,15 +1883,12 @@ export type NewSession = {
 
 /** Settings for a new silence. */
 export type NewSilence = {
-  /**
-   * Confirms that `rule` is empty, so the silence matches every rule.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Confirms that `rule` is empty, so the silence matches every rule. Required in that case. */
   allRules?: boolean;
   /** How long to mute notifications, such as "2h". */
   for?: string | null;
   reason: string;
-  /** Name of the alert rule whose notifications to mute. Default: all rules. */
+  /** Name of the alert rule whose notifications to mute. Required unless `allRules` is set. */
   rule?: string;
   /** Resource whose alerts to mute, such as an edge or a region. Default: all resources. */
   subject?: string;
@@ -1900,12 +1922,17 @@ export type NewTenant = {
 export type NewTrustRule = {
   /** Whether sessions are unrestricted. Required if `vaults` and `owners` are empty. */
   allTenants?: boolean;
+  /**
+   * Whether the jobs of every branch and tag are accepted. Requires the `environment` claim, and is only safe if the CI
+   * system protects that environment.
+   */
+  anyBranch?: boolean;
   /** The audience that jobs request for their tokens. Use the URL with which they log in. */
   audience: string;
   /**
    * Up to 20 claims, by name or JSON pointer, with their exact values. They must include `repository_id` and
    * `repository_owner_id` for GitHub, and otherwise `project_id` or `sub`. A rule for a repository or project that allows
-   * more than previews also needs `ref` (`ref_path` for GitLab) or `environment`.
+   * more than previews also needs `ref` (`ref_path` for GitLab), unless `anyBranch` is set.
    */
   claims: Record<string, string>;
   /** Time when the rule expires. Null for no expiry. */
@@ -1926,10 +1953,7 @@ export type NewTrustRule = {
 
 /** Settings for a new upload URL. */
 export type NewUploadUrl = {
-  /**
-   * Confirms that `types` is empty, so the URL accepts any type.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Has no effect. Empty `types` need no confirmation, because they exclude the types that can run scripts. */
   anyType?: boolean;
   /** Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days. */
   expiresIn?: string | null;
@@ -1957,9 +1981,9 @@ export type NewVault = {
   /**
    * Who can download the vault's files by name:
    *
-   * - `public` (default): anyone can download the files.
+   * - `public`: anyone can download the files. They are stored on Walrus in plain text, unless you request encryption.
    * - `key`: downloads require an API key with read access, or a signed URL.
-   * - `private`: downloads require a signed URL.
+   * - `private` (default): downloads require a signed URL.
    */
   access?: string | null;
   /** Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all. */
@@ -1972,7 +1996,7 @@ export type NewVault = {
   backend?: string | null;
   /**
    * Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-   * their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
+   * their Walrus IDs slightly later than other files. Default: true, or false with a `backend`.
    */
   batch?: boolean | null;
   /**
@@ -1993,8 +2017,8 @@ export type NewVault = {
    * plane's default storage duration.
    */
   epochs?: number | null;
-  /** Whether edges serve versions other than the current one only to API keys that can read the vault. */
-  hideOldVersions?: boolean;
+  /** Whether edges serve versions other than the current one only to API keys that can read the vault. Default: true. */
+  hideOldVersions?: boolean | null;
   /**
    * How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
    * revalidate the file on every request.
@@ -2011,7 +2035,7 @@ export type NewVault = {
   owner?: string | null;
   /**
    * Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
-   * renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
+   * renewal, a file disappears after `epochs`. Default: true, or false with a `backend`.
    */
   renew?: boolean | null;
   /**
@@ -2022,24 +2046,24 @@ export type NewVault = {
   /** Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters. */
   resizeImages?: boolean;
   /**
-   * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
-   * combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
-   * `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+   * Whether to encrypt every file version before storing it, even while the vault is public. This cannot be turned off
+   * later, or combined with `encrypted`. A vault that is neither public nor `encrypted` has server-side encryption in
+   * any case.
    */
   serverSideEncryption?: boolean;
   /** Whether to serve the vault as a website. */
   site?: boolean;
-  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
-  strictImages?: boolean;
+  /**
+   * Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+   * Default: true.
+   */
+  strictImages?: boolean | null;
   tags?: string[];
 };
 
 /** Settings for a new webhook. */
 export type NewWebhook = {
-  /**
-   * Confirms that `vaults` is empty, so the webhook receives the events of every vault.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Confirms that `vaults` is empty, so the webhook receives the events of every vault. Required in that case. */
   allVaults?: boolean;
   /** Event types to receive, such as "file.certified" or "file.*". Default: all types. */
   events?: string[];
@@ -2049,7 +2073,7 @@ export type NewWebhook = {
    * `outgoing.allow_private` setting permits other addresses.
    */
   url: string;
-  /** IDs or names of the vaults to receive events for. Default: all vaults. */
+  /** IDs or names of the vaults to receive events for. Required unless `allVaults` is set. */
   vaults?: string[];
 };
 
@@ -3236,6 +3260,11 @@ export type Vault = {
   /** Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all. */
   allowedReferrers?: string[];
   /**
+   * True if `serverSideEncryption` is on only because the vault is not public. It then ends when the vault becomes
+   * public. Omitted otherwise.
+   */
+  automaticEncryption?: boolean;
+  /**
    * Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
    * stores its files directly on Walrus.
    */
@@ -3348,12 +3377,16 @@ export type VaultPatch = {
   /** Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters. */
   resizeImages?: boolean | null;
   /**
-   * Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
-   * encryption cannot be turned off again.
+   * Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. This cannot
+   * be undone, and also applies while the vault is public. A vault that is neither public nor `encrypted` has server-side
+   * encryption in any case.
    */
   serverSideEncryption?: boolean | null;
   site?: boolean | null;
-  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
+  /**
+   * Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+   * If omitted, turning on `resizeImages` turns this on too.
+   */
   strictImages?: boolean | null;
   tags?: string[] | null;
 };
@@ -3439,6 +3472,11 @@ export type Version = {
    */
   serverSideEncryption?: boolean;
   size: number;
+  /**
+   * True if the version was imported without renewal, and omitted otherwise. WCDN then buys no storage for it, even if its
+   * vault renews.
+   */
+  skipsRenewal?: boolean;
   /**
    * True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a
    * named or signed URL. Once it is certified, `needsPin` is reported only together with `parts`.
@@ -3583,10 +3621,7 @@ export type Webhook = {
  * null to receive events for all vaults.
  */
 export type WebhookPatch = {
-  /**
-   * Confirms that the update removes the vault filter.
-   * The control plane's `api.require_explicit_targets` setting requires this.
-   */
+  /** Confirms that the update removes the vault filter. Required in that case. */
   allVaults?: boolean;
   /** Enabling the webhook of a revoked or expired API key transfers it to the caller's key. */
   enabled?: boolean | null;

@@ -23,10 +23,10 @@ class Operations(BaseClient):
         """
         return self._list("GET", "/alert-channels")
 
-    def set_channel(self, body: api.AlertChannel) -> api.AlertChannel:
-        """Create or replace an alert channel
+    def create_channel(self, body: api.AlertChannel) -> api.AlertChannel:
+        """Create an alert channel
 
-        Replaces any existing channel with the same name. Responses never include a channel's secret settings.
+        Fails if a channel has the name. Responses never include a channel's secret settings.
 
         Requires an API key with the scope `nodes:admin`.
         """
@@ -36,11 +36,31 @@ class Operations(BaseClient):
     def delete_channel(self, id: str) -> None:
         """Delete an alert channel
 
+        Fails while an alert rule names the channel.
+
         Requires an API key with the scope `nodes:admin`.
 
         - `id`: Alert channel name.
         """
         self._call("DELETE", f"/alert-channels/{quote_segment(id)}")
+
+    def update_channel(self, id: str, body: api.AlertChannel, *, if_match: str) -> api.AlertChannel:
+        """Update an alert channel
+
+        Replaces all settings of a channel. To keep a secret setting, send "…" as its value.
+
+        Requires an API key with the scope `nodes:admin`.
+
+        - `id`: Alert channel name. It must equal `name` in the body.
+        - `if_match`: Only apply the request if the channel's current ETag is one of these ETags. Use * to match any ETag.
+        """
+        result: api.AlertChannel = self._call(
+            "PUT",
+            f"/alert-channels/{quote_segment(id)}",
+            headers={"If-Match": if_match},
+            body=body,
+        )
+        return result
 
     def test_channel(self, id: str) -> api.TriedChannel:
         """Test an alert channel
@@ -64,10 +84,10 @@ class Operations(BaseClient):
         result: api.AlertRules = self._call("GET", "/alert-rules")
         return result
 
-    def set_rule(self, body: api.AlertRule) -> api.AlertRule:
-        """Create or replace an alert rule
+    def create_rule(self, body: api.AlertRule) -> api.AlertRule:
+        """Create an alert rule
 
-        Replaces any existing rule with the same name.
+        Fails if a custom or built-in rule has the name.
 
         Requires an API key with the scope `nodes:admin`.
         """
@@ -84,6 +104,24 @@ class Operations(BaseClient):
         - `id`: Alert rule name.
         """
         self._call("DELETE", f"/alert-rules/{quote_segment(id)}")
+
+    def update_rule(self, id: str, body: api.AlertRule, *, if_match: str) -> api.AlertRule:
+        """Update an alert rule
+
+        Replaces all settings of a custom or built-in rule.
+
+        Requires an API key with the scope `nodes:admin`.
+
+        - `id`: Alert rule name. It must equal `name` in the body.
+        - `if_match`: Only apply the request if the rule's current ETag is one of these ETags. Use * to match any ETag.
+        """
+        result: api.AlertRule = self._call(
+            "PUT",
+            f"/alert-rules/{quote_segment(id)}",
+            headers={"If-Match": if_match},
+            body=body,
+        )
+        return result
 
     def list_alerts(
         self,
@@ -658,6 +696,31 @@ class Operations(BaseClient):
         result: api.UrlExplanation = self._call("POST", "/explain", body=body)
         return result
 
+    def list_exposed_files(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+        vault: str | None = None,
+    ) -> Pages[api.ExposedFile]:
+        """List exposed files
+
+        Returns the versions in vaults that are not public whose plain text anyone can read from Walrus, sorted by vault, file
+        name and version. A version that a renewal has encrypted is listed until its plain text expires. A page can be empty
+        although another page follows.
+
+        Requires an API key with the scope `files:read`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        - `vault`: Only return files in the vault with this ID or name.
+        """
+        return self._list(
+            "GET",
+            "/exposed-files",
+            query={"cursor": cursor, "limit": limit, "vault": vault},
+        )
+
     def list_files(
         self,
         *,
@@ -1181,7 +1244,7 @@ class Operations(BaseClient):
     ) -> api.Revoked:
         """Revoke an API key
 
-        Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
+        Permanently disables the key, its purge hooks and its signed URLs. Revoking a key does not revoke API keys that it
         created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
         and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
 
@@ -1214,7 +1277,7 @@ class Operations(BaseClient):
         )
         return result
 
-    def update_key(self, id: str, body: api.KeyPatch, *, if_match: str) -> api.ChangedKey:
+    def update_key(self, id: str, body: api.KeyPatch, *, if_match: str) -> api.Key:
         """Update an API key
 
         Omitted fields are unchanged (RFC 7396).
@@ -1224,7 +1287,7 @@ class Operations(BaseClient):
         - `id`: API key ID or name.
         - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
         """
-        result: api.ChangedKey = self._call(
+        result: api.Key = self._call(
             "PATCH",
             f"/keys/{quote_segment(id)}",
             headers={"If-Match": if_match},
@@ -1251,20 +1314,25 @@ class Operations(BaseClient):
         body: api.Rotation | None = None,
         *,
         if_match: str | None = None,
+        idempotency_key: str | None = None,
     ) -> api.MadeKey:
         """Rotate an API key
 
         Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
 
+        Send a random `Idempotency-Key` of at least 32 characters, such as a UUID. A retry then returns the same secret. For
+        one hour, the retry is also accepted with the secret that the rotation replaced.
+
         Requires an API key with the scope `keys:admin`.
 
         - `id`: API key ID or name.
         - `if_match`: Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.
+        - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
         result: api.MadeKey = self._call(
             "POST",
             f"/keys/{quote_segment(id)}/rotate",
-            headers={"If-Match": if_match},
+            headers={"If-Match": if_match, "Idempotency-Key": idempotency_key},
             body=body,
         )
         return result
@@ -1336,7 +1404,8 @@ class Operations(BaseClient):
         """Create a signed URL
 
         Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
-        store signed URLs. A signed URL is valid until it expires, or until all of the vault's signed URLs are revoked.
+        store signed URLs. A signed URL is valid until it expires, your API key is revoked, or the vault's signing secret is
+        rotated.
 
         If your API key lacks permission to revoke signed URLs, the URLs that it creates must expire within 24 hours.
         Without permission to revoke signed URLs, you also cannot create a URL that outlasts your own access to the vault.
@@ -1791,7 +1860,8 @@ class Operations(BaseClient):
     def revoke_session(self, id: str) -> None:
         """Revoke a session
 
-        People can revoke their own sessions. A caller who may list API keys can revoke any.
+        Also ends the CLI logins that the session approved. People can revoke their own sessions. A caller who may list API
+        keys can revoke any.
 
         - `id`: Session ID, or `current` for the session of this request.
         """
@@ -1899,14 +1969,14 @@ class Operations(BaseClient):
         """
         return self._list("GET", "/sites", query={"cursor": cursor, "limit": limit, "q": q})
 
-    def create_site(self, body: api.NewSite) -> api.CreatedSite:
+    def create_site(self, body: api.NewSite) -> api.Site:
         """Create a site
 
         Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
 
         Requires an API key with the scope `files:write`.
         """
-        result: api.CreatedSite = self._call("POST", "/sites", body=body)
+        result: api.Site = self._call("POST", "/sites", body=body)
         return result
 
     def delete_site(self, site: str) -> api.Removal:
@@ -2245,14 +2315,14 @@ class Operations(BaseClient):
         """
         return self._list("GET", "/trust-rules", query={"cursor": cursor, "limit": limit})
 
-    def create_trust_rule(self, body: api.NewTrustRule) -> api.CreatedTrustRule:
+    def create_trust_rule(self, body: api.NewTrustRule) -> api.TrustRule:
         """Create a trust rule
 
         A CI job whose token matches the rule can exchange it for a session with `POST /sign-in/token`.
 
         Requires an API key with the scope `keys:admin`.
         """
-        result: api.CreatedTrustRule = self._call("POST", "/trust-rules", body=body)
+        result: api.TrustRule = self._call("POST", "/trust-rules", body=body)
         return result
 
     def delete_trust_rule(self, id: str) -> None:

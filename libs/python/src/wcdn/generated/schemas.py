@@ -66,6 +66,8 @@ class AlertChannel(TypedDict):
     name: str
     problem: NotRequired[str | None]
     """Reason why notifications to the channel are failing. Null if notifications are being delivered."""
+    revision: NotRequired[int]
+    """An opaque number that changes with every update. The ETag of revision 7 is `"r7"`."""
     settings: dict[str, str]
     """Settings for the channel type (see `/docs/alerts`). Responses show secret settings as the placeholder "…". To
     keep a secret setting unchanged in an update, send the placeholder "…" as its value.
@@ -103,6 +105,8 @@ AlertRule = TypedDict(
         "name": "str",
         # Advice on how to respond when the alert fires.
         "note": "NotRequired[str]",
+        # An opaque number that changes with every update. The ETag of revision 7 is `"r7"`.
+        "revision": "NotRequired[int]",
         # Severity of the rule's alerts: "notice", "warning" or "critical".
         "severity": "NotRequired[str]",
     },
@@ -261,6 +265,10 @@ class CatalogImport(TypedDict):
     """Check the files and their keys without changing anything."""
     overwrite: NotRequired[bool]
     """Add new versions to a file that exists with other content. By default, the import of that file fails."""
+    renew: NotRequired[bool]
+    """Renew the files, including those that were imported before. An existing vault must renew. By default, WCDN buys no
+    storage for them.
+    """
     vault: str
     """ID or name of the destination vault."""
 
@@ -465,6 +473,10 @@ class Version(TypedDict):
     only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
     """
     size: int
+    skipsRenewal: NotRequired[bool]
+    """True if the version was imported without renewal, and omitted otherwise. WCDN then buys no storage for it, even if its
+    vault renews.
+    """
     split: NotRequired[bool]
     """True if the version is stored as several blobs, and omitted otherwise. A split version has no blob URL, so use a
     named or signed URL. Once it is certified, `needsPin` is reported only together with `parts`.
@@ -499,6 +511,11 @@ class File(Version):
     """For a file of a hosted site, the site's URL plus the path at which the file was first deployed. The live deploy may
     serve other content there. Null for other files, for a file in the trash, and if the site's `url` is null.
     """
+    stableId: NotRequired[str]
+    """ID of the current version that is known from its upload on, and that does not change when batches merge or repack.
+    WCDN edges serve it like `blobId` once the version is certified. For a batched file, Walrus does not know it, so use
+    `blobId` outside WCDN. Omitted for a split file, and until `blobId` is known for a file that may or may not join a batch.
+    """
     tags: list[str]
     trashedAt: NotRequired[str | None]
     """Time when the file was moved to the trash."""
@@ -528,64 +545,11 @@ class ChangedFile(File):
     change: NotRequired[Change | None]
 
 
-class Key(TypedDict):
-    """An API key, without its secret."""
-
-    createdAt: NotRequired[str | None]
-    createdBy: NotRequired[str | None]
-    endsIfNotRotated: bool
-    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`)."""
-    expiresAt: NotRequired[str | None]
-    id: str
-    """Ten-character key ID, which is also part of the key's secret."""
-    maxBytes: NotRequired[int | None]
-    """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
-    maxFile: NotRequired[int | None]
-    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
-    memberOnly: bool
-    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
-    `owners` field remain accessible.
-    """
-    name: str
-    """Key name, unique among all API keys, including revoked and expired ones."""
-    networks: list[str]
-    owners: list[str]
-    perMinute: NotRequired[int | None]
-    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
-    previousUntil: NotRequired[str | None]
-    """Time when the key's old secret stops working after a rotation."""
-    revokedAt: NotRequired[str | None]
-    rotateAt: NotRequired[str | None]
-    """Time when the next rotation is due."""
-    rotateEveryDays: NotRequired[int | None]
-    """Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule."""
-    rotatedAt: NotRequired[str | None]
-    scopes: list[str]
-    uploadedBytes: int
-    """Total size of all file versions uploaded with this key, in bytes."""
-    usedAt: NotRequired[str | None]
-    usedFrom: NotRequired[str | None]
-    vaults: list[str]
-    """Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
-    plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
-    deleted.
-    """
-
-
-class ChangedKey(Key):
-    """An updated API key."""
-
-    warning: NotRequired[str]
-    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
-
-
 class ChangedLimits(TypedDict):
     """Changed limits, and the change that applies them on the edges."""
 
     change: Change
     limits: TenantLimits
-    warning: NotRequired[str]
-    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
 
 
 class Site(TypedDict):
@@ -645,6 +609,10 @@ class Vault(TypedDict):
     """
     allowedReferrers: NotRequired[list[str]]
     """Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all."""
+    automaticEncryption: NotRequired[bool]
+    """True if `serverSideEncryption` is on only because the vault is not public. It then ends when the vault becomes
+    public. Omitted otherwise.
+    """
     backend: NotRequired[str | None]
     """Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
     stores its files directly on Walrus.
@@ -816,32 +784,6 @@ class CreatedDeploy(Deploy):
     """The files whose content the site does not have yet. Content that several paths share is listed once."""
     warnings: list[str]
     """Descriptions of the rules that have no effect, and of files that a password cannot protect."""
-
-
-class CreatedSite(Site):
-    """A new site."""
-
-    warning: NotRequired[str]
-    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
-
-
-class TrustRule(TypedDict):
-    """The conditions under which a CI job's token is exchanged for a session."""
-
-    audience: str
-    claims: dict[str, str]
-    """Claims that must all have exactly these values."""
-    issuer: str
-    key: Key
-    """The permissions of the rule's sessions, and their last use. This key has no secret."""
-    name: str
-
-
-class CreatedTrustRule(TrustRule):
-    """A new trust rule."""
-
-    warning: NotRequired[str]
-    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
 
 
 class CreatedVault(Vault):
@@ -1104,6 +1046,32 @@ class Explanation(TypedDict):
     """The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none."""
 
 
+class ExposedFile(TypedDict):
+    """A version in a vault that is not public, whose plain text anyone can read from Walrus."""
+
+    blobId: NotRequired[str | None]
+    """Blob ID or quilt patch ID of the plain text. Null for a split file."""
+    endEpoch: NotRequired[int | None]
+    """Walrus epoch at whose start the plain text's current storage expires. Null if unknown."""
+    endsAt: NotRequired[str | None]
+    """Estimated time of that expiry. Null if unknown."""
+    id: str
+    """ID of the file."""
+    name: str
+    state: str
+    """What happens to the plain text:
+
+    - `scheduled`: the next renewal stores the version as ciphertext, and the plain text then expires.
+    - `encrypted`: the version has been stored again as ciphertext, and its plain text is left to expire.
+    - `expiring`: WCDN does not renew the version.
+    - `renewing`: the plain text is renewed, so the exposure has no end. For example, the file was imported, or the
+      encryption keys are not backed up.
+    """
+    vault: str
+    """Name of the vault that contains the file."""
+    version: int
+
+
 class FieldProblem(TypedDict):
     """An invalid field of a request."""
 
@@ -1215,6 +1183,10 @@ class FilePatch(TypedDict):
     metadata: NotRequired[dict[str, str | None] | None]
     """Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed."""
     name: NotRequired[str | None]
+    renew: NotRequired[bool | None]
+    """Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
+    must also be on for the vault.
+    """
     tags: NotRequired[list[str] | None]
     vault: NotRequired[str | None]
     """ID or name of the vault to move the file to."""
@@ -1454,13 +1426,9 @@ class Invalidation(TypedDict):
     renewing vault. Other purges skip such files.
     """
     allFiles: NotRequired[bool]
-    """Confirms that a `vault` or `owner` without `tag`, `prefix` or `pattern` selects every file.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Has no effect. A `vault` or `owner` without `tag`, `prefix` or `pattern` needs no confirmation."""
     allVaults: NotRequired[bool]
-    """Confirms that file filters without `vault` or `owner` select from every vault.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Has no effect. File filters without `vault` or `owner` need no confirmation."""
     dryRun: NotRequired[bool]
     """Count the matching blobs without purging them."""
     force: NotRequired[bool]
@@ -1559,6 +1527,50 @@ class KeepWarmStatus(TypedDict):
     """The part of the allowance that all of the owner's vaults use."""
 
 
+class Key(TypedDict):
+    """An API key, without its secret."""
+
+    createdAt: NotRequired[str | None]
+    createdBy: NotRequired[str | None]
+    endsIfNotRotated: bool
+    """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`)."""
+    expiresAt: NotRequired[str | None]
+    id: str
+    """Ten-character key ID, which is also part of the key's secret."""
+    maxBytes: NotRequired[int | None]
+    """Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit."""
+    maxFile: NotRequired[int | None]
+    """Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies."""
+    memberOnly: bool
+    """Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
+    `owners` field remain accessible.
+    """
+    name: str
+    """Key name, unique among all API keys, including revoked and expired ones."""
+    networks: list[str]
+    owners: list[str]
+    perMinute: NotRequired[int | None]
+    """Rate limit in requests per minute. If null, the control plane's default rate limit applies."""
+    previousUntil: NotRequired[str | None]
+    """Time when the key's old secret stops working after a rotation."""
+    revokedAt: NotRequired[str | None]
+    rotateAt: NotRequired[str | None]
+    """Time when the next rotation is due."""
+    rotateEveryDays: NotRequired[int | None]
+    """Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule."""
+    rotatedAt: NotRequired[str | None]
+    scopes: list[str]
+    uploadedBytes: int
+    """Total size of all file versions uploaded with this key, in bytes."""
+    usedAt: NotRequired[str | None]
+    usedFrom: NotRequired[str | None]
+    vaults: list[str]
+    """Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
+    plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
+    deleted.
+    """
+
+
 class KeyImpact(TypedDict):
     """The consequences of revoking an API key."""
 
@@ -1584,9 +1596,10 @@ class KeyImpactItem(TypedDict):
     expiresAt: NotRequired[str | None]
     """Time when the access expires by itself. Null if it never does, or the time is unknown."""
     kind: str
-    """In `stops`: "webhook", "hook", "invitation", "membership", "session" or "upload_urls". In `remains`: "child_key",
-    "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret",
-    "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password". Later versions may add kinds.
+    """In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+    "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
+    "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
+    Later versions may add kinds.
     """
     name: str
     """Name of the resource, or of its vault if it has none."""
@@ -1596,9 +1609,7 @@ class KeyPatch(TypedDict):
     """Updates to an API key. Omitted fields are unchanged, and null clears a field."""
 
     allTenants: NotRequired[bool]
-    """Confirms that the update removes the key's last restriction to vaults or tenants.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Confirms that the update removes the key's last restriction to vaults or tenants. Required in that case."""
     endsIfNotRotated: NotRequired[bool | None]
     expiresAt: NotRequired[str | None]
     maxBytes: NotRequired[int | None]
@@ -1643,8 +1654,10 @@ class Link(TypedDict):
     """The only variant that the URL serves. Omitted if the request fixed none."""
     path: str
     """Path of the signed URL, valid on any edge."""
+    public: bool
+    """Whether the vault is public. Edges then serve the URL without checking its expiry, `network` or `headOnly`."""
     until: NotRequired[str | None]
-    """Time when the URL expires."""
+    """Time when the URL expires. Null if `public` is true."""
     url: NotRequired[str]
     """Signed URL to share. It uses the vault's custom domain, or else the deployment's public URL (`cdn.public_url`) or the
     first region. Omitted if no host is known.
@@ -1677,6 +1690,10 @@ class LinkList(TypedDict):
     """Preview the import without adding any files."""
     files: list[ListedFile]
     """Up to 100 files to add."""
+    renew: NotRequired[bool]
+    """Renew the files, including those that were imported before. The vault must renew. By default, WCDN buys no storage
+    for them.
+    """
     vault: str
     """ID or name of the destination vault."""
 
@@ -1803,8 +1820,6 @@ class MadeKey(TypedDict):
     id: str
     key: str
     """The secret to send with API requests."""
-    warning: NotRequired[str]
-    """Present if the request created a tenant. It suggests a similar name, in case of a typo."""
 
 
 class MadeWebhook(TypedDict):
@@ -1828,13 +1843,13 @@ class Me(TypedDict):
     address: NotRequired[str | None]
     """IP address of the client."""
     defaultBatch: NotRequired[bool]
-    """Whether a new vault batches small files if the request omits `batch`. Older servers omit this field."""
+    """Whether a new vault batches small files if the request omits `batch`. Always true, except on older servers."""
     defaultEpochs: NotRequired[int]
     """Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
     default duration. Older servers omit this field.
     """
     defaultRenew: NotRequired[bool]
-    """Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field."""
+    """Whether a new vault renews its storage if the request omits `renew`. Always true, except on older servers."""
     epochSeconds: NotRequired[int]
     """Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
     network with a Sui full node, the control plane assumes one day.
@@ -1964,6 +1979,10 @@ class NewImport(TypedDict):
     """Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
     holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
     """
+    renew: NotRequired[bool]
+    """Allow the import to buy storage: copy the files that are not on Walrus, and renew the imported files if their vault
+    renews. This includes the files of earlier imports. By default, the import buys nothing.
+    """
     vaultPrefix: NotRequired[str]
     """Prefix to add to the names of the imported vaults."""
 
@@ -1991,9 +2010,7 @@ class NewKey(TypedDict):
     """Settings for a new API key."""
 
     allTenants: NotRequired[bool]
-    """Confirms that the key is not restricted to vaults or tenants.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Confirms that the key is not restricted to vaults or tenants. Required in that case."""
     endsIfNotRotated: NotRequired[bool]
     """Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`). Replaces `expiresAt`."""
     expiresAt: NotRequired[str | None]
@@ -2069,7 +2086,7 @@ class NewLink(TypedDict):
     network: NotRequired[str | None]
     """IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address."""
     path: NotRequired[str]
-    """File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault."""
+    """File name. With `covers`, it can instead be a folder name with a trailing "/", or omitted for the whole vault."""
     until: NotRequired[str | None]
     """Time when the URL expires. Cannot be combined with `expiresIn`."""
     vault: str
@@ -2148,13 +2165,12 @@ class NewSession(TypedDict):
 NewSilence = TypedDict(
     "NewSilence",
     {
-        # Confirms that `rule` is empty, so the silence matches every rule.
-        # The control plane's `api.require_explicit_targets` setting requires this.
+        # Confirms that `rule` is empty, so the silence matches every rule. Required in that case.
         "allRules": "NotRequired[bool]",
         # How long to mute notifications, such as "2h".
         "for": "NotRequired[str | None]",
         "reason": "str",
-        # Name of the alert rule whose notifications to mute. Default: all rules.
+        # Name of the alert rule whose notifications to mute. Required unless `allRules` is set.
         "rule": "NotRequired[str]",
         # Resource whose alerts to mute, such as an edge or a region. Default: all resources.
         "subject": "NotRequired[str]",
@@ -2192,12 +2208,16 @@ class NewTrustRule(TypedDict):
 
     allTenants: NotRequired[bool]
     """Whether sessions are unrestricted. Required if `vaults` and `owners` are empty."""
+    anyBranch: NotRequired[bool]
+    """Whether the jobs of every branch and tag are accepted. Requires the `environment` claim, and is only safe if the CI
+    system protects that environment.
+    """
     audience: str
     """The audience that jobs request for their tokens. Use the URL with which they log in."""
     claims: dict[str, str]
     """Up to 20 claims, by name or JSON pointer, with their exact values. They must include `repository_id` and
     `repository_owner_id` for GitHub, and otherwise `project_id` or `sub`. A rule for a repository or project that allows
-    more than previews also needs `ref` (`ref_path` for GitLab) or `environment`.
+    more than previews also needs `ref` (`ref_path` for GitLab), unless `anyBranch` is set.
     """
     expiresAt: NotRequired[str | None]
     """Time when the rule expires. Null for no expiry."""
@@ -2219,9 +2239,7 @@ class NewUploadUrl(TypedDict):
     """Settings for a new upload URL."""
 
     anyType: NotRequired[bool]
-    """Confirms that `types` is empty, so the URL accepts any type.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Has no effect. Empty `types` need no confirmation, because they exclude the types that can run scripts."""
     expiresIn: NotRequired[str | None]
     """Lifetime of the URL, such as "30m". Default: one hour. The maximum is seven days."""
     maxBytes: int
@@ -2247,9 +2265,9 @@ class NewVault(TypedDict):
     access: NotRequired[str | None]
     """Who can download the vault's files by name:
 
-    - `public` (default): anyone can download the files.
+    - `public`: anyone can download the files. They are stored on Walrus in plain text, unless you request encryption.
     - `key`: downloads require an API key with read access, or a signed URL.
-    - `private`: downloads require a signed URL.
+    - `private` (default): downloads require a signed URL.
     """
     allowedReferrers: NotRequired[list[str]]
     """Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all."""
@@ -2260,7 +2278,7 @@ class NewVault(TypedDict):
     """
     batch: NotRequired[bool | None]
     """Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-    their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
+    their Walrus IDs slightly later than other files. Default: true, or false with a `backend`.
     """
     batchDelay: NotRequired[int | None]
     """How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
@@ -2277,8 +2295,8 @@ class NewVault(TypedDict):
     """Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
     plane's default storage duration.
     """
-    hideOldVersions: NotRequired[bool]
-    """Whether edges serve versions other than the current one only to API keys that can read the vault."""
+    hideOldVersions: NotRequired[bool | None]
+    """Whether edges serve versions other than the current one only to API keys that can read the vault. Default: true."""
     maxAge: NotRequired[int | None]
     """How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
     revalidate the file on every request.
@@ -2293,7 +2311,7 @@ class NewVault(TypedDict):
     """
     renew: NotRequired[bool | None]
     """Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
-    renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
+    renewal, a file disappears after `epochs`. Default: true, or false with a `backend`.
     """
     repack: NotRequired[bool | None]
     """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
@@ -2302,14 +2320,16 @@ class NewVault(TypedDict):
     resizeImages: NotRequired[bool]
     """Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool]
-    """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
-    combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
-    `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+    """Whether to encrypt every file version before storing it, even while the vault is public. This cannot be turned off
+    later, or combined with `encrypted`. A vault that is neither public nor `encrypted` has server-side encryption in
+    any case.
     """
     site: NotRequired[bool]
     """Whether to serve the vault as a website."""
-    strictImages: NotRequired[bool]
-    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
+    strictImages: NotRequired[bool | None]
+    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    Default: true.
+    """
     tags: NotRequired[list[str]]
 
 
@@ -2317,9 +2337,7 @@ class NewWebhook(TypedDict):
     """Settings for a new webhook."""
 
     allVaults: NotRequired[bool]
-    """Confirms that `vaults` is empty, so the webhook receives the events of every vault.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Confirms that `vaults` is empty, so the webhook receives the events of every vault. Required in that case."""
     events: NotRequired[list[str]]
     """Event types to receive, such as "file.certified" or "file.*". Default: all types."""
     name: str
@@ -2328,7 +2346,7 @@ class NewWebhook(TypedDict):
     `outgoing.allow_private` setting permits other addresses.
     """
     vaults: NotRequired[list[str]]
-    """IDs or names of the vaults to receive events for. Default: all vaults."""
+    """IDs or names of the vaults to receive events for. Required unless `allVaults` is set."""
 
 
 class NextExpiry(TypedDict):
@@ -3339,6 +3357,18 @@ class TriedChannel(TypedDict):
     delivered: bool
 
 
+class TrustRule(TypedDict):
+    """The conditions under which a CI job's token is exchanged for a session."""
+
+    audience: str
+    claims: dict[str, str]
+    """Claims that must all have exactly these values."""
+    issuer: str
+    key: Key
+    """The permissions of the rule's sessions, and their last use. This key has no secret."""
+    name: str
+
+
 class Upload(TypedDict):
     """The status of a resumable upload."""
 
@@ -3546,12 +3576,15 @@ class VaultPatch(TypedDict):
     resizeImages: NotRequired[bool | None]
     """Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters."""
     serverSideEncryption: NotRequired[bool | None]
-    """Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
-    encryption cannot be turned off again.
+    """Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. This cannot
+    be undone, and also applies while the vault is public. A vault that is neither public nor `encrypted` has server-side
+    encryption in any case.
     """
     site: NotRequired[bool | None]
     strictImages: NotRequired[bool | None]
-    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
+    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    If omitted, turning on `resizeImages` turns this on too.
+    """
     tags: NotRequired[list[str] | None]
 
 
@@ -3685,9 +3718,7 @@ class WebhookPatch(TypedDict):
     """
 
     allVaults: NotRequired[bool]
-    """Confirms that the update removes the vault filter.
-    The control plane's `api.require_explicit_targets` setting requires this.
-    """
+    """Confirms that the update removes the vault filter. Required in that case."""
     enabled: NotRequired[bool | None]
     """Enabling the webhook of a revoked or expired API key transfers it to the caller's key."""
     events: NotRequired[list[str] | None]
