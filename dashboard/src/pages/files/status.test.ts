@@ -33,5 +33,7 @@ describe("the sentence of files", () => {
     expect(filesStatus({ vault: { ...docs, renew: false }, files }, now).detail).toBe(
       "1 file expires within 14 days and auto-renew is off.",
     );
+    const imported = [mockFile(1, "a", 1, { ...soon, skipsRenewal: true })];
+    expect(filesStatus({ vault: docs, files: imported }, now).tone).toBe("warn");
   });
 });
