@@ -24,7 +24,7 @@ const WARM_ROWS: [Row; 5] = [
     Row(Kind::Name, &[]),
     Row(Kind::Name, &[Property::Sliced]),
     Row(Kind::Name, &[Property::Batched, Property::Encrypted, Property::Compressed]),
-    Row(Kind::SignedUrl, &[Property::Batched]),
+    Row(Kind::SignedUrl, &[Property::Batched, Property::Encrypted]),
     Row(Kind::Site, &[Property::Batched, Property::Compressed]),
 ];
 

@@ -68,7 +68,7 @@ pub(super) const ROWS: &[Row] = &[
     Row(Name, &[Batched, Sliced]),
     Row(Name, &[Batched, Encrypted, Compressed]),
     Row(Name, &[Precompressed]),
-    Row(SignedUrl, &[Batched]),
+    Row(SignedUrl, &[Batched, Encrypted]),
     Row(SignedUrl, &[Encrypted, Sliced]),
     Row(WebsiteVault, &[Batched]),
     Row(Site, &[Batched, Compressed]),
