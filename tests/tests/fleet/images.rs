@@ -29,7 +29,8 @@ pub(crate) async fn create_vaults(fleet: &Fleet) -> Uploader {
     let rest = Uploader::of(fleet);
     for (name, is_encrypted) in [("plain", false), ("encrypted", true)] {
         let vault = json!({
-            "name": name, "access": "public", "resizeImages": true, "serverSideEncryption": is_encrypted,
+            "name": name, "access": "public", "resizeImages": true, "strictImages": true,
+            "serverSideEncryption": is_encrypted,
         });
         rest.has_vault(vault).await;
     }

@@ -67,8 +67,8 @@ async fn viewers_of_the_same_scene_share_its_slices() {
     }
     assert_eq!(
         fleet.fetches(&id).await,
-        6,
-        "two witnesses of its length, its first slice, and three slices of whole rows"
+        5,
+        "two requests for its length and its first bytes, and three slices of whole rows"
     );
     eventually("they are in files", || async {
         let reply = fleet.client.range(&url, "bytes=2097152-4194303").await;

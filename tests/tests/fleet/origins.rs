@@ -126,13 +126,18 @@ async fn a_large_blob_from_bad_origins_is_right_or_cut_but_never_ended_wrong() {
 
 #[tokio::test]
 async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() {
-    let fleet = Fleet::single(|_| {}).await;
-    let body = bytes(3, 7_000_000);
-    let id = fleet.store(body.clone()).await;
-    fleet.fault_all(json!({"truncate_at": 1_000_000})).await;
-    let reply = fleet.get(&format!("/cdn/{id}")).await;
-    assert!(reply.complete && reply.body == body);
-    assert_eq!(fleet.metric("wcdn_origin_bytes_total", "").await, 7_000_000.0, "no byte twice");
+    // A blob that is verified whole needs no byte twice. One that streams loses an incomplete row of 206 kB at each of 8 breaks.
+    for (hold_mib, repeated) in [(8, 0.0), (1, 8.0 * 206_000.0)] {
+        let hold = wcdn_proto::ByteSize::mib(hold_mib);
+        let fleet = Fleet::single(|topology| topology.edge.verify.hold = hold).await;
+        let body = bytes(3, 7_000_000);
+        let id = fleet.store(body.clone()).await;
+        fleet.fault_all(json!({"truncate_at": 1_000_000})).await;
+        let reply = fleet.get(&format!("/cdn/{id}")).await;
+        assert!(reply.complete && reply.body == body);
+        let fetched = fleet.metric("wcdn_origin_bytes_total", "").await;
+        assert!(fetched <= 7_000_000.0 + repeated, "{fetched} bytes with a hold of {hold}");
+    }
 }
 
 #[tokio::test]

@@ -184,7 +184,8 @@ async fn a_block_while_nodes_read_through_each_other_ends_it_everywhere() {
 
 #[tokio::test]
 async fn a_blob_is_checked_once_in_the_whole_network() {
-    let fleet = peered(|_| {}).await;
+    // Each edge verifies the rows of a blob that it streams.
+    let fleet = peered(|topology| topology.edge.verify.hold = ByteSize::mib(2)).await;
     let (seed, length) = (10, 1_500_000);
     let id = fleet.store(bytes(seed, length)).await;
     let third = owners(&id)[2];

@@ -34,7 +34,10 @@ const UNRESIZABLE: [Unresizable; 4] = [
 async fn start(access: &str) -> Network {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;
-    operator.rest.has_vault(json!({"name": "media", "access": access, "resizeImages": true})).await;
+    let vault = json!({
+        "name": "media", "access": access, "resizeImages": true, "batch": false, "renew": false,
+    });
+    operator.post("/vaults", vault).await;
     put(operator, "a.jpg", PHOTO, JPEG).await;
     for (name, content, header, _) in UNRESIZABLE {
         put(operator, name, content, header).await;
