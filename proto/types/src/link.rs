@@ -304,7 +304,9 @@ impl<'a> SignedLink<'a> {
     ) -> Result<LinkToken, LinkRefused> {
         let token: LinkToken = self.fields.parse()?;
         let link = &token.link;
-        let signature = BASE64.decode(self.signature).map_err(|_| LinkRefused::Malformed)?;
+        // In a URL that was cut short, another field stands in the signature's place.
+        let signature = BASE64.decode(self.signature).ok().filter(|bytes| bytes.len() == 32);
+        let signature = signature.ok_or(LinkRefused::Malformed)?;
         let secret = secret(link.key).ok_or(LinkRefused::Withdrawn)?;
         let covered = link.covers.signed_prefix(path).ok_or(LinkRefused::Changed)?;
         let mac = secret.mac(self.fields, covered);

@@ -131,6 +131,7 @@ fn the_signer_cannot_be_removed_or_replaced() {
     for other in ["", "~k0000000001"] {
         assert_eq!(verify(&text.replace("~k4f8k2m9q1r", other)), Err(LinkRefused::Changed));
     }
+    assert_eq!(verify("2000~1~f~k4f8k2m9q10"), Err(LinkRefused::Malformed), "no signature");
     for field in ["k", "k4F8K2M9Q1R", "k4f8k2m9q1r~h", "k4f8k2m9q1r~k0000000001"] {
         let fields = format!("9~1~f~{field}");
         assert_eq!(fields.parse::<LinkToken>(), Err(LinkRefused::Malformed), "{fields}");

@@ -39,6 +39,7 @@ async fn surprising_or_invalid_flags_are_explained() {
     let fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let user = User::of(&fleet);
     user.succeed("vaults create photos").await;
+    user.succeed("tenants create acme").await;
     let (_, notes) = user.succeed("keys create ci --role ci --vault photos --owner acme").await;
     assert!(notes.contains("all vaults of acme, plus photos"), "{notes}");
     assert!(notes.contains("--scope files:upload"), "{notes}");

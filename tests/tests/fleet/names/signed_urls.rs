@@ -206,7 +206,7 @@ async fn signed_url_is_valid_within_its_scope_until_expired_or_revoked() {
 
 #[tokio::test]
 async fn a_partitioned_edge_accepts_the_urls_of_a_new_key_until_it_confirms_the_revocation() {
-    let far = Far::in_regions(1, Weather::fine(), 2, quick_retries).await;
+    let far = Far::in_regions(2, Weather::fine(), 1, quick_retries).await;
     let (fleet, owner) = (&far.fleet, Uploader::of(&far.fleet));
     let kept = private_cat(fleet, &owner).await;
 
@@ -264,8 +264,10 @@ async fn restarted_and_new_edges_reject_the_urls_of_a_revoked_key() {
 
 /// Stores a file in a private vault, and returns a URL for it that the new API key "bob" has signed.
 async fn private_cat(fleet: &Fleet, owner: &Uploader) -> String {
-    owner.has_vault(json!({"name": "photos", "access": "private"})).await;
+    // The file is stored while the vault is public, because an edge needs a control plane for the key of an encrypted one.
+    owner.has_vault(json!({"name": "photos"})).await;
     filled(fleet, owner, "photos", &[("cat.txt", "a cat")]).await;
+    changed(fleet, owner, (Method::PATCH, "/vaults/photos"), &json!({"access": "private"})).await;
     let url = link_of_new_key(fleet, "bob", json!({"vault": "photos", "path": "cat.txt"})).await;
     assert_leads(fleet, &url, "a cat").await;
     url
