@@ -25,7 +25,7 @@ impl Config {
         self.encryption.master_key_file.clone().unwrap_or_else(default)
     }
 
-    /// Returns whether a missing master key may be generated, provided that no file is encrypted yet.
+    /// Returns whether a missing master key may be generated, provided that no vault or file is encrypted yet.
     ///
     /// Replicas on PostgreSQL would each generate a different key at the default path.
     pub fn creates_master_key(&self) -> bool {

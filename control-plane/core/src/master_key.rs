@@ -65,7 +65,8 @@ impl MasterKey {
         transport: KeyTransport,
         store: &Store,
     ) -> Result<Self, StoreError> {
-        let is_in_use = !store.master_key_ids().await?.is_empty();
+        let is_in_use =
+            !store.master_key_ids().await?.is_empty() || store.has_encrypted_vaults().await?;
         let read = |path: &Path, may_create: bool| {
             read_key(config, path, may_create)
                 .inspect_err(|error| tracing::error!(path = %path.display(), error = &**error, "cannot use the master key"))
