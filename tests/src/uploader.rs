@@ -87,6 +87,14 @@ impl Uploader {
         assert_eq!(made.status, StatusCode::CREATED, "{made:?}");
     }
 
+    /// Changes a vault's access mode. Files that are already on Walrus stay plain, so edges need no key for them.
+    pub async fn set_access(&self, vault: &str, access: &str) {
+        let path = format!("/vaults/{vault}");
+        let change = json!({"access": access}).to_string();
+        let changed = self.ask(Method::PATCH, &path, "application/json", change).await;
+        assert_eq!(changed.status, StatusCode::OK, "{changed:?}");
+    }
+
     /// Uploads a file into the vault "photos", and returns its ID.
     pub async fn upload(&self, name: &str, content: &Bytes) -> String {
         self.upload_to("photos", name, content).await

@@ -67,10 +67,13 @@ async fn every_kind_of_vault_is_downloaded_and_exported() {
 
     fleet.fault_all(json!({"corrupt": true})).await;
     user.succeed("purge --all --wait").await;
-    for file in ["private/a.bin", "encrypted/a.bin --range 7-9"] {
+    for file in ["public/a.bin", "encrypted/a.bin --range 7-9"] {
         let error = error_of(&user, &format!("download {file} -o -")).await;
         assert!(error.contains("signed URL failed its integrity check"), "{error}");
     }
+    // An edge authenticates what it decrypts, even if it verifies nothing else.
+    let error = error_of(&user, "download private/a.bin -o -").await;
+    assert!(error.contains("502 Bad Gateway"), "{error}");
 }
 
 #[tokio::test]
@@ -145,7 +148,7 @@ async fn uploads_the_doctor_and_renewals_need_no_blob_urls() {
     let blob = id_of(fleet.encoding, &content);
     user.succeed(&format!("doctor --blob={blob} --upload v")).await;
     user.write("list.csv", format!("blob,{blob}\n"));
-    user.succeed("import list list.csv --vault v").await;
+    user.succeed("import list list.csv --vault v --renew").await;
     fleet.stop_control_plane().await;
     fleet.start_control_plane().await;
     let uploader = Uploader::of(&fleet);

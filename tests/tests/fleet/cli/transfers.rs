@@ -103,7 +103,8 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
     operator.has_vault(json!({"name": "priv", "access": "private"})).await;
     let user = User::of(&fleet);
     user.write("a.txt", "private");
-    let (_, summary) = user.succeed("upload a.txt --vault priv --wait").await;
+    let (result, notes) = user.succeed("upload a.txt --vault priv --wait").await;
+    let summary = result + &notes;
     let (shown, _) = user.succeed("files show priv/a.txt").await;
     for (text, label) in [(&summary, "signed URL: "), (&shown, "signed URL ")] {
         let url = after(text, label).split(' ').next().unwrap();
@@ -114,7 +115,7 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
     }
     let user = User::uploading(&fleet, &operator).await;
     user.write("b.txt", "private too");
-    let (_, summary) = user.succeed("upload b.txt --vault priv").await;
+    let (summary, _) = user.succeed("upload b.txt --vault priv").await;
     assert_eq!(after(&summary, "signed URL: "), "run `wcdn links create priv/b.txt`");
 }
 

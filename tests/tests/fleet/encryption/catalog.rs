@@ -124,12 +124,12 @@ async fn update(account: &Account, path: &str, change: Value) {
 /// Stores a plain file, an encrypted blob with an earlier plain version, and an encrypted S3 object in a quilt.
 async fn fill_vault(ann: &Account) -> [(&'static str, Bytes); 3] {
     let settings =
-        json!({"name": "safe", "access": "private", "renew": true, "epochs": 5, "batch": false});
+        json!({"name": "safe", "access": "public", "renew": true, "epochs": 5, "batch": false});
     ann.rest.has_vault(settings).await;
     let plain = "plain ".repeat(500);
     ann.store("safe", "plain.txt", &plain).await;
     ann.store("safe", "blob.pdf", "first draft").await;
-    update(ann, "/vaults/safe", json!({"serverSideEncryption": true})).await;
+    update(ann, "/vaults/safe", json!({"access": "private", "serverSideEncryption": true})).await;
     let blob = secret(1, 3 * CHUNK + 5);
     let id = ann.rest.upload_to("safe", "blob.pdf", &blob).await;
     ann.rest.sees(&id, "certified", 1).await;

@@ -81,7 +81,7 @@ impl Library {
             .run("vaults create plain --batch=false --keep-warm --access public --renew=false")
             .await;
         operator.run("vaults create batched --batch=true --batch-delay 1h --keep-warm --access public --renew=false").await;
-        operator.run("vaults create members --batch=false --access key").await;
+        operator.run("vaults create members --batch=false --access public --renew=false").await;
         let uploads = [
             ("plain", "empty.bin", 0),
             ("plain", "small.bin", 1_000),
@@ -118,6 +118,7 @@ impl Library {
         for id in &ids {
             operator.rest.sees(id, "certified", 0).await;
         }
+        operator.rest.set_access("members", "key").await;
         // Unlike the others, this vault has files before it is kept warm.
         operator.run("vaults update members --keep-warm").await;
         Self { operator, files }

@@ -18,10 +18,12 @@ use crate::{
 #[tokio::test]
 async fn names_resolve_without_a_control_plane_even_after_a_restart() {
     let (mut fleet, owner) = uploads::fleet(|_| {}).await;
-    for (name, access) in [("notes", "public"), ("photos", "private")] {
-        owner.has_vault(json!({"name": name, "access": access})).await;
+    for name in ["notes", "photos"] {
+        owner.has_vault(json!({"name": name})).await;
     }
+    // The file stays plain, because a restarted edge needs a control plane for the key of an encrypted one.
     filled(&fleet, &owner, "photos", &[("cat.txt", "a cat")]).await;
+    changed(&fleet, &owner, (Method::PATCH, "/vaults/photos"), &json!({"access": "private"})).await;
     let cat = link(&owner, json!({"vault": "photos", "path": "cat.txt"})).await;
     assert_leads(&fleet, &cat, "a cat").await;
     let first = filled(&fleet, &owner, "notes", &[("a.txt", "first"), ("b.txt", "second")]).await;

@@ -34,16 +34,15 @@ async fn wait_for_replica(fleet: &Fleet) {
 async fn vaults_and_api_keys_work_from_the_first_request_of_an_outage() {
     let mut fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let owner = Uploader::of(&fleet);
-    for vault in [
-        json!({"name": "docs", "site": true}),
-        json!({"name": "notes"}),
-        json!({"name": "team", "access": "key"}),
-    ] {
+    for vault in
+        [json!({"name": "docs", "site": true}), json!({"name": "notes"}), json!({"name": "team"})]
+    {
         owner.has_vault(vault.clone()).await;
         let name = vault["name"].as_str().unwrap();
         let file = owner.upload_to(name, "index.html", &name.to_owned().into()).await;
         owner.sees(&file, "certified", 0).await;
     }
+    owner.set_access("team", "key").await;
     let member = add_member(&owner, "member").await;
     let removed = add_member(&owner, "removed").await;
     let revoked = add_member(&owner, "revoked").await;

@@ -1,6 +1,7 @@
 //! Renewal reads warm copies, so files that nobody has requested survive a lapse on Walrus.
 
 use serde_json::{Value, json};
+use wcdn_crypto::content::ciphertext_len;
 use wcdn_node::config::Only;
 use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{Fleet, eventually};
@@ -51,7 +52,7 @@ async fn move_expired_file(operator: &Account) {
         operator.post("/doctor", json!({})).await.to_string().contains("files that expired in it")
     })
     .await;
-    let both_files = 2 * "blobs/a.txt".len();
+    let both_files = 2 * ciphertext_len("blobs/a.txt".len() as u64);
     eventually("both copies are warm", async || warm_bytes().await == both_files).await;
 }
 
