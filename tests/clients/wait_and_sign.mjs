@@ -2,6 +2,7 @@
 //
 // node wait_and_sign.mjs URL KEY PUBLISHER
 import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
 import { Client, signFileOffline, signFolderOffline, UploadFailed, WaitTimeout } from "@wcdn/client";
 
 const [url, key, publisher] = process.argv.slice(2);
@@ -12,6 +13,20 @@ const [vault, name] = ["Büro", "Grüße/it's 100% (日本)?#+.txt"];
 async function get(url, init) {
   const response = await fetch(url, init);
   return response.ok ? response.text() : response.status;
+}
+
+/** Verifies a path from the API, and signs it again without the field that names the API key. */
+function withoutSigner(path, signedPath) {
+  const sign = (fields) => {
+    const hmac = createHmac("sha256", Buffer.from(secret.secret, "hex"));
+    hmac.update(["wcdn link 1", fields.join("~"), signedPath].join("\n"));
+    return [...fields, hmac.digest("base64url")].join("~");
+  };
+  const token = path.split("/")[3];
+  const fields = token.split("~").slice(0, -1);
+  assert.match(fields.at(-1), /^k/);
+  assert.equal(sign(fields), token);
+  return path.replace(token, sign(fields.slice(0, -1)));
 }
 
 await wcdn.call("createVault", { body: { name: vault, access: "private" } });
@@ -46,7 +61,8 @@ for (const [covers, method, offline, target] of [
 ]) {
   const link = await wcdn[method]({ vault, ...target, until: expires.toISOString(), network });
   assert.deepEqual([link.covers, link.coveredPath], [covers, target.path]);
-  assert.equal(await offline(secret, { vault, ...target, expires, network }), link.path);
+  const expected = withoutSigner(link.path, (target.path ?? "").replace(/\/$/, ""));
+  assert.equal(await offline(secret, { vault, ...target, expires, network }), expected);
 }
 const avatar = { vault, path: name, image: { width: 64 } };
 await assert.rejects(wcdn.signFile(avatar), /does not resize images/);
@@ -56,7 +72,7 @@ const resizing = await wcdn.call("getLinkSecret", { id: vault });
 for (const image of [{}, { height: 9, fit: "contain" }, { width: 8, height: 9, fit: "Cover", format: "jpg" }]) {
   const target = { vault, path: name, network, headOnly: true, image };
   const link = await wcdn.signFile({ ...target, until: expires.toISOString() });
-  assert.equal(await signFileOffline(resizing, { ...target, expires }), link.path);
+  assert.equal(await signFileOffline(resizing, { ...target, expires }), withoutSigner(link.path, name));
 }
 for (const path of ["/a", "a/../b"]) await assert.rejects(sign(path), RangeError);
 for (const expires of [-1, Date.now()]) await assert.rejects(sign("a", { expires }), RangeError);

@@ -3,9 +3,11 @@
 wait_and_sign.py URL KEY PUBLISHER
 """
 
+import hmac
 import json
 import os
 import sys
+from base64 import urlsafe_b64encode
 from datetime import UTC, datetime, timedelta
 from unittest import TestCase
 from urllib.error import HTTPError
@@ -29,6 +31,20 @@ def fetch(url: str, method: str = "GET", body: object = None) -> bytes | int:
             return bytes(response.read())
     except HTTPError as error:
         return error.code
+
+
+def without_signer(path: str, signed_path: str) -> str:
+    """Verifies a path from the API, and signs it again without the field that names the API key."""
+
+    def sign(fields: list[str]) -> str:
+        payload = "\n".join(["wcdn link 1", "~".join(fields), signed_path]).encode()
+        digest = hmac.digest(bytes.fromhex(secret["secret"]), payload, "sha256")
+        return "~".join([*fields, urlsafe_b64encode(digest).decode().rstrip("=")])
+
+    token = path.split("/")[3]
+    *fields, signer, _ = token.split("~")
+    assert signer.startswith("k") and sign([*fields, signer]) == token, path
+    return path.replace(token, sign(fields))
 
 
 wcdn.create_vault({"name": VAULT, "access": "private"})
@@ -66,7 +82,8 @@ links = [
     wcdn.sign_folder({**options, "wholeVault": True}),
 ]
 assert [link.get("covers") for link in links] == ["file", "folder", "vault"], links
-assert [link["path"] for link in links] == [
+signed = zip(links, [NAME, "Grüße/a", ""], strict=True)
+assert [without_signer(link["path"], path) for link, path in signed] == [
     sign_file_offline(secret, VAULT, NAME, expires=until, network=network),
     sign_folder_offline(secret, VAULT, "Grüße/a/", expires=until, network=network),
     sign_folder_offline(secret, VAULT, whole_vault=True, expires=until, network=network),
@@ -83,7 +100,7 @@ images: list[LinkImage] = [
 for image in images:
     link = wcdn.sign_file({**one, "image": image})
     offline = sign_file_offline(secret, VAULT, NAME, expires=until, network=network, image=image)
-    assert offline == link["path"], link
+    assert offline == without_signer(link["path"], NAME), link
 for path, expires in [("/a", 60), ("a/../b", 60), ("a", -1), ("a", until.timestamp())]:
     check.assertRaises(ValueError, sign_file_offline, secret, VAULT, path, expires=expires)
 check.assertRaises(ValueError, wcdn.upload, VAULT, b"x", "x", wait=True)

@@ -9,16 +9,13 @@ use wcdn_tests::{
 
 /// What REDbot warns of though it is as it should be: its name for it, and the probe, or `""` where
 /// every one may have it.
-const NO_FAULTS: [(&str, &str); 5] = [
+const NO_FAULTS: [(&str, &str); 4] = [
     // It lets caches keep the answer to a request with Authorization, too (RFC 9111 §3.5): blobs
     // are the same for everybody.
     ("STORE_PUBLIC_UNNECESSARY", ""),
     // Several ranges have a Content-Range in each part, and must have none in the head
     // (RFC 9110 §15.3.7.2).
     ("PARTIAL_WITHOUT_RANGE", "ranges"),
-    // What is sent before it is checked has no validator, so that no client joins it to the blob; what follows is
-    // the blob, checked, under its id.
-    ("RANGE_CHANGED", "streamed"),
     // The request is meant to be wrong.
     ("STATUS_BAD_REQUEST", "nonsense"),
     ("STATUS_BAD_REQUEST", "outside"),
