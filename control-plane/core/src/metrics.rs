@@ -16,7 +16,8 @@ use prometheus_client::{
 use wcdn_proto::Position;
 use wcdn_store::{log::Committed, now_ms};
 
-use crate::refusal::Refusal;
+/// The error code of an upload that was rejected for lack of spool space.
+const UPLOADS_FULL: &str = "UPLOADS_FULL";
 
 /// The metrics of one control plane.
 #[derive(Debug)]
@@ -196,7 +197,7 @@ impl Metrics {
     /// A call was refused.
     pub fn refused(&self, reason: &'static str) {
         self.refused.get_or_create(&Reason { reason }).inc();
-        if reason == Refusal::SpoolFull.reason() {
+        if reason == UPLOADS_FULL {
             self.last_upload_rejection_ms.fetch_max(now_ms(), Relaxed);
         }
     }

@@ -13,7 +13,6 @@ use crate::{
     backups::format_age,
     jobs::{Job, Jobs},
     metrics::Metrics,
-    renewal::text::count,
 };
 
 /// Time for which a rejection is reported. It outlasts the pauses of a client that retries.
@@ -74,10 +73,12 @@ impl UploadHealth {
     }
 
     pub(crate) fn describe_overdue(self) -> Option<String> {
-        let uploads = count(self.overdue, "upload");
-        let verb = if self.overdue == 1 { "has" } else { "have" };
-        (self.overdue > 0)
-            .then(|| format!("{uploads} {verb} waited over an hour to be stored on Walrus"))
+        let subject = match self.overdue {
+            0 => return None,
+            1 => "1 upload has".to_owned(),
+            count => format!("{count} uploads have"),
+        };
+        Some(format!("{subject} waited over an hour to be stored on Walrus"))
     }
 }
 
