@@ -206,7 +206,7 @@ async fn a_check_finds_what_is_wrong_and_makes_nothing() {
 
     // Replicas on PostgreSQL do not generate a master key, because they must share one.
     let mut replica = program(home.path());
-    replica.env("WCDN_STORE__URL", "postgres://db.invalid/wcdn").arg("--check-config");
+    replica.env("WCDN_STORE__URL", "postgres://wcdn@db.invalid/wcdn").arg("--check-config");
     let (code, _, error) = said_by(replica).await;
     assert!(code == 2 && error.contains("encryption.master_key_file cannot be used"), "{error}");
 }

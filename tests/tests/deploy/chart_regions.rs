@@ -64,21 +64,21 @@ fn all_regions_share_keys_and_only_control_planes_can_sign() {
 
 #[test]
 fn values_name_the_master_key_only_if_the_keys_file_has_it() {
-    let has_master_key = |folder: &Path| {
+    let render = |folder: &Path| {
         assert_eq!(regions(&["--domain", "cdn.example.com"], folder, &["a", "b"]), "");
         assert!(!values(folder, "b").contains("encryption"), "b has no control plane");
-        let containers = programs(&Release::of(&folder.join("a.yaml")));
-        containers.iter().any(|one| one.config().contains("/run/secrets/master-key/master.key"))
+        helm::template(4, &["--values", folder.join("a.yaml").to_str().unwrap()])
     };
     let new = tempfile::tempdir().unwrap();
-    assert!(has_master_key(new.path()));
+    assert!(render(new.path()).unwrap().contains("/run/secrets/master-key/master.key"));
 
     // The keys that are exported from an installed region omit the master key.
     let generated = fs::read_to_string(new.path().join("a.keys.yaml")).unwrap();
     let (exported, _) = generated.split_once("---\n").unwrap();
     let existing = tempfile::tempdir().unwrap();
     fs::write(existing.path().join("a.keys.yaml"), exported).unwrap();
-    assert!(!has_master_key(existing.path()));
+    assert!(render(existing.path()).unwrap_err().contains("set encryption.existingSecret"));
+    assert!(!values(existing.path(), "a").contains("encryption"), "it may use another Secret");
 }
 
 #[test]
