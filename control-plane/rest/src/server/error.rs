@@ -105,7 +105,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 56] = [
+const SENT_AS: [(&str, &str); 57] = [
     ("trust_rule", "trustRule"),
     ("all_tenants", "allTenants"),
     ("all_files", "allFiles"),
@@ -136,6 +136,7 @@ const SENT_AS: [(&str, &str); 56] = [
     ("grace_ms", "grace"),
     ("grace_s", "grace"),
     ("head_only", "headOnly"),
+    ("any_branch", "anyBranch"),
     ("at_ms", "at"),
     ("from_ms", "from"),
     ("until_ms", "until"),

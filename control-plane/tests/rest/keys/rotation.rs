@@ -49,7 +49,7 @@ async fn a_repeated_rotation_takes_effect_once_and_never_revives_a_secret() {
     let request = async |token, grace| rotate(&stage, &stage.key, token, grace).await;
     let (first, second) = tokio::join!(request(TOKEN, "1h"), request(TOKEN, "1h"));
     assert!(secret_of(&first) == secret_of(&second));
-    assert_eq!(stage.ask("GET", "/keys/ann").send().await.json()["revision"], 2);
+    assert_eq!(stage.ask("GET", "/keys/ann").send().await.headers["etag"], "\"r2\"");
     assert_eq!(request(TOKEN, "0s").await.code(), "INVALID_REQUEST", "it would keep the grace");
     secret_of(&request(OTHER_TOKEN, "0s").await);
     assert_eq!(request(TOKEN, "1h").await.code(), "INVALID_REQUEST");
