@@ -4,7 +4,7 @@
 //! [`Refusal`](refusal::Refusal). Operations may use any component, but only `s3` and `services` may use an operation. Otherwise, each module uses
 //! only those listed before it:
 //!
-//! - `sentence`: capitalization and punctuation of messages
+//! - `sentence`: capitalization, punctuation and plurals of messages
 //! - `lifecycle`: stages of graceful shutdown
 //! - `limits`: rate, concurrency and connection limits
 //! - `secrets`: keys and certificates in files

@@ -11,6 +11,7 @@ pub mod replica;
 mod reserved;
 pub(crate) mod settings;
 mod size_limit;
+mod upgrade;
 
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, FromRow, Row as _, any::AnyRow};
@@ -53,7 +54,7 @@ pub enum VaultRefused {
     /// A site's vault would be public although it has server-side encryption.
     PublicEncryptedSite,
     /// The vault would be public although it has a version with the S3 ACL `private`.
-    HasPrivateObject(crate::s3::model::PrivateVersion),
+    HasPrivateObject(crate::files::model::PrivateVersion),
     /// The owner would change although the vault has this custom domain.
     TransferWithDomain { host: String },
     /// The API key with this name may not change one of the settings.

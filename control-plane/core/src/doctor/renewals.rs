@@ -15,6 +15,7 @@ use crate::{
     renewal::{
         BudgetShortfall, Census, EpochStatus, Group, Outlook, RenewalPlanner, ShrunkBudget, text,
     },
+    sentence::count,
     uploads::spool::ReserveFailure,
 };
 
@@ -98,10 +99,7 @@ fn check_renewals(outlook: &Outlook) -> Vec<Check> {
     let expired = outlook.census.files_expired();
     if expired > 0 {
         let (message, next_step) = with_cause(
-            format!(
-                "{} expired and could not be stored again so far",
-                text::count(expired, "file")
-            ),
+            format!("{} expired and could not be stored again so far", count(expired, "file")),
             find_local_failure(&outlook.census, Group::is_recovering),
             "`wcdn files list` shows each file's error. \
              Upload again or delete the files that no edge has.",

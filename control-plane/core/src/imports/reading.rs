@@ -8,10 +8,7 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use wcdn_store::{
     imports::model::{Import, ImportFile},
     now_ms,
-    vaults::{
-        defaults::VaultUse,
-        model::{Vault, VaultId, VaultSettings},
-    },
+    vaults::model::{Vault, VaultId, VaultSettings, VaultUse},
 };
 use wcdn_tusky::{Dialect, RemoteFile, RemoteVault, Status, Tusky, TuskyError};
 

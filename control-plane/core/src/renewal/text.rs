@@ -8,6 +8,7 @@ use wcdn_store::{
 };
 
 use super::{census::Census, plan::BudgetShortfall, shrunk_budgets::ShrunkBudget};
+use crate::sentence::count;
 
 /// A coin that must be added to the publishers' wallets.
 #[derive(Debug)]
@@ -149,10 +150,6 @@ pub(crate) fn blocked_uploads(blocked: &[BlockedUploads]) -> Option<String> {
     let problem = &blocked.first()?.problem;
     let uploads = count(blocked.iter().map(|it| it.uploads).sum(), "upload");
     Some(format!("{uploads} cannot be stored: {problem}"))
-}
-
-pub(crate) fn count(number: u64, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

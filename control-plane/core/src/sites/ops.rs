@@ -12,10 +12,8 @@ use wcdn_store::{
     base32, now_ms,
     sites::model::{Site, SiteChange, SiteRefused},
     vaults::{
-        VaultRefused,
-        defaults::VaultUse,
-        fold_for_search,
-        model::{Vault, VaultId, VaultSettings},
+        VaultRefused, fold_for_search,
+        model::{Vault, VaultId, VaultSettings, VaultUse},
     },
 };
 

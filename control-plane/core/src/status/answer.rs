@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{renewal::text::count, sentence::sentence};
+use crate::sentence::{count, sentence};
 
 /// Number of findings that an answer spells out.
 const MAX_FINDINGS: usize = 8;

@@ -3,7 +3,7 @@
 use wcdn_proto::pb::admin::v1 as admin;
 
 use super::answer::{Answer, Level, Unreadable};
-use crate::renewal::text;
+use crate::{renewal::text, sentence::count};
 
 #[derive(Debug, Default)]
 pub(super) struct FundingFacts {
@@ -54,7 +54,7 @@ pub(super) fn assess(facts: Option<&Result<FundingFacts, Unreadable>>) -> Answer
         (Level::Warning, facts.files_expiring, "will expire within 14 days without renewal"),
     ] {
         if files > 0 {
-            answer.add(level, format!("{} {problem}", text::count(files, "file")));
+            answer.add(level, format!("{} {problem}", count(files, "file")));
         }
     }
     if facts.is_budget_spent {

@@ -9,7 +9,7 @@ use super::{
     funding::{self, FundingFacts},
     serving::{self, ServingFacts},
 };
-use crate::{backups::format_age, doctor::jobs::is_lasting, jobs::JobStatus, renewal::text::count};
+use crate::{backups::format_age, doctor::jobs::is_lasting, jobs::JobStatus, sentence::count};
 
 /// Everything that the report depends on.
 #[derive(Debug)]

@@ -8,9 +8,7 @@ use std::{
 use wcdn_proto::{NodeId, pb::edge::v1::StorageProblem};
 
 use super::answer::{Answer, Level, Unreadable};
-use crate::{
-    backups::format_age, doctor::storage, renewal::text::count, uploads::health::UploadHealth,
-};
+use crate::{backups::format_age, doctor::storage, sentence::count, uploads::health::UploadHealth};
 
 /// Share of failed requests, in percent, from which a region counts as failing. The alert `errors` uses the same.
 const MAX_ERROR_PERCENT: u64 = 5;

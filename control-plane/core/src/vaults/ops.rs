@@ -14,9 +14,10 @@ use wcdn_store::{
     vaults::{
         VaultQuery,
         change::VaultChange,
-        defaults::VaultUse,
         fold_for_search,
-        model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
+        model::{
+            TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings, VaultUse,
+        },
         normalize_nfc,
     },
 };

@@ -5,10 +5,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wcdn_proto::{CertifiedBlob, ContentId, QuiltPatchId};
 
-use super::model::FileId;
+use super::model::{Encryption, FileId, ReceivedBlob};
 use crate::{
     jobs::fence::FencingToken,
-    publishing::{blob_key::BlobKey, reencryption::EncryptedRow},
+    publishing::blob_key::BlobKey,
     vaults::model::{VaultId, VaultScope},
 };
 
@@ -44,6 +44,26 @@ impl Selector {
     pub fn all(reach: VaultScope) -> Self {
         Self { vault: None, owner: None, tag: None, prefix: None, pattern: None, reach }
     }
+}
+
+/// A part of a ciphertext that has been bought.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StoredPart {
+    pub blob: CertifiedBlob,
+    pub end_epoch: u32,
+    pub cost_frost: u64,
+}
+
+/// The ciphertext that replaces a row.
+#[derive(Debug, Clone)]
+pub struct EncryptedRow {
+    /// The key of the row that it replaces.
+    pub plain: BlobKey,
+    /// It has no spool entry.
+    pub ciphertext: ReceivedBlob,
+    pub encryption: Encryption,
+    /// The parts before the blob that is being certified. Empty unless the ciphertext is split.
+    pub earlier_parts: Vec<StoredPart>,
 }
 
 /// A record that Walrus has certified uploaded bytes.

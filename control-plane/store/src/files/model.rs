@@ -236,6 +236,20 @@ pub struct AddedVersion {
     pub name_change: NameChange,
 }
 
+/// A version that has the S3 ACL `private`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PrivateVersion {
+    /// The name of its file.
+    pub name: String,
+    pub number: u32,
+}
+
+impl PrivateVersion {
+    pub(crate) fn new(name: String, number: i64) -> Self {
+        Self { name, number: u32::try_from(number).unwrap_or(u32::MAX) }
+    }
+}
+
 /// The reason why a file operation was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FileRefused {
@@ -260,7 +274,7 @@ pub enum FileRefused {
     /// The move would expose other private files.
     QuiltShared,
     /// The change would put a version with the S3 ACL `private` into a public vault.
-    MarkedPrivate(crate::s3::model::PrivateVersion),
+    MarkedPrivate(PrivateVersion),
     /// A deploy uses the file. The message names the site and the path.
     Deployed(String),
     /// The change would give up the last stored copy of the file. The message gives the cause and the next step.

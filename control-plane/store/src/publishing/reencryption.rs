@@ -17,8 +17,8 @@ use crate::{
     catalog::column::Binary,
     db::{row::from_row, states::with_states},
     files::{
-        log_change::Certification,
-        model::{Encryption, ReceivedBlob, WrappedKey},
+        log_change::{Certification, StoredPart},
+        model::WrappedKey,
     },
     jobs::FencingToken,
     number,
@@ -50,26 +50,6 @@ pub struct PlainBlob {
 pub struct EncryptionPlan {
     pub key: WrappedKey,
     pub parts: Vec<StoredPart>,
-}
-
-/// A part of a ciphertext that has been bought.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct StoredPart {
-    pub blob: CertifiedBlob,
-    pub end_epoch: u32,
-    pub cost_frost: u64,
-}
-
-/// The ciphertext that replaces a row.
-#[derive(Debug, Clone)]
-pub struct EncryptedRow {
-    /// The key of the row that it replaces.
-    pub plain: BlobKey,
-    /// It has no spool entry.
-    pub ciphertext: ReceivedBlob,
-    pub encryption: Encryption,
-    /// The parts before the blob that is being certified. Empty unless the ciphertext is split.
-    pub earlier_parts: Vec<StoredPart>,
 }
 
 /// The stored form of an [`EncryptionPlan`].

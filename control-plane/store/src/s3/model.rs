@@ -127,14 +127,6 @@ impl ChecksumAlgorithm {
     }
 }
 
-/// A version that has the ACL `private`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PrivateVersion {
-    /// The name of its file.
-    pub name: String,
-    pub number: u32,
-}
-
 /// The verified checksum of an object or a part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectChecksum {

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{
     details::{StoredDetails, parse_key},
-    model::{ObjectKey, PrivateVersion},
+    model::ObjectKey,
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
@@ -15,7 +15,7 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    files::{FileRefused, model::FileId},
+    files::model::{FileId, FileRefused, PrivateVersion},
     vaults,
     vaults::model::{VaultAccessPolicy, VaultId},
 };
@@ -80,12 +80,6 @@ impl Store {
             Ok(Commit(tx, Ok(())))
         })
         .await
-    }
-}
-
-impl PrivateVersion {
-    pub(super) fn new(name: String, number: i64) -> Self {
-        Self { name, number: u32::try_from(number).unwrap_or(u32::MAX) }
     }
 }
 

@@ -16,7 +16,7 @@ pub(crate) use self::queue::PutQueue;
 use super::{
     details::CORRUPT_OBJECT_ERROR,
     find, markers,
-    model::{ObjectRefused, ObjectWrite, PrivateVersion, WrittenObject},
+    model::{ObjectRefused, ObjectWrite, WrittenObject},
     versions::{DroppedVersions, LiveFile, StoredVersion, load_current_versions, load_live_files},
 };
 use crate::{
@@ -25,7 +25,7 @@ use crate::{
         FileRefused,
         add::rules,
         deployed::{self, SiteFile},
-        model::{File, FileId, NameChange, NewVersion},
+        model::{File, FileId, NameChange, NewVersion, PrivateVersion},
         names,
         serve_pending::serves_pending,
     },

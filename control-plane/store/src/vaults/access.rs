@@ -59,3 +59,12 @@ impl From<VaultAccessPolicy> for edge::Access {
         }
     }
 }
+
+/// What a vault holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VaultUse {
+    /// Files that edges serve according to the vault's access mode.
+    Files,
+    /// The deploys of a site. The site's password decides whether they are secret, and not the vault's access mode.
+    Site,
+}

@@ -4,10 +4,9 @@ use serde_json::json;
 
 pub use super::settings::VaultChange;
 use super::{
-    VaultRefused, audit_detail, audit_entry,
-    defaults::{self, VaultUse},
-    find_by_normalized_name, fold_for_search, load_and_lock,
-    model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
+    VaultRefused, audit_detail, audit_entry, defaults, find_by_normalized_name, fold_for_search,
+    load_and_lock,
+    model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings, VaultUse},
     normalize_nfc, reserved, size_limit,
 };
 use crate::{

@@ -4,7 +4,7 @@ use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::pb::admin::v1 as admin;
 
 pub use super::{
-    access::VaultAccessPolicy,
+    access::{VaultAccessPolicy, VaultUse},
     settings::{TUSKY_SETTINGS_CONFLICT, VaultSettings},
 };
 use crate::{

@@ -11,7 +11,7 @@ use wcdn_proto::pb::{
     edge::v1::{self as edge, NamedVault},
 };
 
-use super::{access::VaultAccessPolicy, defaults::VaultUse};
+use super::access::{VaultAccessPolicy, VaultUse};
 use crate::{
     s3::access::grants::PublicAccess,
     settings::{

@@ -5,13 +5,13 @@ use wcdn_crypto::content::ciphertext_len;
 use wcdn_proto::CertifiedBlob;
 use wcdn_store::{
     files::{
-        log_change::Certification,
+        log_change::{Certification, EncryptedRow, StoredPart},
         model::{Encryption, ReceivedBlob},
     },
     publishing::{
         blob_key::{BlobKey, split_id},
         expiry::Holder,
-        reencryption::{EncryptedRow, EncryptionPlan, PlainRow, StoredPart},
+        reencryption::{EncryptionPlan, PlainRow},
     },
 };
 

@@ -8,11 +8,14 @@ use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_crypto::content::ContentKey;
 use wcdn_proto::{BlobId, chunks::CHUNK_BYTES};
-use wcdn_store::publishing::{
-    blob_key::BlobKey,
-    expiry::Holder,
-    reencryption::{EncryptedRow, EncryptionPlan, PlainRow},
-    repack::QuiltFile,
+use wcdn_store::{
+    files::log_change::EncryptedRow,
+    publishing::{
+        blob_key::BlobKey,
+        expiry::Holder,
+        reencryption::{EncryptionPlan, PlainRow},
+        repack::QuiltFile,
+    },
 };
 use wcdn_walrus::QuiltPart;
 

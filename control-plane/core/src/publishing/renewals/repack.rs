@@ -7,12 +7,11 @@ use std::collections::BTreeSet;
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_store::{
-    files::log_change::{Certification, PatchMove},
+    files::log_change::{Certification, EncryptedRow, PatchMove},
     publishing::{
         blob_key::BlobKey,
         expiry::{Cohort, Holder},
         pending::PendingBlob,
-        reencryption::EncryptedRow,
         repack::{QuiltContents, QuiltFile},
     },
 };

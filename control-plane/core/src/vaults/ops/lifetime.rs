@@ -3,10 +3,7 @@
 use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{
-    committee::CommitteeTracker,
-    renewal::text::{count, date},
-};
+use crate::{committee::CommitteeTracker, renewal::text::date, sentence::count};
 
 const DAY_SECONDS: u64 = 86_400;
 

@@ -3,14 +3,13 @@
 use serde_json::json;
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{EncryptedRow, StoredPart};
 use crate::{
     ROWS, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
     db::{row::from_row, statement::Statement, states::with_states},
     files::{
         delete::{DeletedBlobRow, delete_unreferenced_blob_rows},
-        log_change::{Certification, CertificationEntry, PatchMove},
+        log_change::{Certification, CertificationEntry, EncryptedRow, PatchMove, StoredPart},
         served::pending_id,
     },
     publishing::{

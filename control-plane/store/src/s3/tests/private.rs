@@ -2,8 +2,8 @@
 
 use super::Bucket;
 use crate::{
-    files::FileRefused,
-    s3::model::{ObjectKey, ObjectRefused, PrivateVersion},
+    files::{FileRefused, model::PrivateVersion},
+    s3::model::{ObjectKey, ObjectRefused},
     testing::{Backend, StoreExt as _, author, on_both},
     vaults::{VaultRefused, change::VaultChange, model::VaultAccessPolicy},
 };
