@@ -412,8 +412,9 @@ async fn a_change_that_says_nothing_of_members_leaves_a_key_bound_to_them() {
     let mut keys = KeyServiceClient::new(stage.channel());
     for (member_only, expected) in [(None, true), (Some(false), false)] {
         let settings = Some(KeySettings { member_only, ..scoped(&["files:write"]) });
+        let all_tenants = !expected;
         let request =
-            UpdateKeyRequest { key: "ann".to_owned(), revision: 0, settings, all_tenants: false };
+            UpdateKeyRequest { key: "ann".to_owned(), revision: 0, settings, all_tenants };
         let changed = keys.update_key(stage.keyed(request)).await.unwrap().into_inner();
         assert_eq!(changed.key.unwrap().settings.unwrap().member_only, Some(expected));
     }

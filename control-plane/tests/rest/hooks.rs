@@ -193,7 +193,7 @@ async fn a_hook_ends_with_its_key_and_keys_that_it_made_are_named() {
 async fn a_hook_reaches_no_further_than_the_key_that_made_it() {
     let stage = Stage::begin().await;
     for vault in ["shared", "private"] {
-        stage.ask("POST", "/vaults").json(&json!({"name": vault})).send().await;
+        stage.ask("POST", "/vaults").json(&plain_vault(&json!({"name": vault}))).send().await;
         upload(&stage, &stage.key, vault, "a.txt", vault).await;
     }
     let key = stage.make("maker", &["cache:purge", "hooks:admin"]).await;

@@ -92,10 +92,12 @@ async fn a_key_stays_with_its_vault_whoever_has_the_name_later() {
 async fn a_key_uploads_no_more_than_it_may() {
     let stage = Stage::with(|config| config.uploads.max_file = "1 MiB".parse().unwrap()).await;
     vault(&stage, "photos").await;
-    let about =
-        json!({"name": "web", "scopes": ["files:upload"], "maxFile": 1_000, "maxBytes": 1_500});
+    let about = json!({
+        "name": "web", "scopes": ["files:upload"], "allTenants": true,
+        "maxFile": 1_000, "maxBytes": 1_500,
+    });
     let web = key(&stage, about).await;
-    let about = json!({"name": "films", "scopes": ["files:upload"], "maxFile": 2_000_000});
+    let about = json!({"name": "films", "scopes": ["files:upload"], "allTenants": true, "maxFile": 2_000_000});
     let films = key(&stage, about).await;
     for (key, name, length, expected) in [
         (&web, "a", 1_001, 413),

@@ -279,7 +279,7 @@ async fn cache_and_key_events_arrive_and_key_expiry_reaches_its_creator() {
         (
             "POST",
             "/keys".to_owned(),
-            &json!({"name": "ci", "scopes": ["cache:purge"]}),
+            &json!({"name": "ci", "scopes": ["cache:purge"], "allTenants": true}),
             "key.created",
         ),
         ("POST", "/keys/ci/rotate".to_owned(), &json!({"grace": "0s"}), "key.rotated"),
