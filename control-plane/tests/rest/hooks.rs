@@ -9,7 +9,7 @@ use sqlx::{Connection as _, SqliteConnection};
 
 use crate::{
     files::upload,
-    stage::{Answer, Stage, blob},
+    stage::{Answer, Stage, blob, plain_vault},
 };
 
 pub(crate) struct Hook {
