@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::{s3_encryption::Bucket, stage::Answer};
 
 const PRIVATE: &str = "x-amz-acl=private";
-const PUBLISH: &str = "?acl&x-amz-acl=public-read";
+const PUBLISH: &str = "?acl=&x-amz-acl=public-read";
 
 #[track_caller]
 fn assert_error(response: &Answer, status: u16, message: &str) {
@@ -29,9 +29,9 @@ async fn a_public_bucket_rejects_private_objects() {
     }
     for (method, target) in [
         ("PUT", format!("/b?{PRIVATE}")),
-        ("PUT", format!("/b?x-amz-copy-source=docs/a&{PRIVATE}")),
-        ("POST", format!("/b?uploads&{PRIVATE}")),
-        ("PUT", format!("/a?acl&{PRIVATE}")),
+        ("PUT", format!("/b?{PRIVATE}&x-amz-copy-source=docs/a")),
+        ("POST", format!("/b?uploads=&{PRIVATE}")),
+        ("PUT", format!("/a?acl=&{PRIVATE}")),
     ] {
         assert_error(&bucket.send(method, &target, "").await, 501, "cannot keep an object private");
     }
@@ -45,10 +45,10 @@ async fn a_private_object_keeps_its_bucket_private_until_its_acl_is_removed() {
     let public = json!({"name": "open", "access": "public"});
     assert_eq!(stage.ask("POST", "/vaults").json(&public).send().await.status, 201);
     put(&bucket, &format!("/upload?{PRIVATE}"), "text").await;
-    put(&bucket, &format!("/copy?x-amz-copy-source=docs/upload&{PRIVATE}"), "").await;
+    put(&bucket, &format!("/copy?{PRIVATE}&x-amz-copy-source=docs/upload"), "").await;
     put(&bucket, "/unmarked?x-amz-copy-source=docs/upload", "").await;
     put(&bucket, "/later", "text").await;
-    put(&bucket, &format!("/later?acl&{PRIVATE}"), "").await;
+    put(&bucket, &format!("/later?acl=&{PRIVATE}"), "").await;
     let patch = async |path: &str, body| {
         stage.ask("PATCH", path).header("if-match", "*").json(&body).send().await.code()
     };
@@ -57,7 +57,7 @@ async fn a_private_object_keeps_its_bucket_private_until_its_acl_is_removed() {
         assert_eq!(patch("/vaults/docs", json!({"access": "public"})).await, "FILE_MARKED_PRIVATE");
         let moved = patch(&format!("/files/docs%2F{key}"), json!({"vault": "open"})).await;
         assert_eq!(moved, "FILE_MARKED_PRIVATE");
-        put(&bucket, &format!("/{key}?acl&x-amz-acl=bucket-owner-full-control"), "").await;
+        put(&bucket, &format!("/{key}?acl=&x-amz-acl=bucket-owner-full-control"), "").await;
     }
     put(&bucket, PUBLISH, "").await;
 }
