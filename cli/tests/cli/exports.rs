@@ -9,7 +9,7 @@ use super::{
 async fn export_list_has_current_versions_and_omits_deleted_files() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create photos --access public -q").await.done();
+    shell.create_public_vault("photos").await;
     {
         let mut state = control_plane.state();
         state.shelf.files = ["cat.png", "dog.png", "eel.png"]
@@ -39,7 +39,7 @@ async fn export_list_has_current_versions_and_omits_deleted_files() {
 async fn unwritable_export_path_is_named_in_the_error() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create photos --access public -q").await.done();
+    shell.create_public_vault("photos").await;
     shell.file("taken", "by a file");
     for (option, told) in [("--to taken", "taken"), ("--list none/a.csv", "none/a.csv")] {
         let failed = shell.run(&format!("export --vault photos {option}")).await.failed(1);
@@ -51,7 +51,7 @@ async fn unwritable_export_path_is_named_in_the_error() {
 async fn an_incomplete_catalog_is_reported_and_no_export_destroys_an_earlier_one() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create photos --access public -q").await.done();
+    shell.create_public_vault("photos").await;
     let result = shell.run("vaults export photos --catalog a.age").await;
     assert_eq!((result.code, result.stdout.as_str()), (Some(1), "exported 1 file to a.age\n"));
     assert!(result.stderr.contains("b.txt: omitted version 1"), "{}", result.stderr);

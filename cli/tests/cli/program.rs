@@ -84,6 +84,12 @@ impl Shell {
         command
     }
 
+    /// Creates a public vault with this name and any further flags, and checks that the CLI says that it is public.
+    pub(crate) async fn create_public_vault(&self, arguments: &str) {
+        let ran = self.run(&format!("vaults create {arguments} --access public -q")).await;
+        assert!(ran.code == Some(0) && ran.stderr.contains(" is public: anyone"), "{ran:?}");
+    }
+
     pub(crate) async fn run(&self, line: &str) -> Ran {
         Self::finish(self.command(line)).await
     }

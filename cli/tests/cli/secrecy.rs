@@ -189,7 +189,7 @@ async fn vault_keys_are_fetched_again_for_each_uploaded_file() {
 #[tokio::test]
 async fn upload_requiring_encryption_rejects_unencrypted_vaults() {
     let (control_plane, shell, _) = safe().await;
-    shell.run("vaults create open --access public -q").await.done();
+    shell.create_public_vault("open").await;
     let told = shell.run("upload film.mp4 --vault open --encrypt").await.failed(2);
     assert!(
         told.starts_with("the control plane reports that vault \"open\" is not encrypted"),

@@ -11,7 +11,7 @@ use super::{
 async fn start() -> (ControlPlane, Shell) {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create docs --access public").await.done();
+    shell.create_public_vault("docs").await;
     let mut encrypted = file(1, "docs", "a.txt", 5);
     encrypted.current.get_or_insert_default().server_side_encryption = true;
     control_plane.state().shelf.files = vec![encrypted];

@@ -15,7 +15,7 @@ use super::{
 async fn scene(remote: &[&str], local: &[&str]) -> (ControlPlane, Shell) {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create www --site --access public -q").await.done();
+    shell.create_public_vault("www --site").await;
     for name in local {
         shell.file(name, "# text");
     }

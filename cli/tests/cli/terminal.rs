@@ -157,7 +157,7 @@ async fn sensitive_files_need_consent_before_anything_is_sent() {
 async fn an_export_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create photos --access public -q").await.done();
+    shell.create_public_vault("photos").await;
     let note = "\u{9b}2J\u{202e}";
     let mut cat = file(1, "photos", "cat\u{202e}.png", 1);
     cat.metadata.insert("note".to_owned(), note.to_owned());
@@ -191,7 +191,7 @@ async fn sizes_are_rounded_on_a_terminal_and_exact_for_scripts() {
 async fn an_upload_summary_fits_the_terminal_and_has_the_site_url() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
-    shell.run("vaults create www --site --access public -q").await.done();
+    shell.create_public_vault("www --site").await;
     control_plane.state().shelf.fate = VersionState::Certified;
     shell.file("dist/index.html", "page");
     shell.file(&format!("dist/{}.js", "a".repeat(120)), &"x".repeat(247_000));
@@ -261,7 +261,7 @@ async fn a_slow_download_shows_progress() {
     const PROGRESS: &[u8] = b"\r\x1b[Kdownloading: 4 B of 9 B (";
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create photos --access public -q").await.done();
+    shell.create_public_vault("photos").await;
     let edge = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut cat = file(1, "photos", "cat.png", 9);
     let version = cat.current.as_mut().unwrap();

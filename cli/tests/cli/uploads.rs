@@ -350,7 +350,7 @@ async fn waiting_for_many_files_takes_one_call_unless_the_control_plane_is_older
 async fn every_call_is_retried_after_the_rate_limit() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create site --access public -q").await.done();
+    shell.create_public_vault("site").await;
     shell.file("dist/index.html", "page");
     {
         let mut state = control_plane.state();

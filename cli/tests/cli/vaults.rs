@@ -76,9 +76,9 @@ async fn batch_delay_is_set_shown_and_cleared() {
 async fn vaults_are_listed_page_by_page() {
     let (control_plane, shell) = control_plane().await;
     let expected = "\
-NAME    TENANT  FILES  SIZE   ID     ACCESS  TAGS
-photos  shop    2      3 MiB  vlt_1  public
-site    ci      2      3 MiB  vlt_2  public  web
+NAME    TENANT  FILES  SIZE   ID     ACCESS   TAGS
+photos  shop    2      3 MiB  vlt_1  private
+site    ci      2      3 MiB  vlt_2  private  web
 ";
     assert_eq!(shell.run("vaults").await.done(), expected);
     let printed = shell.run("vaults list --search O --owner shop --tag new --json").await.json();

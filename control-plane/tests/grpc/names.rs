@@ -28,7 +28,8 @@ async fn edge_receives_a_vault_with_its_names_and_readers() {
     let asked = stage.edge.find_names(stage.as_edge(question.clone())).await;
     let found = asked.unwrap().into_inner();
     let vault = found.vault.unwrap();
-    assert_eq!((vault.access(), vault.link_keys.len()), (Access::Public, 1));
+    assert_eq!((vault.access(), vault.effective_access()), (Access::Encrypted, Access::Private));
+    assert_eq!(vault.link_keys.len(), 1);
     assert!(found.reads.unwrap().reads);
     let key = NameKey::of_file(&vault.id, "cat.jpg");
     assert_eq!(found.names[0].key, key.as_bytes()[..]);

@@ -110,7 +110,8 @@ async fn a_vault_that_becomes_public_stops_encrypting_unless_that_was_requested(
         let warning = vault["warning"].as_str().unwrap_or_default();
         assert_eq!(warning.contains("stored on Walrus in plain text"), !is_encrypted, "{vault}");
         let name = format!("{index}.txt");
-        assert_eq!(upload(&stage, &stage.key, "docs", &name, &name).await[SSE], is_encrypted);
+        let file = upload(&stage, &stage.key, "docs", &name, &name).await;
+        assert_eq!(file[SSE] == true, is_encrypted, "{file}");
         assert_eq!(
             post(&stage, EXPORT, json!({})).await.status,
             200,
@@ -196,7 +197,7 @@ async fn without_the_master_key_only_public_vaults_accept_writes() {
         assert_eq!((response.status.as_u16(), &*response.code()), (503, "MASTER_KEY_UNAVAILABLE"));
     }
     post(&stage, "/vaults", json!({"name": "open", "access": "public"})).await;
-    assert_eq!(upload(&stage, &stage.key, "open", "a.txt", "text").await[SSE], false);
+    assert!(upload(&stage, &stage.key, "open", "a.txt", "text").await[SSE].is_null());
     assert_eq!(update(&stage, "open", json!({"access": "private"})).await.json()[SSE], true);
 }
 

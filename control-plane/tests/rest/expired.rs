@@ -43,7 +43,7 @@ async fn rollback_and_restore_reject_expired_content() {
 
 #[tokio::test]
 async fn an_expired_object_is_missing_for_head_and_does_not_keep_its_bucket() {
-    let bucket = Bucket::new().await;
+    let bucket = Bucket::public().await;
     let patch = bucket.stage.ask("PATCH", "/vaults/docs").header("if-match", "*");
     assert_eq!(patch.json(&json!({"batchDelay": 3600})).send().await.status, 200);
     assert_eq!(bucket.send("PUT", "/a", "text").await.status, 200);

@@ -13,7 +13,7 @@ use crate::{
 
 const SSE: &str = "x-amz-server-side-encryption";
 
-/// A control plane with the unencrypted bucket `docs`, and credentials for it.
+/// A control plane with the bucket `docs`, and credentials for it.
 pub(crate) struct Bucket {
     pub(crate) stage: Stage,
     id: String,
@@ -27,6 +27,18 @@ impl Bucket {
         let bucket = Self { stage, id, secret };
         assert_eq!(bucket.send("PUT", "", "").await.status, 200);
         bucket
+    }
+
+    /// Creates a public bucket, which does not encrypt by itself.
+    pub(crate) async fn public() -> Self {
+        let bucket = Self::new().await;
+        bucket.set_access("public").await;
+        bucket
+    }
+
+    async fn set_access(&self, access: &str) {
+        let update = self.stage.ask("PATCH", "/vaults/docs").header("if-match", "*");
+        assert_eq!(update.json(&json!({"access": access})).send().await.status, 200);
     }
 
     pub(crate) async fn send(&self, method: &str, target: &str, body: &str) -> Answer {
@@ -57,7 +69,7 @@ fn element(response: &Answer, name: &str) -> String {
 
 #[tokio::test]
 async fn header_encrypts_one_object_and_its_copies() {
-    let bucket = Bucket::new().await;
+    let bucket = Bucket::public().await;
     let plain = bucket.send("PUT", "/plain", "text").await;
     assert_eq!((plain.status.as_u16(), plain.header(SSE)), (200, ""));
     let written = bucket.encrypted("PUT", &format!("/a?{SSE}=AES256"), "text").await;
@@ -78,7 +90,7 @@ async fn header_encrypts_one_object_and_its_copies() {
 
 #[tokio::test]
 async fn multipart_upload_is_encrypted_and_stays_so_when_copied_by_part() {
-    let bucket = Bucket::new().await;
+    let bucket = Bucket::public().await;
     let created = bucket.encrypted("POST", &format!("/a?uploads=&{SSE}=AES256"), "").await;
     let id = element(&created, "UploadId");
     let part = bucket.encrypted("PUT", &format!("/a?partNumber=1&uploadId={id}"), "text").await;
@@ -99,13 +111,17 @@ async fn multipart_upload_is_encrypted_and_stays_so_when_copied_by_part() {
 }
 
 #[tokio::test]
-async fn bucket_stays_encrypted_after_its_configuration_is_deleted() {
+async fn requested_bucket_encryption_outlasts_its_deletion_and_public_access() {
     let (bucket, target) = (Bucket::new().await, "?encryption=");
+    bucket.encrypted("PUT", "/default", "text").await;
+    bucket.set_access("public").await;
     assert_eq!(bucket.send("GET", target, "").await.status, 404);
+    bucket.set_access("private").await;
     let configuration = "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>\
         <SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
     assert_eq!(bucket.send("PUT", target, configuration).await.status, 200);
     assert_eq!(bucket.send("DELETE", target, "").await.status, 204);
+    bucket.set_access("public").await;
     assert_eq!(element(&bucket.send("GET", target, "").await, "SSEAlgorithm"), "AES256");
     bucket.encrypted("PUT", "/a", "text").await;
     for method in ["PUT", "HEAD", "GET"] {

@@ -177,10 +177,9 @@ fn named(vault: &Value) -> [&Value; 3] {
 async fn named_url_settings_are_stored_and_announced_to_edges() {
     let stage = Stage::begin().await;
     let make = async |asked: Value| stage.ask("POST", "/vaults").json(&asked).send().await.json();
-    let open = [&json!("public"), &json!(0), &json!(false)];
-    assert_eq!(named(&make(json!({"name": "photos"})).await), open);
-    // What is served of it is no secret.
-    assert_eq!(named(&make(json!({"name": "sealed", "encrypted": true})).await), open);
+    let defaults = [&json!("private"), &json!(0), &json!(false)];
+    assert_eq!(named(&make(json!({"name": "photos"})).await), defaults);
+    assert_eq!(named(&make(json!({"name": "sealed", "encrypted": true})).await), defaults);
     let asked = json!({"name": "site", "access": "key", "maxAge": 300, "site": true});
     assert_eq!(named(&make(asked).await), [&json!("key"), &json!(300), &json!(true)]);
     let patch = async |body: Value| {

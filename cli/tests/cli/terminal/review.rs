@@ -27,7 +27,7 @@ fn write_risky_folder(shell: &Shell) {
 async fn a_strict_upload_fails_until_every_risk_is_accepted() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    shell.run("vaults create www --access public -q").await.done();
+    shell.create_public_vault("www").await;
     write_risky_folder(&shell);
     let line = "upload dist/ --vault www --strict -q";
     let plan = shell.run(&format!("{line} --dry-run --json")).await;
