@@ -217,6 +217,8 @@ table_rows! {
         own_epochs: Option<i64>,
         is_rejected: i64,
         skips_renewal: i64,
+        encryption_plan: Option<String>,
+        encryption_problem: String,
     }
 
     struct FormerPatchRow in "former_patches" {

@@ -276,19 +276,23 @@ async fn an_encryption_that_failed_after_its_payment_is_not_paid_again() {
 }
 
 #[tokio::test]
-async fn without_a_backup_choice_the_plain_text_is_renewed_and_an_alert_says_why() {
-    let mut deployment = Box::pin(Deployment::start(Database::Sqlite, |_| {})).await;
-    // Only an existing installation starts without a choice.
-    let fleet = &mut deployment.network.fleet;
-    fleet.stop_control_plane().await;
-    fleet.cluster.reconfigure_control_plane(|config| config.backup.destination = None);
-    fleet.start_control_plane().await;
-    let file = deployment.store_private_plain_file(&bytes(1, 5_000)).await;
-    deployment.skip_epochs(TERM - 1);
-    let renewed = deployment.wait_for_renewal(&file).await;
-    assert_eq!(renewed["blobId"], file["blobId"]);
-    assert_eq!(deployment.exposed().await, json!([["file", "renewing", renewed["endEpoch"]]]));
-    deployment.wait_for_alert("backup.destination is not set").await;
+async fn without_backed_up_keys_the_plain_text_is_renewed_and_an_alert_says_why() {
+    let backups = tempfile::tempdir().unwrap();
+    for (destination, cause) in [
+        (None, "backup.destination is not set"),
+        (backups.path().to_str(), "no recovery file has the master key"),
+    ] {
+        let deployment = Box::pin(Deployment::start(Database::Sqlite, |topology| {
+            topology.control.backup.destination = destination.map(|path| path.parse().unwrap());
+        }))
+        .await;
+        let file = deployment.store_private_plain_file(&bytes(1, 5_000)).await;
+        deployment.skip_epochs(TERM - 1);
+        let renewed = deployment.wait_for_renewal(&file).await;
+        assert_eq!(renewed["blobId"], file["blobId"]);
+        assert_eq!(deployment.exposed().await, json!([["file", "renewing", renewed["endEpoch"]]]));
+        deployment.wait_for_alert(cause).await;
+    }
 }
 
 #[tokio::test]
