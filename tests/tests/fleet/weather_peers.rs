@@ -27,6 +27,9 @@ use wcdn_tests::{
 const LENGTH: usize = 2_000_000;
 const MIDDLE: usize = 1_300_000;
 
+/// Bytes that the owner has sent when its origin stalls at [`MIDDLE`]. It holds back an incomplete row and an incomplete chunk.
+const VERIFIED: usize = MIDDLE - LENGTH / 32 - (64 << 10);
+
 /// Time after which a viewer fails the test.
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -86,8 +89,7 @@ impl Trio {
         for edge in [second, third] {
             eventually("bytes come through the owner", || async {
                 let read = self.edges[edge].metric("wcdn_peer_bytes_total", "").await;
-                // The end of what there is waits for more, and for the check.
-                read >= (MIDDLE - (64 << 10)) as f64
+                read >= VERIFIED as f64
             })
             .await;
         }
@@ -201,7 +203,7 @@ async fn an_owner_that_drains_ends_what_it_began_and_is_asked_no_more() {
     let reading = async { get(&fleet, 1, &id, seed, LENGTH).await };
     let draining = async {
         eventually("bytes come through the owner", || async {
-            fleet.metric_of(1, "wcdn_peer_bytes_total", "").await >= (MIDDLE - (64 << 10)) as f64
+            fleet.metric_of(1, "wcdn_peer_bytes_total", "").await >= VERIFIED as f64
         })
         .await;
         fleet.cluster.edges()[0].drain();
@@ -239,7 +241,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
         for edge in [1, 2] {
             eventually("bytes come through the owner", || async {
                 let read = fleet.metric_of(edge, "wcdn_peer_bytes_total", "").await;
-                read >= (MIDDLE - (64 << 10)) as f64
+                read >= VERIFIED as f64
             })
             .await;
         }
