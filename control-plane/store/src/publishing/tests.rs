@@ -35,7 +35,7 @@ use crate::{
     },
     jobs::FencingToken,
     testing::{Backend, StoreExt as _, TestStore, on_both},
-    vaults::model::{VaultId, VaultSettings},
+    vaults::model::{VaultAccessPolicy, VaultId, VaultSettings},
 };
 
 on_both!(
@@ -76,6 +76,7 @@ async fn scene(on: Backend, renews: bool, batches: bool) -> Scene {
             epochs: 5,
             renews,
             batches,
+            access: VaultAccessPolicy::Public,
             ..VaultSettings::default()
         },
         created_at_ms: now_ms(),

@@ -16,7 +16,7 @@ use crate::{
     vaults::{
         VaultQuery, VaultRefused,
         change::VaultChange,
-        model::{Vault, VaultId, VaultScope, VaultSettings},
+        model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
     },
 };
 
@@ -42,6 +42,7 @@ async fn vault(store: &Store, name: &str, owner: &str) -> Vault {
         renews: false,
         batches: false,
         max_bytes: 0,
+        access: VaultAccessPolicy::Public,
         ..VaultSettings::default()
     };
     let id = VaultId::new(1);

@@ -11,7 +11,7 @@ use crate::{
     },
     fixtures::{begin, upload},
     testing::{Backend, on_both},
-    vaults::model::{Vault, VaultId, VaultSettings},
+    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
 };
 
 on_both!(
@@ -79,6 +79,7 @@ pub async fn whole(store: &Store, of: &Upload) -> NewVersion {
         renews: false,
         batches: false,
         max_bytes: 0,
+        access: VaultAccessPolicy::Public,
         ..VaultSettings::default()
     };
     let vault = Vault {
