@@ -89,7 +89,11 @@ async fn answer(mut stream: TcpStream, store: Arc<Mutex<Store>>) {
         (id, body)
     };
     let Some(body) = body else {
-        let error = r#"{"error":{"details":[{"reason":"BLOB_NOT_FOUND"}]}}"#;
+        // Like an aggregator without that route.
+        let error = match path.contains("/byte-range") {
+            true => "",
+            false => r#"{"error":{"details":[{"reason":"BLOB_NOT_FOUND"}]}}"#,
+        };
         let response = format!(
             "HTTP/1.1 404 Not Found\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{error}",
             error.len()

@@ -93,7 +93,9 @@ async fn one_fetch_and_one_check_are_enough_for_both() {
 async fn what_lies_in_memory_is_given_and_parts_are_cut_from_the_whole() {
     use crate::cache::fill::{Obtained, Ready, Want};
     let (id, body) = blob(2, 60_000);
-    let pair = Pair::new(&id, &body).await;
+    // An edge that verifies requests no beginning, because it is not a whole row.
+    let without_verification = |config: &mut Config| config.verify.mode = crate::config::Mode::Off;
+    let pair = Pair::with(&id, &body, NOWHERE.into(), without_verification).await;
     pair.owner.get(id).await.unwrap();
     for (part, range) in [(Part::Probe, 0..1), (Part::Beginning, 0..512)] {
         let (key, account) = (Key { id, part }, pair.asker.account());

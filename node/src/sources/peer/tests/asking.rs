@@ -226,34 +226,21 @@ async fn the_only_origin_is_asked_again_after_a_peer_was_faster_and_broke_off() 
 }
 
 #[tokio::test]
-async fn a_length_that_an_owner_has_by_hearsay_is_not_believed() {
+async fn an_owner_cannot_make_a_small_blob_large() {
     let (id, body) = blob(15, 60_000);
     let bytes = body.clone();
-    for (source, total, is_believed) in [
-        (Source::Walrus, 1_000_000, false),
-        (Source::Peer, 1_000_000, false),
-        (Source::Memory, 1_000_000, true),
-    ] {
-        let said = Found { source, total, ..found(&bytes) };
+    for source in [Source::Walrus, Source::Peer, Source::Memory] {
+        let said = Found { source, total: 1_000_000, ..found(&bytes) };
         let bytes = body.clone();
         let answer = move |_: &_| Reply::Found(said, rest(&bytes, 0), None);
         let peer = FakePeer::start(&TaskTracker::new(), answer).await;
-        let (scene, origin) = Scene::with(&id, body.clone(), peer.address, |config| {
+        let (scene, _origin) = Scene::with(&id, body.clone(), peer.address, |config| {
             config.cache.memory = wcdn_types::ByteSize::mib(4);
         })
         .await;
-        let (key, account) = (Key { id, part: Part::Whole }, scene.account());
-        let had = scene.fills.obtain(key, None, &account, Want::Whole, PATIENCE).await;
-        match had.unwrap() {
-            Obtained::Filled { ready: Ready::Entry(entry, Source::Walrus), .. } => {
-                assert_eq!((entry.record().level, is_believed), (Level::Full, false));
-            }
-            Obtained::Filled { ready: Ready::Large { total, .. }, .. } => {
-                assert_eq!((total, is_believed), (1_000_000, true));
-            }
-            other => panic!("{source:?}: {other:?}"),
-        }
-        assert_eq!(origin.asked.lock().len(), usize::from(!is_believed));
+        let got = scene.get(id).await.unwrap();
+        assert_eq!((got.source, got.level()), (Source::Walrus, Level::Full), "{source:?}");
+        assert!(got.bytes() == body, "{source:?}");
     }
 }
 
@@ -312,7 +299,7 @@ async fn a_peer_that_knows_more_of_the_log_counts_as_if_it_knew_no_more() {
 }
 
 #[tokio::test]
-async fn readers_have_the_bytes_of_a_peer_as_they_come_and_the_end_with_what_it_vouches_for() {
+async fn without_hashes_readers_get_no_byte_of_a_peer_before_it_vouches_for_the_blob() {
     let (id, body) = blob(12, 1_800_000);
     let bytes = body.clone();
     let answer = move |_: &_| {
@@ -322,19 +309,9 @@ async fn readers_have_the_bytes_of_a_peer_as_they_come_and_the_end_with_what_it_
     };
     let peer = FakePeer::start(&TaskTracker::new(), answer).await;
     let (scene, _origin) = Scene::new(&id, body.clone(), peer.address).await;
-    let (key, patience) = (Key { id, part: Part::Whole }, PATIENCE);
+    let key = Key { id, part: Part::Whole };
+    let patience = Duration::from_millis(500);
     let had = scene.fills.obtain(key, None, &scene.account(), Want::Beginning, patience).await;
-    let Obtained::Filled { ready: Ready::Streaming(head), mut reader, .. } = had.unwrap() else {
-        panic!("it streams");
-    };
-    assert_eq!((head.source, head.total), (Source::Peer, 1_800_000));
-    let (mut range, mut read) = (0..1_800_000, Vec::new());
-    while range.start < 1_800_000 - (64 << 10) {
-        let piece = reader.next(&range).await.unwrap().unwrap();
-        range.start += piece.len() as u64;
-        read.extend_from_slice(&piece);
-    }
-    assert!(read == body[..read.len()] && range.start == 1_800_000 - (64 << 10));
-    let waiting = tokio::time::timeout(Duration::from_millis(50), reader.next(&range)).await;
-    assert!(waiting.is_err(), "the end is not vouched for yet");
+    let error = had.unwrap_err();
+    assert!(matches!(*error, FillError::Verifying | FillError::Slow), "{error:?}");
 }

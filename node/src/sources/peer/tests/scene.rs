@@ -53,6 +53,7 @@ use crate::{
         view::View,
         wire::{self, Ask, Found, Refusal},
     },
+    storage_nodes::StorageNodes,
     verify::{Verifier, metrics::VerificationResultLabel},
 };
 
@@ -346,6 +347,8 @@ impl Scene {
             Notes::new(Arc::new(Voucher::new(&KEY, None)), Arc::clone(&log), counted.clone());
         let http = HttpClient::new(HttpOptions::default());
         let spec = OriginSpec::new("o".parse().unwrap(), origin.url.parse().unwrap());
+        let ends = (tasks.clone(), shutdown.clone());
+        let storage_nodes = StorageNodes::new(Vec::new(), encoding(), &metrics.verify.proof, ends);
         let context = Context {
             cache: Arc::clone(&cache),
             pool: Pool::new(vec![spec], &http, config.fetch.clone(), &metrics.origin),
@@ -358,7 +361,8 @@ impl Scene {
                 &metrics.verify,
                 config.liveness,
             )
-            .unwrap(),
+            .unwrap()
+            .with_storage_nodes(storage_nodes),
             metrics: Arc::clone(&metrics.fill),
             tasks: tasks.clone(),
             shutdown: shutdown.clone(),
