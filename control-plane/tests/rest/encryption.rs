@@ -143,6 +143,19 @@ async fn only_identical_files_of_one_vault_share_their_ciphertext() {
 }
 
 #[tokio::test]
+async fn a_private_vault_of_an_older_version_encrypts_from_the_first_request() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", "access": "public", "renew": false})).await;
+    stage
+        .run_sql("UPDATE vaults SET access = 3, hide_old_versions = 0, defaults_version = 0")
+        .await;
+    let stage = stage.restart().await;
+    assert_eq!(upload(&stage, &stage.key, "docs", "a.txt", "text").await[SSE], true);
+    let vault = stage.ask("GET", "/vaults/docs").send().await.json();
+    assert_eq!(json!([vault["hideOldVersions"], vault["renew"]]), json!([true, false]));
+}
+
+#[tokio::test]
 async fn an_empty_file_is_reported_as_encrypted_and_exports_a_key() {
     let stage = Stage::begin().await;
     post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
