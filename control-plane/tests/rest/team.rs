@@ -79,6 +79,7 @@ async fn sessions_end_when_their_role_is_narrowed_or_their_issuer_is_replaced() 
 #[tokio::test]
 async fn a_bad_sign_in_is_rejected_and_audited_and_creates_nothing() {
     let (stage, issuer) = start().await;
+    let tenants = items(&stage, "/tenants").await;
     for (claim, value, cause) in [
         ("iss", json!("https://other.test"), "issuer"),
         ("iss", Value::Null, "claims"),
@@ -116,9 +117,10 @@ async fn a_bad_sign_in_is_rejected_and_audited_and_creates_nothing() {
     assert_eq!(finish(&stage, callback.clone(), &issuer.sign(&claims)).await.code(), "NO_ROLE");
     let entry = audited(&stage, "session.create").await.pop().unwrap();
     assert_eq!(entry["detail"]["person"], "ann@example.com");
-    for path in ["/people", "/sessions", "/tenants"] {
+    for path in ["/people", "/sessions"] {
         assert_eq!(items(&stage, path).await, [Value::Null; 0], "{path}");
     }
+    assert_eq!(items(&stage, "/tenants").await, tenants);
 
     success(&finish(&stage, callback.clone(), &valid).await);
     assert_rejected(&stage, &finish(&stage, callback, &valid).await, "replayed").await;
