@@ -313,5 +313,5 @@ async fn without_hashes_readers_get_no_byte_of_a_peer_before_it_vouches_for_the_
     let patience = Duration::from_millis(500);
     let had = scene.fills.obtain(key, None, &scene.account(), Want::Beginning, patience).await;
     let error = had.unwrap_err();
-    assert!(matches!(*error, FillError::Verifying | FillError::Slow), "{error:?}");
+    assert!(matches!(*error, FillError::Verifying | FillError::Slow { .. }), "{error:?}");
 }
