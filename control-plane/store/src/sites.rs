@@ -11,6 +11,7 @@
 //! - `stored_manifests`: encoded copies of the live manifests
 //! - `invalidate`: telling edges to load it again
 //! - `last_modified`: the date that edges send
+//! - `removal`: deleting a site, and protecting the vault that remains
 //! - `renewal`: sites whose vault does not renew
 //! - `reserved`: names without a site
 //! - `retention`: removing old deploys and their content
@@ -25,6 +26,7 @@ pub mod manifests;
 pub mod model;
 pub(crate) mod protection;
 mod publish;
+mod removal;
 mod renewal;
 mod reserved;
 mod retention;
@@ -271,18 +273,6 @@ impl Store {
             }
             record(&mut tx, AuditAction::SITE_UPDATE, &site, detail, author).await?;
             Ok(Commit(tx, Ok(site)))
-        })
-        .await
-    }
-
-    /// Deletes a site with its deploys and domains. Its vault remains.
-    pub async fn remove_site(&self, site: &Site, author: &Author) -> SiteResult<()> {
-        self.transaction(None, |mut tx| async {
-            let Some(site) = lock(&mut tx, site).await? else {
-                return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
-            };
-            delete_for_vault(&mut tx, &site.vault, author).await?;
-            Ok(Commit(tx, Ok(())))
         })
         .await
     }

@@ -11,7 +11,7 @@ pub mod replica;
 mod reserved;
 pub(crate) mod settings;
 mod size_limit;
-mod upgrade;
+pub(crate) mod upgrade;
 
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, FromRow, Row as _, any::AnyRow};

@@ -26,7 +26,7 @@ const UPGRADE_BATCH: i64 = 100;
 impl Store {
     /// Upgrades every vault that has older defaults, or lacks the encryption that its access mode needs. Returns their number.
     ///
-    /// Such a vault was written by an older control plane, was recovered from a backup, or has lost its site.
+    /// Such a vault was written by an older control plane, or was recovered from a backup.
     pub async fn upgrade_vaults(&self) -> Result<u64, StoreError> {
         let mut count = 0;
         let mut after = String::new();
@@ -64,7 +64,7 @@ impl Store {
 }
 
 /// Upgrades one vault. Returns the audit entry, if a setting has changed.
-async fn upgrade(tx: &mut Tx, id: &VaultId) -> Result<Option<AuditDraft>, StoreError> {
+pub(crate) async fn upgrade(tx: &mut Tx, id: &VaultId) -> Result<Option<AuditDraft>, StoreError> {
     let Some(before) = load_and_lock(tx, id).await? else { return Ok(None) };
     let mut settings = with_current_defaults(tx, &before).await?;
     settings.match_encryption_to_access(usage(tx, id).await?);

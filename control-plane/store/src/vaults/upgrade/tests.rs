@@ -57,10 +57,11 @@ async fn older_vaults_get_the_safe_defaults_once(on: Backend) {
     // An older control plane changes the access mode alone.
     store.run("UPDATE vaults SET access = 3 WHERE name = 'public'").await;
     store.run("UPDATE vaults SET access = 1 WHERE name = 'private'").await;
-    store.remove_site(&site, &author("test")).await.unwrap().unwrap();
-    assert_eq!(store.upgrade_vaults().await.unwrap(), 3);
+    assert_eq!(store.upgrade_vaults().await.unwrap(), 2);
     assert_eq!(flags(&store, "public").await, [true, true, false, false]);
     assert_eq!(flags(&store, "private").await, [false; 4]);
+
+    store.remove_site(&site, &author("test")).await.unwrap().unwrap();
     assert_eq!(flags(&store, "site-www").await, [true, true, false, false]);
 }
 
