@@ -69,6 +69,8 @@ async fn sessions_end_when_their_role_is_narrowed_or_their_issuer_is_replaced() 
     assert_eq!(code_of_me(&stage, &ann).await, "SESSION_ENDED");
     let (claims, callback) = begin(&stage, "eve", &["admin"]).await;
     assert_eq!(finish(&stage, callback, &successor.sign(&claims)).await.code(), "NO_ROLE");
+    let entries = audited(&stage, "person.offboard").await;
+    assert!(text(&entries[1]["detail"]["reason"]).ends_with(&text(&entries[0]["target"])));
     let ann = sign_in(&stage, &successor, "ann", "ann").await;
     assert_eq!(code_of_me(&stage, &ann).await, "");
 

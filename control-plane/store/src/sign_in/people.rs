@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::{
-    Commit, Store, StoreError,
+    Commit, Store, StoreError, Tx,
     audit::{
         self,
         author::Author,
@@ -30,6 +30,15 @@ pub struct Person {
     pub signed_in_at_ms: u64,
     /// 0 if the person may sign in.
     pub offboarded_at_ms: u64,
+}
+
+/// The claim that a person's name was read from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NameSource {
+    /// `sso.name_claim`, by which the operator identifies people.
+    Configured,
+    /// Another claim, such as a display name, which different people often share.
+    Fallback,
 }
 
 from_row! {
@@ -68,32 +77,44 @@ impl From<Row> for Person {
 impl Store {
     /// Adds a person, or records their new name and sign-in. An offboarded person is returned unchanged.
     ///
-    /// A new person who has the name of an offboarded one starts as offboarded, because a new issuer or registration gives the
-    /// same people new subjects.
+    /// A new person whose configured name is that of an offboarded one starts as offboarded, because a new issuer or
+    /// registration gives the same people new subjects.
     pub async fn save_person(
         &self,
         issuer: &str,
         subject: &str,
         name: &str,
+        source: NameSource,
     ) -> Result<Person, StoreError> {
         self.transaction(None, |mut tx| async {
             let now = now_ms();
+            let new_id = PersonId::new(now);
+            let namesake = match source {
+                NameSource::Configured => offboarded_namesake(&mut tx, name).await?,
+                NameSource::Fallback => None,
+            };
             sqlx::query(
                 "INSERT INTO people (id, issuer, subject, name, signed_in_at_ms, \
-                 offboarded_at_ms) VALUES ($1, $2, $3, $4, $5, COALESCE((SELECT \
-                 MAX(p.offboarded_at_ms) FROM people p WHERE LOWER(p.name) = LOWER($4)), 0)) \
-                 ON CONFLICT (issuer, subject) \
+                 offboarded_at_ms) VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (issuer, subject) \
                  DO UPDATE SET name = $4, signed_in_at_ms = $5 WHERE people.offboarded_at_ms = 0",
             )
-            .bind(PersonId::new(now).as_str())
+            .bind(new_id.as_str())
             .bind(issuer)
             .bind(subject)
             .bind(name)
             .bind(sql(now))
+            .bind(if namesake.is_some() { sql(now) } else { 0 })
             .execute(&mut *tx)
             .await?;
             let select = sqlx::query_as(select!("WHERE issuer = $1 AND subject = $2"));
             let row: Row = select.bind(issuer).bind(subject).fetch_one(&mut *tx).await?;
+            if let Some(namesake) = namesake.filter(|_| row.id == new_id.as_str()) {
+                let reason = format!("has the name of the offboarded person {namesake}");
+                let detail = json!({"name": name, "reason": reason});
+                let entry =
+                    AuditDraft::system(AuditAction::PERSON_OFFBOARD, row.id.clone(), detail);
+                audit::append(&mut tx, &[entry]).await?;
+            }
             Ok(Commit(tx, row.into()))
         })
         .await
@@ -144,4 +165,13 @@ impl Store {
         })
         .await
     }
+}
+
+/// Returns the ID of an offboarded person who has this name in any case.
+async fn offboarded_namesake(tx: &mut Tx, name: &str) -> Result<Option<String>, StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT id FROM people WHERE offboarded_at_ms > 0 AND LOWER(name) = LOWER($1) \
+         ORDER BY id LIMIT 1",
+    );
+    Ok(select.bind(name).fetch_optional(&mut **tx).await?)
 }

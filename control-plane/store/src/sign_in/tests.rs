@@ -3,6 +3,7 @@ use wcdn_proto::SESSION_TOKEN_PREFIX;
 
 use super::{
     logins::{Approval, MAX_LOGINS_PER_CLIENT, NewLogin},
+    people::NameSource::{Configured, Fallback},
     sessions::{NewSession, Proof, SessionFilter, SessionKind, SessionRefused},
 };
 use crate::{
@@ -29,7 +30,7 @@ fn author() -> Author {
 }
 
 async fn person_key(store: &Store, subject: &str) -> Key {
-    let person = store.save_person("https://id.test", subject, subject).await.unwrap();
+    let person = store.save_person("https://id.test", subject, subject, Configured).await.unwrap();
     let secret = ApiKey::generate();
     let new = NewKey {
         id: secret.id().parse().unwrap(),
@@ -116,14 +117,18 @@ async fn an_offboarded_person_gets_no_session(on: Backend) {
     let person = store.find_people("ANN").await.unwrap().remove(0);
     store.set_offboarded(&person, 1, "", &author()).await.unwrap();
     assert_eq!(start(&store, &key, 1, proof(1)).await, Err(SessionRefused::Offboarded));
-    let renamed = store.save_person(&person.issuer, "ann", "other").await.unwrap();
+    let renamed = store.save_person(&person.issuer, "ann", "other", Configured).await.unwrap();
     assert_eq!((renamed.name.as_str(), renamed.offboarded_at_ms), ("ann", 1));
-    let offboarded_at = async |subject, name| {
-        store.save_person("https://new.test", subject, name).await.unwrap().offboarded_at_ms
-    };
-    assert_eq!(offboarded_at("1", "Ann").await, 1, "the same name at another issuer");
-    assert_eq!(offboarded_at("2", "bob").await, 0);
-    assert_eq!(offboarded_at("2", "ann").await, 0, "a known person keeps their state");
+    for (subject, name, source, is_offboarded) in [
+        ("1", "Ann", Configured, true),
+        ("2", "ann", Fallback, false),
+        ("3", "bob", Configured, false),
+        // A known person keeps their state.
+        ("3", "ann", Configured, false),
+    ] {
+        let other = store.save_person("https://new.test", subject, name, source).await.unwrap();
+        assert_eq!(other.offboarded_at_ms > 0, is_offboarded, "{subject} {name}");
+    }
     store.set_offboarded(&person, 0, "", &author()).await.unwrap();
     start(&store, &key, 1, proof(1)).await.unwrap();
 }

@@ -15,7 +15,7 @@ use url::{Url, form_urlencoded};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     base32,
-    sign_in::{conditions::RoleConditions, sessions::SessionKind},
+    sign_in::{conditions::RoleConditions, people::NameSource, sessions::SessionKind},
 };
 
 use super::{SessionPlan, audit_refusal, expiry_after, holder_keys, offboarded, start_session};
@@ -237,7 +237,11 @@ async fn admit(
         .ok_or_else(|| Refusal::sign_in_rejected("claims", "the token has no valid sub claim"))?;
     let settings = holder_keys::role_settings(records, role).await?;
     let name = claims.person_name(config).unwrap_or_else(|| "unnamed".to_owned());
-    let person = records.store.save_person(&config.issuer, subject, &name).await?;
+    let source = match claims.text(&config.name_claim) {
+        Some(configured) if configured == name => NameSource::Configured,
+        _ => NameSource::Fallback,
+    };
+    let person = records.store.save_person(&config.issuer, subject, &name, source).await?;
     if person.offboarded_at_ms > 0 {
         return Err(offboarded());
     }
