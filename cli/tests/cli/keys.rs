@@ -42,7 +42,8 @@ async fn s3_credentials_are_printed_as_json_or_as_client_settings() {
     for lines in [
         "[profile wcdn]\naws_access_key_id = web\naws_secret_access_key = example\n\
          endpoint_url = http://127.0.0.1:4550\nregion = auto\n",
-        "env_auth = false\naccess_key_id = web\nsecret_access_key = example\nendpoint = http://127.0.0.1:4550\n",
+        "acl = bucket-owner-full-control\nbucket_acl = private\n\
+         env_auth = false\naccess_key_id = web\nsecret_access_key = example\nendpoint = http://127.0.0.1:4550\n",
     ] {
         assert!(settings.contains(lines), "{settings}");
     }

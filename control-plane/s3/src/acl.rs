@@ -115,7 +115,8 @@ fn differs_from_bucket(vault: &Vault) -> S3Error {
     S3Code::NotImplemented.error(match is_public(vault) {
         true => {
             "this bucket is public, and cannot keep an object private; use a private bucket, or \
-             send no ACL to publish the object"
+             publish the object with no ACL or bucket-owner-full-control (in an rclone remote, set \
+             acl = bucket-owner-full-control and bucket_acl = private)"
         }
         false => {
             "this bucket is private, and cannot publish single objects; create a separate bucket \

@@ -104,7 +104,7 @@ impl Store {
         &self,
         rule: &admin::AlertRule,
         is_built_in: bool,
-        precondition: Option<&admin::AlertPrecondition>,
+        precondition: &admin::AlertPrecondition,
         author: &Author,
     ) -> Result<Result<u64, SetRuleRefused>, StoreError> {
         let encoded = rule.encode_to_vec();

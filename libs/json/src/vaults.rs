@@ -267,7 +267,7 @@ pub struct VaultPatch {
 pub struct CreatedVault {
     #[serde(flatten)]
     pub vault: Vault,
-    /// Present if the request created a tenant, or if the vault does not renew its storage, so that its files will disappear.
+    /// Present if the vault does not renew its storage, so that its files will disappear.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     warning: Option<String>,

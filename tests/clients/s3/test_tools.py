@@ -6,8 +6,12 @@ import pytest
 from support import MIB, extended, fails, listing, read_tree, run, write_tree
 
 
-def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
-    remote = {
+# The second remote is the one that `wcdn keys s3` prints.
+@pytest.mark.parametrize(
+    "acls", [{}, {"ACL": "bucket-owner-full-control", "BUCKET_ACL": "private"}]
+)
+def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path, acls):
+    remote = acls | {
         "TYPE": "s3",
         "PROVIDER": "Other",
         "ENV_AUTH": "false",
@@ -28,7 +32,7 @@ def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
     rclone("check", source, "wcdn:rclone")
     assert listing(s3, "rclone").keys() == files.keys()
 
-    # rclone sends no ACL by default, so its objects follow the bucket.
+    # Neither remote marks its objects as private, so they follow the bucket.
     s3.put_bucket_acl(Bucket="rclone", ACL="public-read")
 
     # rclone updates a modification time by copying the object onto itself.

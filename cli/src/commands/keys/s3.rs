@@ -28,6 +28,8 @@ pub(super) async fn run(
 }
 
 /// Returns one configuration section for aws-cli and one for rclone.
+///
+/// Without `acl`, rclone 1.60 and earlier mark every object `private`, which a public bucket rejects.
 fn client_settings(credentials: &S3Credentials) -> String {
     let S3Credentials { access_key_id, secret_access_key, endpoint, region } = credentials;
     let [id, secret, endpoint, region] =
@@ -47,6 +49,8 @@ s3 =
 [wcdn]
 type = s3
 provider = Other
+acl = bucket-owner-full-control
+bucket_acl = private
 env_auth = false
 access_key_id = {id}
 secret_access_key = {secret}

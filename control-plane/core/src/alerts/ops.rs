@@ -96,9 +96,9 @@ pub async fn set_rule(
     let rule = Rule::parse(rule).map_err(|violations| Refusal::Invalid { violations })?;
     let rule = rule.to_wire(false);
     let is_built_in = Alerting::is_built_in_rule(&rule.name);
-    let precondition = request.precondition.as_ref();
+    let precondition = request.precondition.unwrap_or_default();
     let author = caller.author();
-    let set = records.store.set_alert_rule(&rule, is_built_in, precondition, &author).await?;
+    let set = records.store.set_alert_rule(&rule, is_built_in, &precondition, &author).await?;
     let revision = set.map_err(|refused| rule_refusal(refused, &rule))?;
     Ok(admin::SetRuleResponse { rule: Some(admin::AlertRule { revision, ..rule }) })
 }

@@ -97,7 +97,7 @@ impl Store {
     pub async fn set_channel(
         &self,
         channel: &StoredAlertChannel,
-        precondition: Option<&AlertPrecondition>,
+        precondition: &AlertPrecondition,
         author: &Author,
     ) -> Result<Result<(), AlertRefused>, StoreError> {
         self.transaction(None, |mut tx| async {

@@ -28,10 +28,10 @@ pub enum AlertRefused {
 /// # Errors
 /// [`AlertRefused::NameTaken`], [`AlertRefused::NotFound`] or [`AlertRefused::Changed`].
 pub fn check_precondition(
-    precondition: Option<&AlertPrecondition>,
+    precondition: &AlertPrecondition,
     current: Option<u64>,
 ) -> Result<(), AlertRefused> {
-    let Some(AlertPrecondition { exists, revisions }) = precondition else { return Ok(()) };
+    let AlertPrecondition { exists, revisions } = precondition;
     match (exists, current) {
         (false, Some(_)) => Err(AlertRefused::NameTaken),
         (true, None) => Err(AlertRefused::NotFound),

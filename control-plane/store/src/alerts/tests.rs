@@ -218,8 +218,9 @@ async fn settings_are_listed_until_removed(backend: Backend) {
     let ann = Author::internal("ann");
     let rule = AlertRule { name: "errors".to_owned(), bound: 5.0, ..AlertRule::default() };
     let mut revision = 0;
-    for _twice in 0..2 {
-        revision = store.set_alert_rule(&rule, false, None, &ann).await.unwrap().unwrap();
+    for exists in [false, true] {
+        let precondition = AlertPrecondition { exists, revisions: Vec::new() };
+        revision = store.set_alert_rule(&rule, false, &precondition, &ann).await.unwrap().unwrap();
     }
     assert_eq!(store.alert_rules().await.unwrap(), [AlertRule { revision, ..rule }]);
     assert!(store.remove_alert_rule("errors", &ann).await.unwrap());
@@ -243,7 +244,7 @@ async fn settings_are_listed_until_removed(backend: Backend) {
         problem: String::new(),
         created_by: "ann".to_owned(),
     };
-    store.set_channel(&channel, None, &ann).await.unwrap().unwrap();
+    store.set_channel(&channel, &AlertPrecondition::default(), &ann).await.unwrap().unwrap();
     store.set_channel_health("mail", 5, "no way").await.unwrap();
     let figures = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!(figures.channels, [("mail".to_owned(), true)]);
@@ -271,21 +272,24 @@ async fn concurrent_writes_neither_overwrite_nor_mute_a_rule(backend: Backend) {
         problem: String::new(),
         created_by: "ann".to_owned(),
     };
-    let add_channel = async || store.set_channel(&channel, Some(&create), &ann).await.unwrap();
+    let add_channel = async || store.set_channel(&channel, &create, &ann).await.unwrap();
     let (first, second) = tokio::join!(add_channel(), add_channel());
     assert_eq!(first.err().xor(second.err()), Some(AlertRefused::NameTaken));
 
     let channels = vec!["mail".to_owned()];
     let rule = AlertRule { name: "mine".to_owned(), channels, ..AlertRule::default() };
     let (saved, removed) = tokio::join!(
-        store.set_alert_rule(&rule, false, Some(&create), &ann),
+        store.set_alert_rule(&rule, false, &create, &ann),
         store.remove_channel("mail", &ann)
     );
     assert_ne!(saved.unwrap().is_ok(), removed.unwrap().is_ok());
 
     // An earlier version deleted channels without looking at the rules.
-    store.set_channel(&channel, None, &ann).await.unwrap().unwrap();
-    store.set_alert_rule(&rule, false, None, &ann).await.unwrap().unwrap();
+    let restored = [
+        add_channel().await.is_ok(),
+        store.set_alert_rule(&rule, false, &create, &ann).await.unwrap().is_ok(),
+    ];
+    assert_eq!(restored[0], restored[1], "both or neither were missing");
     assert_eq!(store.alert_rules().await.unwrap()[0].channels, ["mail"]);
     store.run("DELETE FROM alert_channels").await;
     assert_eq!(store.alert_rules().await.unwrap()[0].channels, [""; 0]);

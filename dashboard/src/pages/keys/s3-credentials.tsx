@@ -70,10 +70,13 @@ s3 =
 `;
 }
 
+/** Without `acl`, rclone 1.60 and earlier mark every object `private`, which a public bucket rejects. */
 function rcloneSettings({ accessKeyId, secretAccessKey, endpoint, region }: S3Credentials): string {
   return `[wcdn]
 type = s3
 provider = Other
+acl = bucket-owner-full-control
+bucket_acl = private
 env_auth = false
 access_key_id = ${accessKeyId}
 secret_access_key = ${secretAccessKey}

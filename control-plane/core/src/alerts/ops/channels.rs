@@ -41,10 +41,10 @@ pub async fn set(
         let problem = "is missing; use slack, discord, email, sms, pagerduty or webhook";
         return Err(Refusal::invalid("channel.kind", problem));
     }
-    let precondition = request.precondition.as_ref();
+    let precondition = request.precondition.unwrap_or_default();
     let existing = find_channel(records, &name).await?;
     // The store checks again. Without this check, an update of a deleted channel would report its masked secrets as invalid.
-    check_precondition(precondition, existing.as_ref().map(StoredAlertChannel::revision))
+    check_precondition(&precondition, existing.as_ref().map(StoredAlertChannel::revision))
         .map_err(|refused| to_refusal(refused, &name))?;
     let existing = existing.filter(|existing| existing.kind == kind);
     let stored_settings =
@@ -72,7 +72,7 @@ pub async fn set(
         created_by,
     };
     let author = caller.author();
-    let set = records.store.set_channel(&channel, precondition, &author).await?;
+    let set = records.store.set_channel(&channel, &precondition, &author).await?;
     set.map_err(|refused| to_refusal(refused, &channel.name))?;
     Ok(admin::SetChannelResponse { channel: Some(to_wire(alerting, &channel)) })
 }
