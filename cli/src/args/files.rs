@@ -199,6 +199,12 @@ pub(crate) enum FilesCommand {
         /// Stop renewing the files, so that they expire unless another party extends their storage
         #[arg(long)]
         stop: bool,
+        /// Also stop renewing the vault's other files that have the same content. Without it, such a file is an error
+        #[arg(long, requires = "stop")]
+        force: bool,
+        /// Skip the confirmation prompt for --vault and --site. It appears only on a terminal
+        #[arg(long, short)]
+        yes: bool,
     },
     /// Retry failed uploads to Walrus, using the control plane's saved copy of each file
     #[command(override_usage = "wcdn files retry [OPTIONS] <FILE>...\n       \

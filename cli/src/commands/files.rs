@@ -88,9 +88,10 @@ pub(super) async fn run(
             batch::move_to_trash(client, output, files, force, &wait).await
         }
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
-        C::Renew { files, vault, site, stop } => {
+        C::Renew { files, vault, site, stop, force, yes } => {
             let vault = site_option::vault_of(client, site).await?.or(vault);
-            renew::run(client, output, files, vault, !stop).await
+            let options = renew::Options { renew: !stop, force, yes };
+            renew::run(client, output, files, vault, options).await
         }
         C::Retry { files, vault, site } => {
             let vault = site_option::vault_of(client, site).await?.or(vault);

@@ -220,8 +220,8 @@ pub struct FilePatch {
     /// Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed.
     #[serde(default, with = "given")]
     metadata: Option<Option<BTreeMap<String, Option<String>>>>,
-    /// Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
-    /// must also be on for the vault.
+    /// Whether to renew an imported file. The setting applies to every file of the vault that has the same content, so
+    /// turning it off for one of several needs `force=true`. Renewal must also be on for the vault.
     #[serde(default)]
     renew: Option<bool>,
 }

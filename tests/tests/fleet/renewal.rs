@@ -2,6 +2,8 @@
 
 #[path = "renewal/encryption.rs"]
 mod encryption;
+#[path = "renewal/failing_backups.rs"]
+mod failing_backups;
 #[path = "renewal/linked_blobs.rs"]
 mod linked_blobs;
 #[path = "renewal/recovery.rs"]

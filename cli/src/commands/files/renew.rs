@@ -6,32 +6,48 @@ use wcdn_proto::pb::admin::v1::{File, ListFilesRequest, UpdateFileRequest, Versi
 use super::{FILE_LIST_LABEL, MAX_PAGES, PAGE_SIZE, send_update};
 use crate::{
     client::{Admin, Client},
+    commands::confirm::confirm,
     failure::Failure,
     outcome::CommandOutcome,
     output::Output,
     text::count,
 };
 
+/// The flags of the command.
+pub(super) struct Options {
+    pub(super) renew: bool,
+    pub(super) force: bool,
+    pub(super) yes: bool,
+}
+
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     mut files: Vec<String>,
     vault: Option<String>,
-    renew: bool,
+    Options { renew, mut force, yes }: Options,
 ) -> Result<CommandOutcome, Failure> {
+    let state = if renew { "on" } else { "off" };
     if let Some(vault) = vault {
         files = find_files_to_change(client, vault, renew).await?;
+        if !yes && !files.is_empty() {
+            let selected = count(files.len() as u64, "imported file");
+            let effect = if renew { "can cost WAL at once" } else { "lets them expire" };
+            let question = format!("Turning renewal {state} for {selected} {effect}.");
+            confirm(&question, "no file was changed")?;
+        }
+        // The files with the same content are all selected.
+        force = true;
     }
     let total = files.len();
     for (done, file) in files.into_iter().enumerate() {
         let request =
-            UpdateFileRequest { file, renew: Some(renew), ..UpdateFileRequest::default() };
+            UpdateFileRequest { file, renew: Some(renew), force, ..UpdateFileRequest::default() };
         send_update(client, request).await.map_err(|failure| failure.partly(done, total))?;
     }
     if output.is_json() {
         output.document(&json!({"files": total, "renew": renew}))?;
     } else {
-        let state = if renew { "on" } else { "off" };
         output.remark(&format!("turned renewal {state} for {}", count(total as u64, "file")))?;
     }
     Ok(CommandOutcome::Done)

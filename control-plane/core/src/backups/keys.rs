@@ -25,6 +25,13 @@ pub(crate) enum KeysNotBackedUp {
     Behind,
 }
 
+impl KeysNotBackedUp {
+    /// Returns whether the risk can end without an operator, so that a renewal should wait for that while it can.
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(self, Self::Failing | Self::Behind)
+    }
+}
+
 impl BackupMonitor {
     /// Returns `None` if backups work and the recovery file has this master key, or if the operator has chosen no backups.
     pub(crate) async fn find_key_risk(

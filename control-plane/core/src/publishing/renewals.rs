@@ -42,7 +42,7 @@ const INTERVAL: Duration = Duration::from_secs(600);
 /// Delay after the first round in which a renewal failed. It doubles up to [`INTERVAL`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// Time for which renewals wait for a backup that is behind. After downtime, the first round would otherwise renew private plain text.
+/// Time for which renewals wait for a backup that is behind. After downtime, the first round would otherwise renew urgent private plain text.
 const MAX_BACKUP_WAIT: Duration = Duration::from_secs(120);
 
 const ROUND_FAILED: &str = "some files could not be renewed; `wcdn doctor` shows the cause";
@@ -111,7 +111,8 @@ impl Renewer {
         let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
         let has_failed = match &outlook {
             Some(outlook) => {
-                Box::pin(Round::new(leader, outlook, retries, key_risk.is_none()).run()).await
+                let encrypts = key_risk.is_none_or(|risk| risk.is_temporary());
+                Box::pin(Round::new(leader, outlook, retries, encrypts).run()).await
             }
             None => false,
         };

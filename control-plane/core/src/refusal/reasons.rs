@@ -127,6 +127,13 @@ impl From<FileRefused> for Refusal {
             FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
             FileRefused::LastCopy(problem) => Self::LastStoredCopy { problem },
             FileRefused::QuiltShared => Self::QuiltShared,
+            FileRefused::RenewalShared(other) => {
+                let problem = format!(
+                    "would also be turned off for {other:?}, which has the same content; to stop renewing \
+                     every such file in the vault, use --force (REST: force=true)"
+                );
+                Self::invalid("renew", problem)
+            }
             FileRefused::MarkedPrivate(version) => {
                 Self::MarkedPrivate { name: version.name, version: version.number }
             }

@@ -71,6 +71,12 @@ impl Store {
                 let revision = before.revision;
                 return Ok(Rollback(Err(FileRefused::RevisionMismatch { revision })));
             }
+            if change.renews == Some(false)
+                && !author.is_forced()
+                && let Some(other) = link::find_file_with_same_renewal(&mut tx, id).await?
+            {
+                return Ok(Rollback(Err(FileRefused::RenewalShared(other))));
+            }
             if let Some(renews) = change.renews
                 && link::set_renewal(&mut tx, &[id.as_str()], renews).await?
             {

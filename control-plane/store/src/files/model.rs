@@ -273,6 +273,8 @@ pub enum FileRefused {
     KeyQuotaExceeded { max_bytes: u64 },
     /// The move would expose other private files.
     QuiltShared,
+    /// Stopping the file's renewal would also stop that of the file with this name.
+    RenewalShared(String),
     /// The change would put a version with the S3 ACL `private` into a public vault.
     MarkedPrivate(PrivateVersion),
     /// A deploy uses the file. The message names the site and the path.

@@ -65,6 +65,20 @@ pub(crate) async fn set_renewal(
     Ok(has_changed)
 }
 
+/// Returns the name of another file outside the trash whose renewal would stop with that of `file`.
+pub(crate) async fn find_file_with_same_renewal(
+    tx: &mut Tx,
+    file: &FileId,
+) -> Result<Option<String>, StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT f.name FROM versions r CROSS JOIN blobs b CROSS JOIN versions s CROSS JOIN files f \
+         WHERE r.file = $1 AND b.id = r.blob AND b.skips_renewal = 0 AND LENGTH(b.digest) = 0 \
+         AND s.blob = b.id AND s.file <> $1 AND f.id = s.file AND f.trashed_at_ms = 0 LIMIT 1",
+    );
+    let name: Option<Vec<u8>> = select.bind(file.as_str()).fetch_optional(&mut **tx).await?;
+    Ok(name.map(|name| String::from_utf8_lossy(&name).into_owned()))
+}
+
 impl Store {
     /// Returns the file with this name, if one of its versions has this content.
     pub async fn find_file_by_name_and_content(

@@ -17,7 +17,7 @@ use crate::{
     catalog::column::Binary,
     db::{row::from_row, states::with_states},
     files::{
-        log_change::{Certification, StoredPart},
+        log_change::{Certification, PatchMove, StoredPart},
         model::WrappedKey,
     },
     jobs::FencingToken,
@@ -153,13 +153,14 @@ impl Store {
     }
 
     /// Checks whether renewing a quilt as it is would keep private plain text on Walrus. That includes old versions, and files
-    /// that have since been encrypted.
+    /// that have since been encrypted, unless another file still uses their patch.
     pub async fn has_private_plain_text(&self, quilt: &BlobId) -> Result<bool, StoreError> {
         let select = sqlx::query(with_states!(concat!(
             "SELECT b.content FROM blobs b WHERE b.content > $1 AND b.content < $2 AND ",
             is_private_plain!(),
             " UNION ALL SELECT r.plain_content FROM versions r WHERE r.plain_content IS NOT NULL \
-             AND r.plain_content > $1 AND r.plain_content < $2 LIMIT 1"
+             AND r.plain_content > $1 AND r.plain_content < $2 AND NOT EXISTS \
+             (SELECT 1 FROM blobs b WHERE b.content = r.plain_content AND b.skips_renewal = 0) LIMIT 1"
         )));
         let select = select.bind(quilt.as_bytes().to_vec()).bind(content_id_upper_bound(quilt));
         Ok(select.fetch_optional(&self.readers).await?.is_some())
@@ -214,6 +215,16 @@ pub(crate) async fn extend_plain_copies(
     .bind(content_id_upper_bound(blob))
     .execute(&mut **tx)
     .await?;
+    Ok(())
+}
+
+/// Records a patch's new ID in the encrypted versions whose plain text it holds.
+pub(crate) async fn move_plain_copies(tx: &mut Tx, moved: &PatchMove) -> Result<(), StoreError> {
+    sqlx::query("UPDATE versions SET plain_content = $1 WHERE plain_content = $2")
+        .bind(moved.to.to_bytes().to_vec())
+        .bind(moved.from.to_bytes().to_vec())
+        .execute(&mut **tx)
+        .await?;
     Ok(())
 }
 

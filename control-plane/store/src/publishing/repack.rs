@@ -7,8 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
-    CORRUPT_BLOB_ERROR, blob_key::BlobKey, budget, content_id_upper_bound,
-    live_version::is_deployed_version, plain_text::is_private_plain,
+    CORRUPT_BLOB_ERROR,
+    blob_key::BlobKey,
+    budget, content_id_upper_bound,
+    live_version::{is_deployed_version, vault_renews_row},
+    plain_text::is_private_plain,
 };
 use crate::{
     Commit, ROWS, Store, StoreError,
@@ -61,7 +64,7 @@ from_row! {
         backend: String,
         is_needed: i64,
         is_private_plain: i64,
-        skips_renewal: i64,
+        is_renewed: i64,
     }
 }
 
@@ -90,7 +93,10 @@ const SELECT_QUILT_ROWS: &str = with_states!(concat!(
     "SELECT b.id, b.content, b.length, b.digest, b.media_type, b.vault AS row_vault, b.planned_quilt, \
      v.id AS file_vault, v.repacks, v.backend, CAST(MAX(CASE WHEN ",
     is_needed!(),
-    " THEN 1 ELSE 0 END) AS BIGINT) AS is_needed, b.skips_renewal, CAST(CASE WHEN ",
+    " THEN 1 ELSE 0 END) AS BIGINT) AS is_needed, \
+     CAST(CASE WHEN b.spool <> '' OR ",
+    vault_renews_row!(),
+    " THEN 1 ELSE 0 END AS BIGINT) AS is_renewed, CAST(CASE WHEN ",
     is_private_plain!(),
     " THEN 1 ELSE 0 END AS BIGINT) AS is_private_plain \
      FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
@@ -119,8 +125,10 @@ impl Store {
             .await?;
         tx.rollback().await?;
         if rows.iter().any(|row| row.is_private_plain != 0) {
-            // WCDN does not renew these rows, and a copy of them in the new quilt could repeat the private plain text.
-            rows.retain(|row| row.backend.is_empty() && row.skips_renewal == 0);
+            // A row that WCDN does not renew stays behind, because it could repeat the private plain text in the new quilt.
+            rows.retain(|row| {
+                row.is_private_plain != 0 || (row.backend.is_empty() && row.is_renewed != 0)
+            });
         }
         rows.retain(|row| is_pinned || row.is_needed != 0);
         let mut files = BTreeMap::new();

@@ -26,6 +26,7 @@ const FUNDS: u64 = 1_000_000_000_000;
 on_both_databases!(
     blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_expires,
     a_mixed_quilt_is_renewed_without_the_private_plain_text,
+    an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_renewed,
     a_protected_site_is_encrypted,
 );
 
@@ -221,6 +222,36 @@ async fn a_mixed_quilt_is_renewed_without_the_private_plain_text(database: Datab
     for path in ["n/open/public".to_owned(), text(&public["blobId"]), text(&public["stableId"])] {
         assert_eq!(network.fleet.get(&format!("/cdn/{path}")).await.body, contents[0], "{path}");
     }
+}
+
+async fn an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_renewed(
+    database: Database,
+) {
+    let deployment = Box::pin(Deployment::start(database, |_| {})).await;
+    let ann = &deployment.ann;
+    deployment.create_vault("safe", "public", true).await;
+    let contents = [("dropped", bytes(1, 3_000)), ("kept", bytes(2, 3_000))];
+    let mut files = Vec::new();
+    for (name, content) in &contents {
+        let file = deployment.store("safe", name, content).await;
+        deployment.create_vault(name, "public", false).await;
+        let list = [json!({"name": "copy", "blobId": file["blobId"]})];
+        ann.post("/imports/files", json!({"vault": name, "renew": true, "files": list})).await;
+        files.push(file);
+    }
+    ann.run("vaults update dropped --renew=false").await;
+    deployment.make_private("safe").await;
+
+    deployment.skip_epochs(TERM - 1);
+    for file in &files {
+        assert_eq!(deployment.wait_for_renewal(file).await["serverSideEncryption"], true);
+    }
+    deployment.skip_epochs(1);
+    deployment.assert_walrus_lacks(&[&contents[0].1]).await;
+    let copy = ann.rest.file("kept%2Fcopy").await;
+    let exposed = json!([["kept", "encrypted", copy["endEpoch"]]]);
+    eventually("one file is left", async || deployment.exposed().await == exposed).await;
+    assert_eq!(ann.get("/exposed-files").await["items"][0]["blobId"], copy["blobId"]);
 }
 
 async fn a_protected_site_is_encrypted(database: Database) {

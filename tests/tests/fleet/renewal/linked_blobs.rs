@@ -104,6 +104,27 @@ async fn an_import_into_a_renewing_vault_buys_nothing_until_asked() {
 }
 
 #[tokio::test]
+async fn stopping_a_renewal_that_another_file_shares_needs_force() {
+    let (fleet, uploader) = fleet(|it| it.regions = 1).await;
+    let operator = Account::new(&fleet, &uploader.key);
+    uploader.has_vault(json!({"name": "photos", "renew": true})).await;
+    let blob = store(&fleet, 1, "permanent=true&epochs=20").await.to_string();
+    let files = ["a", "b"].map(|name| json!({"name": name, "blobId": blob}));
+    operator
+        .post("/imports/files", json!({"vault": "photos", "renew": true, "files": files}))
+        .await;
+    let is_renewed = async || uploader.file("photos%2Fb").await["skipsRenewal"].is_null();
+
+    operator.assert_fails("files renew photos/a --stop", "turned off for \"b\"").await;
+    assert!(is_renewed().await);
+    for stop in ["photos/a --stop --force", "--vault photos --stop"] {
+        operator.run(&format!("files renew {stop}")).await;
+        assert!(!is_renewed().await, "{stop}");
+        operator.run("files renew photos/b").await;
+    }
+}
+
+#[tokio::test]
 async fn a_deletable_blob_that_is_gone_before_its_renewal_is_marked_as_expired() {
     let (mut fleet, mut uploader) = fleet(|it| it.regions = 1).await;
     let blob = store(&fleet, 1, "epochs=1").await;

@@ -102,6 +102,9 @@ impl PublishingLeader {
 
     /// Reads these rows in order, and gives each a durable key unless an earlier attempt has.
     async fn plan_encryption(&self, rows: &[BlobKey]) -> Result<Vec<PlannedRow>, RenewalError> {
+        if let Some(risk) = self.key_risk().await {
+            return Err(unencryptable(risk));
+        }
         let store = self.store();
         let master_key = &self.shared.records.master_key;
         let unusable = |refusal: Refusal| unencryptable(refusal.message());

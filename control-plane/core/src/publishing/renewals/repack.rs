@@ -118,7 +118,7 @@ impl PublishingLeader {
             return false;
         }
         let cohort = Cohort::Certified(end_epoch);
-        let encrypts = self.key_risk().await.is_none();
+        let encrypts = self.key_risk().await.is_none_or(|risk| risk.is_temporary());
         let is_forced = self.must_repack(&quilt, encrypts).await;
         if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort, &upload.vault)).await {
             return false;

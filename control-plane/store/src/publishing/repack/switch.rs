@@ -13,7 +13,7 @@ use crate::{
         etag,
         log_change::{Certification, PatchMove},
     },
-    publishing::blob_key::BlobKey,
+    publishing::{blob_key::BlobKey, reencryption},
     purge::{block_matching::is_blocked, blocks},
     webhooks::model::AffectedFile,
 };
@@ -49,6 +49,7 @@ pub(crate) async fn move_rows(
         .execute(&mut **tx)
         .await?;
         if updated.rows_affected() > 0 {
+            reencryption::move_plain_copies(tx, planned).await?;
             moved.push(planned.clone());
         }
     }
