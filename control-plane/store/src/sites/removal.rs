@@ -18,7 +18,9 @@ impl Store {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
             delete_for_vault(&mut tx, &site.vault, author).await?;
-            if let Some(entry) = upgrade(&mut tx, &site.vault.id).await? {
+            // Only the job that upgrades all vaults knows whether an older edge runs.
+            let defers_strict_images = true;
+            if let Some(entry) = upgrade(&mut tx, &site.vault.id, defers_strict_images).await? {
                 audit::append(&mut tx, &[entry]).await?;
             }
             Ok(Commit(tx, Ok(())))

@@ -28,6 +28,7 @@ impl Store {
     ///
     /// Such a vault was written by an older control plane, or was recovered from a backup.
     pub async fn upgrade_vaults(&self) -> Result<u64, StoreError> {
+        let defers_strict_images = !self.in_time(self.all_edges_check_signers()).await?;
         let mut count = 0;
         let mut after = String::new();
         loop {
@@ -39,7 +40,7 @@ impl Store {
                     let mut entries = Vec::new();
                     // A damaged row must not keep the others from their upgrade. Its own lookups report the damage.
                     for id in ids.iter().filter_map(|id| id.parse().ok()) {
-                        entries.extend(upgrade(&mut tx, &id).await?);
+                        entries.extend(upgrade(&mut tx, &id, defers_strict_images).await?);
                     }
                     if !entries.is_empty() {
                         audit::append(&mut tx, &entries).await?;
@@ -64,9 +65,22 @@ impl Store {
 }
 
 /// Upgrades one vault. Returns the audit entry, if a setting has changed.
-pub(crate) async fn upgrade(tx: &mut Tx, id: &VaultId) -> Result<Option<AuditDraft>, StoreError> {
+///
+/// An edge of the previous version applies strict images to every type of file, which would break a site's SVG files. While one
+/// runs, `defers_strict_images` keeps the old defaults of a vault that would become strict.
+pub(crate) async fn upgrade(
+    tx: &mut Tx,
+    id: &VaultId,
+    defers_strict_images: bool,
+) -> Result<Option<AuditDraft>, StoreError> {
     let Some(before) = load_and_lock(tx, id).await? else { return Ok(None) };
-    let mut settings = with_current_defaults(tx, &before).await?;
+    let delivery = &before.settings.delivery;
+    let mut settings = if defers_strict_images && delivery.resizes_images && !delivery.strict_images
+    {
+        before.settings.clone()
+    } else {
+        with_current_defaults(tx, &before).await?
+    };
     settings.match_encryption_to_access(usage(tx, id).await?);
     if settings == before.settings {
         return Ok(None);

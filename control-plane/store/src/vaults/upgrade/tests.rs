@@ -1,12 +1,17 @@
+use std::time::Duration;
+
 use sqlx::AssertSqlSafe;
+use wcdn_proto::Position;
 
 use super::*;
 use crate::{
+    fleet::model::NodeRegistration,
     testing::{Backend, StoreExt as _, add_vault, author, on_both},
     vaults::change::VaultChange,
 };
 
 on_both!(older_vaults_get_the_safe_defaults_once);
+on_both!(strict_images_wait_for_older_edges_but_encryption_does_not);
 on_both!(an_update_of_an_older_vault_survives_its_upgrade);
 
 /// Returns server-side encryption, whether it is automatic, hidden versions and strict images.
@@ -63,6 +68,21 @@ async fn older_vaults_get_the_safe_defaults_once(on: Backend) {
 
     store.remove_site(&site, &author("test")).await.unwrap().unwrap();
     assert_eq!(flags(&store, "site-www").await, [true, true, false, false]);
+}
+
+async fn strict_images_wait_for_older_edges_but_encryption_does_not(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    add_vault(&store, "photos").await;
+    store.run("UPDATE vaults SET defaults_version = 0, access = 3, resize_images = 1").await;
+    let edge = "a".parse().unwrap();
+    let older = NodeRegistration::unnamed(edge, "r".parse().unwrap(), false, Duration::ZERO);
+    store.remember(&[(older, Position::ORIGIN)], &[], &[]).await.unwrap();
+    store.upgrade_vaults().await.unwrap();
+    assert_eq!(flags(&store, "photos").await, [true, true, false, false]);
+
+    store.run("UPDATE nodes SET checks_signers = 1").await;
+    store.upgrade_vaults().await.unwrap();
+    assert_eq!(flags(&store, "photos").await, [true; 4]);
 }
 
 async fn an_update_of_an_older_vault_survives_its_upgrade(on: Backend) {
