@@ -121,7 +121,8 @@ edge:
   # `delay` higher than the time that your load balancer takes to remove a backend.
   drain: {delay: 35, timeout: 30}
   # -- Volume for each edge's blocklist, purge history, site manifests, and the TLS certificates and keys of ACME and custom
-  # domains. Used only if `edge.kind` is `StatefulSet`.
+  # domains. Used only if `edge.kind` is `StatefulSet`. If edges cannot reach Walrus storage nodes, add three times the size of
+  # your largest blob.
   persistence: {enabled: true, size: 1Gi, storageClass: ""}
 
   diskCache:

@@ -28,6 +28,7 @@ struct Client {
     lookups: Spent,
     password_failures: Spent,
     fills: AtomicU32,
+    hash_computations: AtomicU32,
     read_ahead_bytes: AtomicU64,
 }
 
@@ -83,6 +84,10 @@ struct Filling(Arc<Client>);
 #[derive(Debug)]
 pub(crate) struct InFlight(Arc<Client>);
 
+/// One computation of a blob's hashes that a client has started.
+#[derive(Debug)]
+pub(crate) struct HashComputation(Arc<Client>);
+
 /// Bytes that have been read ahead for a client.
 #[derive(Debug)]
 pub(crate) struct ReadAheadShare(Arc<Client>, u64);
@@ -107,6 +112,12 @@ impl Account {
     /// Begins an HTTP/2 request, unless the client has `most` in flight.
     pub(crate) fn begin(&self, most: u32) -> Option<InFlight> {
         take(&self.client.streams, most).then(|| InFlight(Arc::clone(&self.client)))
+    }
+
+    /// Starts a computation of hashes, unless the client has `most` running.
+    pub(crate) fn compute_hashes(&self, most: u32) -> Option<HashComputation> {
+        let client = &self.client;
+        take(&client.hash_computations, most).then(|| HashComputation(Arc::clone(client)))
     }
 
     /// Pays for a request, where their rate is limited.
@@ -257,6 +268,12 @@ impl Drop for Filling {
 impl Drop for ReadAheadShare {
     fn drop(&mut self) {
         self.0.read_ahead_bytes.fetch_sub(self.1, Relaxed);
+    }
+}
+
+impl Drop for HashComputation {
+    fn drop(&mut self) {
+        self.0.hash_computations.fetch_sub(1, Relaxed);
     }
 }
 

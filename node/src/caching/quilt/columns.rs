@@ -104,7 +104,7 @@ impl Quilts {
             return Ok(layout);
         }
         let _charge = fills.charge(account)?;
-        let hashes = Box::pin(fills.required_hashes(layout.id)).await?;
+        let hashes = Box::pin(fills.required_hashes(layout.id, account)).await?;
         Ok(QuiltLayout { hashes: Some(hashes), ..layout })
     }
 

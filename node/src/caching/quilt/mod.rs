@@ -29,7 +29,6 @@ pub use self::context::Context;
 pub(crate) use self::from_disk::StoredFile;
 use self::from_peers::PeerFile;
 pub(crate) use self::large_file::SharedLargeFile;
-use self::part_source::timeout_error;
 use self::sources::{FilePart, IndexPart, PartRead};
 pub(crate) use self::sources::{FoundFile, IndexRead};
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
@@ -184,7 +183,8 @@ impl Quilts {
     ) -> Sourced<Arc<CachedQuiltIndex>> {
         for _ in 0..MAX_OVERTAKEN {
             let reading = timeout(patience, Box::pin(self.read_index(id, account, patience)));
-            let (indexed, source) = reading.await.map_err(|_| timeout_error(patience))??;
+            let (indexed, source) =
+                reading.await.map_err(|_| self.timeout_error(&id, patience))??;
             if self.admits(&id, indexed.fetch_log_position()) {
                 return Ok((indexed, source));
             }
@@ -229,7 +229,8 @@ impl Quilts {
         for _ in 0..MAX_OVERTAKEN {
             let read = PartRead::new(self, account, patience, part, ContentId::Patch(part.id));
             let finding = timeout(patience, read.run(part.index_read));
-            let (file, source) = finding.await.map_err(|_| timeout_error(patience))??;
+            let (file, source) =
+                finding.await.map_err(|_| self.timeout_error(&part.id.quilt(), patience))??;
             let token = match &file {
                 FoundFile::Fetched(File::Entry(entry)) => entry.record().token,
                 FoundFile::Fetched(File::Large(file)) => file.log_position(),
@@ -241,6 +242,14 @@ impl Quilts {
             }
         }
         Err(FillError::Overtaken.into())
+    }
+
+    /// Returns the error for a viewer who has waited for a quilt for `waited`.
+    fn timeout_error(&self, quilt: &BlobId, waited: Duration) -> FillError {
+        match self.fills().is_verifying(quilt) {
+            true => FillError::Verifying,
+            false => part_source::timeout_error(waited),
+        }
     }
 
     fn admits(&self, quilt: &BlobId, token: Position) -> bool {

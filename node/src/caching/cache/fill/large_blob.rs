@@ -96,7 +96,8 @@ impl Task {
     async fn compute_hashes(&self) -> Result<&SliverHashes, FillError> {
         self.charge.spend();
         self.set_lacks_hashes(true);
-        let hashes = self.fills().compute_hashes(self.fill.key.id, self.coming()).await?;
+        let account = self.charge.account();
+        let hashes = self.fills().compute_hashes(self.fill.key.id, self.coming(), account).await?;
         self.set_lacks_hashes(false);
         Ok(self.computed_hashes.get_or_init(|| hashes))
     }

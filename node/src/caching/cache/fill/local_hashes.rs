@@ -20,6 +20,7 @@ use wcdn_walrus::{Hashing, SliverHashes, Turn};
 use self::files::{HashDirectory, ScratchFile};
 use super::{Fills, Shared, error::FillError, failover::Failover, limits::LONG_PROOF_PATIENCE};
 use crate::{
+    clients::Account,
     config::Config,
     entry::budget::Reservation,
     origin::{Origin, Permit, attempt::AttemptError},
@@ -50,6 +51,9 @@ enum CopyError {
 /// Maximum blobs that are downloaded or hashed at once.
 const MAX_DOWNLOADS: usize = 4;
 
+/// Maximum computations that one client has started. They outlive its requests, so it must not take every download.
+const MAX_PER_CLIENT: u32 = 2;
+
 /// Maximum blobs that are in progress or wait for their turn.
 const MAX_QUEUED: usize = 64;
 
@@ -72,11 +76,11 @@ impl LocalHashes {
 
 impl Fills {
     /// Returns a blob's hashes from storage nodes, or else computes them. See [`Self::compute_hashes`].
-    pub(crate) async fn required_hashes(&self, id: BlobId) -> HashesResult {
+    pub(crate) async fn required_hashes(&self, id: BlobId, account: &Account) -> HashesResult {
         let pending = self.request_hashes(id);
         match self.wait_for_storage_nodes(pending.as_ref()).await {
             Some(hashes) => Ok(hashes),
-            None => self.compute_hashes(id, pending.as_ref()).await,
+            None => self.compute_hashes(id, pending.as_ref(), account).await,
         }
     }
 
@@ -100,13 +104,27 @@ impl Fills {
         &self,
         id: BlobId,
         pending: Option<&PendingHashes>,
+        account: &Account,
     ) -> HashesResult {
-        let computation = self.join_computation(id).ok_or(FillError::Shed(ShedReason::Verify))?;
+        let shared = &self.shared;
+        if let Some(saved) = shared.local_hashes.directory.load(shared.limits.encoding, id).await {
+            return Ok(shared.cache_hashes(id, Arc::new(saved)));
+        }
+        let computed = async {
+            let computation = self.wait_to_join(id, account).await?;
+            computation.wait().await.unwrap_or(Err(FillError::Abandoned))
+        };
         tokio::select! {
             biased;
             Some(hashes) = async { pending?.within(Duration::MAX).await } => Ok(hashes),
-            computed = computation.wait() => computed.unwrap_or(Err(FillError::Abandoned)),
+            computed = computed => computed,
         }
+    }
+
+    /// Returns whether reads of a blob wait for a whole download, because storage nodes returned no hashes.
+    pub(crate) fn is_verifying(&self, id: &BlobId) -> bool {
+        let is_computing = self.shared.local_hashes.running.lock().join(id).is_some();
+        is_computing || self.whole_fill(id).is_some_and(|fill| fill.state.borrow().lacks_hashes)
     }
 
     /// Returns whether any storage node is expected to respond.
@@ -114,12 +132,28 @@ impl Fills {
         self.shared.verifier.storage_nodes().is_some_and(StorageNodes::is_reachable)
     }
 
-    /// Returns the blob's computation, starting it if needed, or `None` if too many are queued.
-    fn join_computation(&self, id: BlobId) -> Option<Flight<HashesResult>> {
+    async fn wait_to_join(
+        &self,
+        id: BlobId,
+        account: &Account,
+    ) -> Result<Flight<HashesResult>, FillError> {
+        let deadline = Instant::now() + self.shared.pool.fetch().first_byte_timeout.duration();
+        while Instant::now() < deadline {
+            if let Some(flight) = self.join_computation(id, account) {
+                return Ok(flight);
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Err(FillError::Shed(ShedReason::Verify))
+    }
+
+    /// Returns the blob's computation, starting it if needed, or `None` if the client or the edge has too many.
+    fn join_computation(&self, id: BlobId, account: &Account) -> Option<Flight<HashesResult>> {
         let mut running = self.shared.local_hashes.running.lock();
         if let Some(flight) = running.join(&id) {
             return Some(flight);
         }
+        let share = account.compute_hashes(MAX_PER_CLIENT)?;
         let (flight, leader) = running.start(id, ())?;
         drop(running);
         let shared = Arc::clone(&self.shared);
@@ -127,8 +161,9 @@ impl Fills {
             let result = tokio::select! {
                 biased;
                 hashes = shared.until_hashes_are_cached(&id) => Ok(hashes),
-                result = Box::pin(shared.load_or_compute_hashes(id)) => result,
+                result = Box::pin(shared.compute_and_save_hashes(id)) => result,
             };
+            drop(share);
             leader.finish(result);
         });
         Some(flight)
@@ -147,21 +182,18 @@ impl Shared {
         }
     }
 
-    async fn load_or_compute_hashes(&self, id: BlobId) -> HashesResult {
-        let directory = &self.local_hashes.directory;
-        let hashes = match directory.load(self.limits.encoding, id).await {
-            Some(hashes) => Arc::new(hashes),
-            None => {
-                let _slot = self.local_hashes.downloads.acquire().await;
-                let hashes = Arc::new(self.hash_first_valid_copy(id).await?);
-                directory.save(id, &hashes).await;
-                hashes
-            }
-        };
+    async fn compute_and_save_hashes(&self, id: BlobId) -> HashesResult {
+        let _slot = self.local_hashes.downloads.acquire().await;
+        let hashes = Arc::new(self.hash_first_valid_copy(id).await?);
+        self.local_hashes.directory.save(id, &hashes).await;
+        Ok(self.cache_hashes(id, hashes))
+    }
+
+    fn cache_hashes(&self, id: BlobId, hashes: Arc<SliverHashes>) -> Arc<SliverHashes> {
         if let Some(storage_nodes) = self.verifier.storage_nodes() {
             storage_nodes.add_local_hashes(id, &hashes);
         }
-        Ok(hashes)
+        hashes
     }
 
     /// Tries one origin after the other. A copy never mixes origins, so that one honest origin is enough.
@@ -260,11 +292,15 @@ impl From<AttemptError> for CopyError {
 
 impl From<io::Error> for CopyError {
     fn from(error: io::Error) -> Self {
-        let reason = if error.kind() == io::ErrorKind::StorageFull {
-            "node.state_dir has too little free space for a temporary copy of the blob"
-        } else {
-            tracing::warn!(%error, "cannot use a temporary file to verify a blob");
-            "the edge cannot use a temporary file in node.state_dir"
+        let reason = match error.kind() {
+            io::ErrorKind::ResourceBusy => return Self::Local(FillError::Shed(ShedReason::Verify)),
+            io::ErrorKind::StorageFull => {
+                "node.state_dir has too little free space for a temporary copy of the blob"
+            }
+            _ => {
+                tracing::warn!(%error, "cannot use a temporary file to verify a blob");
+                "the edge cannot use a temporary file in node.state_dir"
+            }
         };
         Self::Local(FillError::Unverifiable { reason })
     }

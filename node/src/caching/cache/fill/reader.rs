@@ -106,6 +106,10 @@ impl Reader {
             },
             Ok(Err(_gone)) => Err(Arc::new(FillError::Abandoned)),
             Err(_elapsed) if self.fill.state.borrow().lacks_hashes => {
+                self.fill.state.send_if_modified(|state| {
+                    state.expects_retry = true;
+                    false
+                });
                 Err(Arc::new(FillError::Verifying))
             }
             Err(_elapsed) => {

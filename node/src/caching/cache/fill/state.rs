@@ -33,6 +33,8 @@ pub(super) struct State {
     pub(super) is_from_region: bool,
     /// Whether readers wait for a whole download, because storage nodes returned no hashes.
     pub(super) lacks_hashes: bool,
+    /// Whether a reader has timed out on such a download, and its client was told to retry.
+    pub(super) expects_retry: bool,
     pub(super) tried: Tried,
     pub(super) outcome: Option<Outcome>,
 }

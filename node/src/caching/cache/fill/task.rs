@@ -254,9 +254,8 @@ impl Task {
             // A length not known yet is waited for: otherwise a slow origin and an impatient
             // viewer who tries again and again would never meet.
             let much_left = fill.state.borrow().missing_bytes().is_some_and(|it| it > LITTLE);
-            // The same holds for a body that no viewer receives before its end.
-            let lacks_hashes = fill.state.borrow().lacks_hashes;
-            much_left && !lacks_hashes && shared.remove_if_idle(fill, is_idle)
+            let expects_retry = fill.state.borrow().expects_retry;
+            much_left && !expects_retry && shared.remove_if_idle(fill, is_idle)
         };
         fill.demand.abandoned(reserve, remove).await;
     }

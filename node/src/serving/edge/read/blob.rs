@@ -63,13 +63,13 @@ pub(super) async fn open(
     if let Some((total, level)) = length::cached(cache, id)
         && total > fills.whole()
     {
-        return Ok(Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await);
+        return Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await;
     }
     if fills.prefers_slices(id)
         && let Ok((total, level)) = Box::pin(miss.length_from_origins()).await
         && level.is_verified()
     {
-        return Ok(Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await);
+        return Box::pin(miss.open_slices(total, CacheResult::Miss(level))).await;
     }
     miss.fetch().await
 }
@@ -127,7 +127,7 @@ impl BlobMiss<'_> {
                 tokio::select! {
                     biased;
                     obtained = fill => obtained,
-                    content = sliced, if starts_at_once => return Ok(content),
+                    content = sliced, if starts_at_once => return content,
                 }
             }
         };
@@ -163,8 +163,7 @@ impl BlobMiss<'_> {
             }
             Ready::Large { total, .. } => {
                 let level = self.fills.level_of_slices();
-                Ok(Box::pin(self.open_slices(total, cache_result(level, self.fills.source())))
-                    .await)
+                Box::pin(self.open_slices(total, cache_result(level, self.fills.source()))).await
             }
         }
     }
@@ -177,7 +176,7 @@ impl BlobMiss<'_> {
 
     /// Opens a large blob in slices if no storage node reported its length. The request for the whole blob would time out.
     /// Never completes otherwise.
-    async fn slices_without_hashes(&self) -> Content {
+    async fn slices_without_hashes(&self) -> Result<Content, ServeError> {
         sleep(LARGE_READ_DELAY).await;
         if let Ok(None) = self.length_from_storage_nodes().await
             && let Ok((total, level)) = self.length_from_origins().await
@@ -218,7 +217,7 @@ impl BlobMiss<'_> {
             },
         };
         if total > self.fills.whole() || level.is_verified() && self.is_far_seek(total) {
-            let content = self.open_slices(total, CacheResult::Miss(level)).await;
+            let content = self.open_slices(total, CacheResult::Miss(level)).await?;
             return Ok(Probed::Opened(Box::new(content)));
         }
         // An unverified length only guides the fill, which also provides the length for HEAD.
@@ -248,11 +247,11 @@ impl BlobMiss<'_> {
         (far..total).contains(&start) && self.fills.proves_slices() && may_fetch
     }
 
-    async fn open_slices(&self, total: u64, result: CacheResult) -> Content {
+    async fn open_slices(&self, total: u64, result: CacheResult) -> Result<Content, ServeError> {
         let layout = SliceLayout { id: self.id, total, is_sliced: true };
         let mut reader = SliceReader::new(self.read, self.fills, layout);
         reader.start(self.read.bytes.first_range(total).unwrap_or_default());
-        let (media, first_source) = self.detect_media_type(layout).await.unzip();
+        let (media, first_source) = self.detect_media_type(layout).await?.unzip();
         // Without the first bytes, a later response may have another type, so this one must not be cached for long.
         let is_final = media.is_some();
         let about = About::Arriving {
@@ -270,22 +269,34 @@ impl BlobMiss<'_> {
         let mut facts = Facts::of_id(about, result, source);
         facts.name_is_immutable = is_final;
         let id = ContentId::Blob(self.id);
-        Content { id, facts, length: total, source: ByteSource::stream(reader) }
+        Ok(Content { id, facts, length: total, source: ByteSource::stream(reader) })
     }
 
     /// Returns the type of a sliced blob from its first bytes, and their source.
-    async fn detect_media_type(&self, layout: SliceLayout) -> Option<(MediaType, ServedFrom)> {
+    ///
+    /// # Errors
+    /// If the blob's hashes are missing, so that the other slices would fail too.
+    async fn detect_media_type(
+        &self,
+        layout: SliceLayout,
+    ) -> Result<Option<(MediaType, ServedFrom)>, ServeError> {
         let SliceLayout { id, total, .. } = layout;
         let ReadRequest { edge, account, .. } = *self.read;
         // Only whole rows can be verified.
         let part = if self.fills.checks() { Part::Slice(0) } else { Part::Beginning };
         for part in [part, Part::Beginning] {
             if let Lookup::Hit(entry) = edge.cache.lookup(&Key { id, part }) {
-                return Some(cached_media_type(&entry));
+                return Ok(Some(cached_media_type(&entry)));
             }
         }
         let key = Key { id, part };
-        match self.fills.obtain_range(key, Some(total), account, 0..1, edge.patience).await.ok()? {
+        let obtaining = self.fills.obtain_range(key, Some(total), account, 0..1, edge.patience);
+        let obtained = match obtaining.await {
+            Ok(obtained) => obtained,
+            Err(error) if matches!(*error, FillError::Verifying) => return Err(error.into()),
+            Err(_) => return Ok(None),
+        };
+        Ok(match obtained {
             Obtained::Hit(entry) => Some(cached_media_type(&entry)),
             Obtained::Filled { ready: Ready::Entry(entry, source), reader, .. } => {
                 Some((entry.record().media.clone(), reader.served_from(source)))
@@ -294,7 +305,7 @@ impl BlobMiss<'_> {
                 Some((head.media, reader.served_from(head.source)))
             }
             Obtained::Filled { ready: Ready::Large { .. }, .. } => None,
-        }
+        })
     }
 }
 

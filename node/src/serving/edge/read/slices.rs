@@ -130,6 +130,8 @@ impl SliceReader {
             };
             match *error {
                 FillError::Overtaken => return self.refetch(n, within).await,
+                // The response has begun, so its viewer cannot retry. The computation of the hashes is bounded.
+                FillError::Verifying => {}
                 // Read-ahead, of this response or of others, releases memory as it is consumed.
                 FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {
                     self.ahead = ReadAhead::default();

@@ -209,14 +209,15 @@ impl PartOpener {
         edge: &Edge,
         part: &PartRange,
     ) -> Result<ByteSource, FillError> {
-        let started = Instant::now();
+        let mut first_failure = None;
         loop {
             let code = match self.open(edge, part).await {
                 Ok(source) => return Ok(source),
                 Err(error) => error.code(),
             };
             let is_temporary = matches!(code, Code::RateLimited | Code::Overloaded);
-            if !is_temporary || started.elapsed() >= edge.patience {
+            let failed_at = *first_failure.get_or_insert_with(Instant::now);
+            if !is_temporary || failed_at.elapsed() >= edge.patience {
                 return Err(body_error(code));
             }
             let delay = rand::rng().random_range(RETRY_JITTER);

@@ -81,8 +81,8 @@ impl HashDirectory {
     /// Creates the file for a blob of `blob_length` bytes.
     ///
     /// # Errors
-    /// [`io::ErrorKind::StorageFull`] if temporary files would take more than half of the free space. The event journal
-    /// is on the same disk.
+    /// If temporary files would take more than half of the free space, because the event journal is on the same disk. The
+    /// error is [`io::ErrorKind::ResourceBusy`] while other copies exist, and otherwise [`io::ErrorKind::StorageFull`].
     pub(super) async fn create_scratch_file(
         self: &Arc<Self>,
         blob_length: u64,
@@ -95,7 +95,10 @@ impl HashDirectory {
             let disk = rustix::fs::statvfs(&folder)?;
             let limit = disk.f_bavail.saturating_mul(disk.f_frsize) / 2;
             let space = this.promised.reserve(needed).filter(|_| this.promised.used() <= limit);
-            let _space = space.ok_or(io::ErrorKind::StorageFull)?;
+            let _space = space.ok_or_else(|| match this.promised.used() {
+                0 => io::ErrorKind::StorageFull,
+                _ => io::ErrorKind::ResourceBusy,
+            })?;
             let file = tempfile::tempfile_in(&folder)?;
             let error = Mutex::default();
             Ok(ScratchFile(Arc::new(OpenFile { file, blob_length, error, _space })))
@@ -218,6 +221,10 @@ mod tests {
         let error = directory.create_scratch_file(1 << 60).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         assert_eq!(directory.promised.used(), 0);
+
+        let _other = directory.create_scratch_file(1).await.unwrap();
+        let error = directory.create_scratch_file(1 << 60).await.unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::ResourceBusy, "the other copy will free its space");
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! Loads all bytes of an image for a worker. Only verified bytes reach a decoder.
 
-use std::{any::Any, future::poll_fn, mem, time::Duration};
+use std::{any::Any, future::poll_fn, time::Duration};
 
 use bytes::{Buf as _, Bytes};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::{
     cache::payload::PayloadSource,
@@ -21,10 +21,6 @@ use crate::{
     },
     peer::images::Rejection,
 };
-
-/// Delays before each new attempt to open an unverified file. Its verification usually ends with its download.
-const RETRY_DELAYS: [Duration; 3] =
-    [Duration::ZERO, Duration::from_millis(200), Duration::from_secs(1)];
 
 /// The result of loading an image.
 pub(super) enum Original {
@@ -74,9 +70,9 @@ pub(super) async fn load(
 async fn load_verified(
     edge: &Edge,
     image: &FileVariant,
-    mut permit: Option<SourcePermit>,
+    permit: Option<SourcePermit>,
 ) -> Result<Original, ServeError> {
-    // Pending and encrypted files have their own integrity checks. For others, neither a download nor a retry would help.
+    // Pending and encrypted files have their own integrity checks.
     if !edge.fills.checks() && image.key.is_none() && image.file.pending.is_none() {
         let message = "the edge resizes only verified images, and its verify.mode is off; ask the \
             operator to enable verification, or use a URL of the original";
@@ -85,40 +81,22 @@ async fn load_verified(
     // The first viewer paid for the job. Its limits must not fail the viewers that joined.
     let account = edge.viewers.clients.own_account();
     let read = ReadRequest { edge, account: &account, bytes: ByteSelection::All, index_read: None };
-    let mut delays = RETRY_DELAYS.into_iter();
-    // A file that the worker cannot decode must not wait for memory or for its verification.
-    let mut needs_format_check = image.file.media.as_ref().is_some_and(may_be_undecodable);
-    loop {
-        let opening =
-            Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
-        let Some(content) = opening.await? else { return Ok(Original::Gone) };
-        if mem::take(&mut needs_format_check) {
-            if !starts_like_supported_format(content).await? {
-                return Ok(Original::Rejected(Rejection::PassThrough(())));
-            }
-            continue;
+    let open = || Box::pin(open_vault_file(&read, &image.file, image.key.as_deref(), image.owner));
+    // A file that the worker cannot decode must not wait for memory.
+    if image.file.media.as_ref().is_some_and(may_be_undecodable) {
+        let Some(content) = open().await? else { return Ok(Original::Gone) };
+        if !starts_like_supported_format(content).await? {
+            return Ok(Original::Rejected(Rejection::PassThrough(())));
         }
-        if content.length > edge.images.config.max_source.bytes() {
-            return reject_oversized(edge, content).await.map(Original::Rejected);
-        }
-        let bytes = content.length;
-        let held = permit.or_else(|| edge.images.source_memory.try_acquire(image.owner, bytes));
-        let Some(held) = held else { return Ok(Original::NeedsPermit { bytes }) };
-        if content.is_verified() {
-            return collect(edge, content, held).await;
-        }
-        permit = Some(held);
-        let delay = delays.next().filter(|_| edge.fills.checks()).ok_or_else(unverified)?;
-        let mut payload = content.source.into_payload(0..content.length);
-        while payload.next_part().await?.is_some() {}
-        sleep(delay).await;
     }
-}
-
-fn unverified() -> ServeError {
-    let message = "the edge resizes only verified images, and could not verify this one; try again \
-        later, or use a URL of the original";
-    ServeError::new(Code::ResizeUnavailable, message)
+    let Some(content) = open().await? else { return Ok(Original::Gone) };
+    if content.length > edge.images.config.max_source.bytes() {
+        return reject_oversized(edge, content).await.map(Original::Rejected);
+    }
+    let bytes = content.length;
+    let permit = permit.or_else(|| edge.images.source_memory.try_acquire(image.owner, bytes));
+    let Some(permit) = permit else { return Ok(Original::NeedsPermit { bytes }) };
+    collect(edge, content, permit).await
 }
 
 async fn reject_oversized(edge: &Edge, content: Content) -> Result<Rejection, ServeError> {
