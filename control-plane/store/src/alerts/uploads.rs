@@ -37,7 +37,8 @@ impl Store {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM blobs b LEFT JOIN vaults v ON v.id = b.vault \
              WHERE b.spool <> '' \
-             AND b.received_at_ms + COALESCE(v.batch_delay_s, 0) * b.batches * 1000 < $1",
+             AND b.received_at_ms \
+             + CASE WHEN b.batches <> 0 THEN COALESCE(v.batch_delay_s, 0) ELSE 0 END * 1000 < $1",
         )
         .bind(sql(before_ms))
         .fetch_one(&self.readers)

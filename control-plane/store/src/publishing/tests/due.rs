@@ -126,6 +126,9 @@ async fn an_upload_is_suspended_while_all_of_its_files_are_in_the_trash(on: Back
     assert_eq!(store.largest_upload_backlog().await.unwrap().unwrap().bytes, 100);
     store.run("UPDATE vaults SET batch_delay_s = 3600").await;
     assert_eq!([overdue(1_000).await, overdue(3_601_000).await], [0, 1]);
+    store.run("UPDATE blobs SET batches = 2").await;
+    assert_eq!(overdue(3_601_000).await, 1, "required batching has the same delay");
+    store.run("UPDATE blobs SET batches = 1").await;
     assert_eq!(store.alert_metrics(now_ms()).await.unwrap().uploads_waiting, 0);
 
     set_trashed("alone", false).await;
