@@ -46,6 +46,9 @@ struct Args {
     /// configuration before its secrets exist.
     #[arg(long, env = "WCDN_SKIP_SECRETS")]
     skip_secrets: bool,
+    /// With --skip-secrets, still check the master key, which must exist before an upgrade.
+    #[arg(long, env = "WCDN_CHECK_MASTER_KEY")]
+    check_master_key: bool,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -171,7 +174,10 @@ fn main() -> ExitCode {
         let config = loaded?;
         config.check()?;
         match args.command {
-            _ if args.common.check_config && args.skip_secrets => Ok(()),
+            _ if args.common.check_config && args.skip_secrets => match args.check_master_key {
+                true => Ok(Secrets::check_master_key(&config)?),
+                false => Ok(()),
+            },
             _ if args.common.check_config => Ok(Secrets::check(&config)?),
             _ if args.probe => probe::ready(config.listen.admin).await.map_err(Failure::other),
             Some(command) => perform(command, &config, signals).await,

@@ -17,8 +17,16 @@ impl Secrets {
     /// [`Problems`] names each configuration key and file, and the remedy.
     pub fn check(config: &Config) -> Result<(), Problems> {
         secrets::Secrets::check(config)?;
-        master_key::check_file(config)?;
+        Self::check_master_key(config)?;
         domains::load_acme_roots(&config.sites).map(drop)
+    }
+
+    /// Reads only the master key, without creating it.
+    ///
+    /// # Errors
+    /// [`Problems`] names the file and the remedy.
+    pub fn check_master_key(config: &Config) -> Result<(), Problems> {
+        master_key::check_file(config)
     }
 
     /// Returns the public key that verifies this control plane's events.

@@ -64,6 +64,9 @@ Each Job is derived from the rendered workload, so that it has the same variable
 {{- $env := list }}
 {{- if $skipSecrets }}
 {{- $env = list (dict "name" "WCDN_SKIP_SECRETS" "value" "true") }}
+{{- if and (eq $part "control-plane") (include "wcdn.masterKey.isDue" $) }}
+{{- $env = append $env (dict "name" "WCDN_CHECK_MASTER_KEY" "value" "true") }}
+{{- end }}
 {{- /* Any valid public key will do: this one is from the test vectors of RFC 8032. */}}
 {{- $_ := set $fixed "ISSUER_KEY" "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a" }}
 {{- $config = regexReplaceAll "(?m)^committee_file = .*$" $config "" }}

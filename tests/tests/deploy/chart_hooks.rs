@@ -63,6 +63,25 @@ fn an_invalid_value_fails_the_check_with_its_cause() {
     }
 }
 
+/// The render is offline, as under Argo CD.
+#[test]
+fn the_check_requires_a_named_master_key_although_it_skips_other_secrets() {
+    let later = "extraObjects[0].apiVersion=v1,extraObjects[0].kind=Secret,extraObjects[0].metadata.name=key";
+    for (values, is_required) in
+        [("edge.replicas=2", true), ("controlPlane.maintenance=true", false), (later, false)]
+    {
+        let release =
+            with(&format!("keys.existingSecret=keys,encryption.existingSecret=key,{values}"));
+        let checks = config_checks(&release);
+        let job = checks.iter().find(|job| job.image == "wcdn-control-plane").unwrap();
+        let mut check = job.command();
+        check.args(&job.args).env("WCDN_ENCRYPTION__MASTER_KEY_FILE", "/missing");
+        let error = told(check.output().unwrap());
+        assert_eq!(error.is_empty(), !is_required, "{values}: {error}");
+        assert_eq!(error.contains("encryption.master_key_file cannot be used"), is_required);
+    }
+}
+
 #[test]
 fn the_check_runs_before_every_change_unless_it_is_disabled() {
     let release = with("edge.replicas=2");

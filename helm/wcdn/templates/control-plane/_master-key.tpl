@@ -56,3 +56,16 @@ the Secret {{ $name }} in encryption.existingSecret does not exist; {{ $advice }
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/*
+Whether the check Job requires the master key even if it skips other secrets. Argo CD cannot look the Secret up, and cannot tell
+an install from an upgrade, so there a Secret that the values name must always exist before the Job runs.
+*/}}
+{{- define "wcdn.masterKey.isDue" -}}
+{{- $name := get (include "wcdn.masterKey.secrets" . | fromJson) "master-key" -}}
+{{- $later := include (print .Template.BasePath "/extra.yaml") . -}}
+{{- if and $name (not .Values.controlPlane.maintenance) (not (include "wcdn.isNamedIn" (list $name $later))) -}}
+{{- $isOffline := not (lookup "v1" "Secret" .Release.Namespace "") -}}
+{{- if or (lookup "v1" "Secret" .Release.Namespace $name) (and $isOffline (include "wcdn.masterKey.isSupplied" .)) }}yes{{ end -}}
+{{- end -}}
+{{- end }}
