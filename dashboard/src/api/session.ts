@@ -57,7 +57,7 @@ export async function signIn(
   const { client } = credential;
   const { key, session } = await client.call(operation);
   if (!key) throw new Error("the control plane did not recognize the API key");
-  storeKey(secret);
+  storeKey(await credential.secret);
   clearSignInLinkKey();
   useSession.setState({ client, credential, key, session, hasSessionEnded: false });
 }

@@ -1,6 +1,11 @@
 /** The API key's secret, kept in this tab's session storage and never in local storage. */
 
+import type { Operations } from "@wcdn/client";
+
+export type RotationRequest = Operations["rotateKey"]["takes"];
+
 const API_KEY_STORAGE_KEY = "wcdn-key";
+const ROTATION_STORAGE_KEY = "wcdn-rotation";
 
 /**
  * Marks the last sign-out in this browser. Each tab copies the marker when it signs in, and its key is valid only while
@@ -24,6 +29,18 @@ export function storeKey(secret: string): void {
 
 export function clearStoredKey(): void {
   sessionStorage.removeItem(API_KEY_STORAGE_KEY);
+  setPendingRotation(undefined);
+}
+
+/** Returns the unanswered rotation of this tab's key. Repeating it is the only way to get the secret that it may have issued. */
+export function pendingRotation(): RotationRequest | undefined {
+  const stored = sessionStorage.getItem(ROTATION_STORAGE_KEY);
+  return stored ? JSON.parse(stored) : undefined;
+}
+
+export function setPendingRotation(request: RotationRequest | undefined): void {
+  if (request) sessionStorage.setItem(ROTATION_STORAGE_KEY, JSON.stringify(request));
+  else sessionStorage.removeItem(ROTATION_STORAGE_KEY);
 }
 
 /** Invalidates the key of every tab. Other open tabs receive a `storage` event. */

@@ -9,6 +9,7 @@ import {
 } from "@tanstack/react-router";
 import { Compass } from "lucide-react";
 import { useDeferredValue } from "react";
+import { useRecoveredKey } from "@/api/credential";
 import { useSession } from "@/api/session";
 import { parseViewFilter, type ViewFilter } from "@/api/view";
 import { AppLayout } from "@/shell/layout";
@@ -25,6 +26,10 @@ export const Route = createRootRoute({
   search: { middlewares: [retainSearchParams<ViewFilter>(["region", "range"])] },
   component: RootLayout,
   notFoundComponent: NotFound,
+});
+
+useRecoveredKey.subscribe(async ({ key }) => {
+  if (key) (await import("@/pages/keys/secret-dialog")).revealKeySecret(key);
 });
 
 /** The page for unattended screens, which is rendered without navigation. */

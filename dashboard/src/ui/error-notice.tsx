@@ -1,6 +1,7 @@
 /** Shows a failed request's error message, with the request ID for finding it in the logs. */
 
 import { ApiError } from "@wcdn/client";
+import { isConflict } from "@/api/snapshot";
 import { selectTranslation } from "@/format/words";
 import { CopyableId } from "./copy";
 import { Notice } from "./notice";
@@ -21,11 +22,10 @@ const words = selectTranslation({
 
 export function ErrorNotice({ error, title }: Props) {
   const fields = error instanceof ApiError ? error.fields : [];
-  const isConflict = error instanceof ApiError && error.status === 412;
   return (
     <Notice tone="bad">
       <p className="break-words">
-        {title && <b>{title}:</b>} {isConflict ? words.conflict : error.message}
+        {title && <b>{title}:</b>} {isConflict(error) ? words.conflict : error.message}
       </p>
       {fields.length > 1 && (
         <ul className="mt-1 list-disc pl-4">

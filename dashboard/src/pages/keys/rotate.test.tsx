@@ -1,6 +1,8 @@
 import { act, fireEvent, screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
+import { Unreachable } from "@wcdn/client";
 import { expect, it, vi } from "vitest";
+import { callApi } from "@/api/calls";
 import { invalidateOperations } from "@/api/queries";
 import { setApiFetch, signIn, signOut, storedKey, useSession } from "@/api/session";
 import { MockApiError, mockControlPlane } from "@/demo/control-plane";
@@ -87,6 +89,31 @@ it("asks again with the same idempotency key if the response is lost", async () 
   const rotated = await useSession.getState().credential?.rotate({ id: OWN_KEY });
   expect(storedKey()).toBe(rotated?.key);
   expect(tokens).toEqual([expect.stringMatching(/^.{32,128}$/), tokens[0]]);
+});
+
+it("gives up during an outage, and recovers the secret after a reload", async () => {
+  await visitPage("/keys");
+  const api = mockControlPlane();
+  const tokens = new Set<string | null>();
+  let isDown = true;
+  setApiFetch(async (url, request) => {
+    const headers = new Headers(request?.headers);
+    if (String(url).endsWith("/rotate")) {
+      tokens.add(headers.get("idempotency-key"));
+      if (isDown) throw new TypeError("Failed to fetch");
+    } else if (tokens.size > 0 && headers.get("x-api-key") === "wcdn_demo") {
+      return Response.json({ error: { code: "API_KEY_ROTATED" } }, { status: 401 });
+    }
+    return api(url, request);
+  });
+  await act(() => signIn("wcdn_demo"));
+  await expect(callApi("rotateKey", { id: OWN_KEY })).rejects.toThrow(Unreachable);
+  // The rejection of the old secret must not sign the tab out while the outcome is unknown.
+  await expect(callApi("listKeys")).rejects.toThrow(Unreachable);
+  isDown = false;
+  await act(() => signIn("wcdn_demo"));
+  expect((await findSecret()).textContent).toBe(storedKey());
+  expect(tokens.size).toBe(1);
 });
 
 it("rotates once on a double click, and cannot be cancelled while it waits", async () => {

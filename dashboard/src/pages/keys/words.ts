@@ -176,7 +176,7 @@ export const words = selectTranslation({
       detail:
         "The key gets a new secret and keeps its name, scopes and signed URLs. Switch your clients to the new secret during the grace period, while the old secret still works.",
       ownKey:
-        "You are signed in with this key. This tab switches to the new secret. If the connection drops, keep the tab open: it retries until it has the secret.",
+        "You are signed in with this key. This tab switches to the new secret. If the connection drops, keep the tab open: it shows the secret once it reconnects.",
       grace: "Grace period",
       gracePeriods: {
         "": "Server default (normally 1 day)",

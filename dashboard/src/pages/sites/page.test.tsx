@@ -211,6 +211,19 @@ it("protects a site, and sends a password only when a new one applies", async ()
   expect(await save()).toEqual({ protection: "none" });
 });
 
+it("does not weaken a protection that was set after the form was edited", async () => {
+  const updateSite = vi.fn(handlers.updateSite);
+  await visitPage("/sites?site=blog&tab=settings", { updateSite });
+  const protection = await screen.findByLabelText<HTMLSelectElement>("Password protection");
+  await userEvent.selectOptions(protection, "previews");
+  await userEvent.type(screen.getByLabelText("Password"), "secret");
+  await handlers.updateSite?.({ site: "blog", body: { protection: "all", password: "other" } });
+  await press("Save settings");
+  await screen.findByText(/^Nothing was saved/);
+  await waitFor(() => expect(protection.value).toBe("all"));
+  expect(updateSite).not.toHaveBeenCalled();
+});
+
 it("warns before a password takes down a domain without a certificate", async () => {
   const items = [{ host: "a.example", site: "blog", state: "verified", records: [] }];
   await visitPage("/sites?site=blog&tab=settings", { listDomains: () => ({ items }) });

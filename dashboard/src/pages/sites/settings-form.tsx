@@ -2,9 +2,9 @@
 
 import type { Site, SiteProtection, SiteUpdate } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation } from "@/api/calls";
+import { callApi, useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { changedFields, hasChanges } from "@/api/snapshot";
+import { assertUnchanged, changedFields, hasChanges, isConflict } from "@/api/snapshot";
 import { MasterKeyNotice, PlainTextNotice } from "@/pages/files/encryption";
 import { Button } from "@/ui/button";
 import { ErrorNotice } from "@/ui/error-notice";
@@ -22,18 +22,31 @@ export function SettingsForm({ site }: { site: Site }) {
   const canEdit = useCanCall("updateSite");
   // Only the edited fields are sent.
   const [edits, setEdits] = useState<SiteUpdate>({});
-  // A field that is set back to the value on display is no longer an edit.
-  const edit = (part: SiteUpdate) =>
-    setEdits(
-      changedFields({ ...edits, ...part }, { ...site, primaryDomain: site.primaryDomain ?? "" }),
-    );
+  // The polled site is shown until the first edit. The form then keeps that version.
+  const [snapshot, setSnapshot] = useState<Site>();
+  const shown = snapshot ?? site;
+  const edit = (part: SiteUpdate) => {
+    const before = { ...shown, primaryDomain: shown.primaryDomain ?? "" };
+    const changed = changedFields({ ...edits, ...part }, before);
+    setEdits(changed);
+    setSnapshot(hasChanges(changed) ? shown : undefined);
+  };
   const [password, setPassword] = useState("");
-  const hasPassword = site.protection !== "none";
-  const protection = edits.protection ?? site.protection;
+  const hasPassword = shown.protection !== "none";
+  const protection = edits.protection ?? shown.protection;
   const isProtected = protection !== "none";
   const body = isProtected && password ? { ...edits, password } : edits;
   const showChange = useChangeToast();
-  const update = useApiMutation("updateSite", { invalidates: INVALIDATED_BY_SITE_CHANGE });
+  const update = useApiMutation("updateSite", {
+    invalidates: INVALIDATED_BY_SITE_CHANGE,
+    precondition: async ({ body }) =>
+      assertUnchanged(body, shown, await callApi("getSite", { site: site.name })),
+  });
+  const discardEdits = () => {
+    setEdits({});
+    setSnapshot(undefined);
+    setPassword("");
+  };
   const isReady = hasChanges(body) && !update.isPending;
   const save = () =>
     update.mutate(
@@ -41,9 +54,10 @@ export function SettingsForm({ site }: { site: Site }) {
       {
         onSuccess: ({ change }) => {
           showChange(text.saved, change);
-          setEdits({});
-          setPassword("");
+          discardEdits();
         },
+        // This form cannot be reopened, so a conflict resets it.
+        onError: (error) => isConflict(error) && discardEdits(),
       },
     );
   const fields = (
@@ -52,7 +66,7 @@ export function SettingsForm({ site }: { site: Site }) {
         {(control) => (
           <Select
             {...control}
-            value={edits.primaryDomain ?? site.primaryDomain ?? ""}
+            value={edits.primaryDomain ?? shown.primaryDomain ?? ""}
             onChange={({ target }) => edit({ primaryDomain: target.value })}
             className="max-w-full"
           >
@@ -64,7 +78,7 @@ export function SettingsForm({ site }: { site: Site }) {
         )}
       </Field>
       <LabeledCheckbox
-        checked={edits.forceHttps ?? site.forceHttps}
+        checked={edits.forceHttps ?? shown.forceHttps}
         onCheckedChange={(forceHttps) => edit({ forceHttps })}
       >
         {text.forceHttps}
@@ -85,7 +99,7 @@ export function SettingsForm({ site }: { site: Site }) {
           </Select>
         )}
       </Field>
-      {site.protection === "all" && protection !== "all" && (
+      {shown.protection === "all" && protection !== "all" && (
         <Notice tone="warn">{text.becomesPublic}</Notice>
       )}
       {hasPassword && !isProtected && <Notice tone="warn">{text.deploysUnprotected}</Notice>}

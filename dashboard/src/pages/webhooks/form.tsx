@@ -2,8 +2,8 @@
 
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation } from "@/api/calls";
-import { changedFields, hasChanges } from "@/api/snapshot";
+import { callApi, useApiMutation } from "@/api/calls";
+import { assertUnchanged, changedFields, hasChanges } from "@/api/snapshot";
 import { useListedVaults } from "@/api/vault";
 import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
@@ -45,6 +45,9 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   });
   const update = useApiMutation("updateWebhook", {
     invalidates: ["listWebhooks"],
+    precondition: async ({ id, body }) => {
+      if (existing) assertUnchanged(body, existing, await callApi("getWebhook", { id }));
+    },
     successMessage: ({ name }) => words.updated(formatInlineName(name)),
   });
   const mutation = existing ? update : create;

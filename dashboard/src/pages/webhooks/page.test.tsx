@@ -1,6 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
+import { callApi } from "@/api/calls";
 import { MockApiError } from "@/demo/control-plane";
 import { mockCaller } from "@/demo/fixtures";
 import { handlers } from "@/demo/handlers/webhooks";
@@ -31,6 +32,21 @@ describe("the page of webhooks", () => {
     await press("Save webhook");
     expect(await screen.findByText("url: nobody is there")).toBeTruthy();
     expect(dialog).toHaveBeenCalledWith({ url: "https://b.example/" });
+  });
+
+  it("does not undo a concurrent change to the field that it saves", async () => {
+    const updateWebhook = vi.fn(handlers.updateWebhook);
+    await visitPage("/webhooks?id=pager", { updateWebhook });
+    await press("Edit webhook");
+    await userEvent.type(
+      await screen.findByLabelText("Individual event types"),
+      "file.failed{Enter}",
+    );
+    const pager = (await callApi("listWebhooks")).items.find(({ name }) => name === "pager");
+    await handlers.updateWebhook?.({ id: pager?.id ?? "", body: { events: ["system.*"] } });
+    await press("Save webhook");
+    await screen.findByText(/^Nothing was saved/);
+    expect(updateWebhook).not.toHaveBeenCalled();
   });
 
   it("subscribes to all vaults only when that is chosen", async () => {

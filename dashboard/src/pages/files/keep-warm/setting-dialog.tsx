@@ -2,7 +2,8 @@
 
 import type { KeepWarmStatus } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation } from "@/api/calls";
+import { callApi, useApiMutation } from "@/api/calls";
+import { assertUnchanged } from "@/api/snapshot";
 import { shellQuote, wcdnCommand } from "@/format/shell";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -44,6 +45,8 @@ export function SettingDialog({ subject: { vaultId, noun, name }, status, close 
   const regions = mode === "chosen" ? input.split(/[\s,]+/).filter(Boolean) : [];
   const update = useApiMutation("setKeepWarm", {
     invalidates: ["getKeepWarm"],
+    precondition: async ({ id, body }) =>
+      assertUnchanged(body, before, await callApi("getKeepWarm", { id })),
     successMessage: () => words.saved,
   });
   const body = { enabled, regions };
