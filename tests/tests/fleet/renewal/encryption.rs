@@ -4,7 +4,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
-use wcdn_dev::{Topology, standin::Standin};
+use wcdn_dev::standin::Standin;
 use wcdn_proto::{ByteSize, ContentId, Span};
 use wcdn_tests::{bytes, eventually, sites};
 
@@ -37,14 +37,13 @@ struct Deployment {
 }
 
 impl Deployment {
-    async fn start(database: Database, change: impl FnOnce(&mut Topology)) -> Box<Self> {
+    async fn start(database: Database) -> Box<Self> {
         let network = Box::pin(Network::start(database, |topology| {
             let control = &mut topology.control;
             control.walrus.refresh_interval = Span::millis(200);
             control.alerts.interval = Span::millis(200);
             control.uploads.part_size = ByteSize::mib(1);
             control.storing.epochs = TERM;
-            change(topology);
         }))
         .await;
         let ann = network.tenant("ann").await;
@@ -131,7 +130,7 @@ impl Deployment {
 async fn blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_expires(
     database: Database,
 ) {
-    let deployment = Box::pin(Deployment::start(database, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(database)).await;
     let Deployment { network, ann } = &*deployment;
     let fleet = &network.fleet;
     deployment.create_vault("safe", "public", false).await;
@@ -195,7 +194,7 @@ async fn blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_e
 }
 
 async fn a_mixed_quilt_is_renewed_without_the_private_plain_text(database: Database) {
-    let deployment = Box::pin(Deployment::start(database, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(database)).await;
     let Deployment { network, ann } = &*deployment;
     deployment.create_vault("open", "public", true).await;
     deployment.create_vault("safe", "private", true).await;
@@ -227,7 +226,7 @@ async fn a_mixed_quilt_is_renewed_without_the_private_plain_text(database: Datab
 async fn an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_renewed(
     database: Database,
 ) {
-    let deployment = Box::pin(Deployment::start(database, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(database)).await;
     let ann = &deployment.ann;
     deployment.create_vault("safe", "public", true).await;
     let contents = [("dropped", bytes(1, 3_000)), ("kept", bytes(2, 3_000))];
@@ -255,7 +254,7 @@ async fn an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_rene
 }
 
 async fn a_protected_site_is_encrypted(database: Database) {
-    let deployment = Box::pin(Deployment::start(database, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(database)).await;
     let Deployment { network, ann } = &*deployment;
     let pages = [("index.html", "<p>the plan</p>"), ("notes.txt", "the notes of the meeting")];
     ann.host("wiki", &pages).await;
@@ -282,7 +281,7 @@ async fn a_protected_site_is_encrypted(database: Database) {
 
 #[tokio::test]
 async fn an_encryption_that_failed_after_its_payment_is_not_paid_again() {
-    let deployment = Box::pin(Deployment::start(Database::Sqlite, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(Database::Sqlite)).await;
     let simulator = deployment.simulator();
     simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(FUNDS));
     let content = bytes(1, 5_000);
@@ -313,11 +312,18 @@ async fn without_backed_up_keys_the_plain_text_is_renewed_and_an_alert_says_why(
         (None, "backup.destination is not set"),
         (backups.path().to_str(), "no recovery file has the master key"),
     ] {
-        let deployment = Box::pin(Deployment::start(Database::Sqlite, |topology| {
-            topology.control.backup.destination = destination.map(|path| path.parse().unwrap());
-        }))
-        .await;
+        let mut deployment = Box::pin(Deployment::start(Database::Sqlite)).await;
         let file = deployment.store_private_plain_file(&bytes(1, 5_000)).await;
+        // Only an existing installation starts without a backup choice.
+        let Deployment { network, ann } = &mut *deployment;
+        network.fleet.stop_control_plane().await;
+        network.fleet.cluster.reconfigure_control_plane(|config| {
+            config.backup.destination = destination.map(|path| path.parse().unwrap());
+        });
+        network.fleet.start_control_plane().await;
+        network.operator = Account::new(&network.fleet, &network.operator.rest.key);
+        *ann = Account::new(&network.fleet, &ann.rest.key);
+
         deployment.skip_epochs(TERM - 1);
         let renewed = deployment.wait_for_renewal(&file).await;
         assert_eq!(renewed["blobId"], file["blobId"]);
@@ -328,7 +334,7 @@ async fn without_backed_up_keys_the_plain_text_is_renewed_and_an_alert_says_why(
 
 #[tokio::test]
 async fn a_file_whose_ciphertext_is_rejected_is_renewed_in_plain_text_with_an_alert() {
-    let deployment = Box::pin(Deployment::start(Database::Sqlite, |_| {})).await;
+    let deployment = Box::pin(Deployment::start(Database::Sqlite)).await;
     let file = deployment.store_private_plain_file(&bytes(1, 5_000)).await;
     deployment.simulator().change_publisher_faults(|faults| faults.max_body = Some(5_000));
     deployment.skip_epochs(TERM - 1);
