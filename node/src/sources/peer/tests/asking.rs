@@ -11,14 +11,14 @@ use wcdn_types::ContentId;
 use super::{
     origin::Asks,
     scene::{
-        FakePeer, KEY, PATIENCE, Piece, Reply, Scene, at, blob, found, honest, rest, vouched,
+        FakePeer, KEY, Piece, Reply, Scene, at, blob, found, honest, rest, vouched,
         without_timeouts,
     },
 };
 use crate::{
     cache::{
         Lookup,
-        fill::{Obtained, Ready, Want, error::FillError},
+        fill::{Want, error::FillError},
     },
     content::{Source, UnavailableReason},
     entry::{Key, Level, Part},
