@@ -349,7 +349,8 @@ mod tests {
 
     /// Fields that REST does not have: the list of operators comes from a URL only, and events without an end
     /// have a path of their own. JSON turns a vault default off with `false`. Only gRPC deploys have `immutable`.
-    const NOT_SENT: [&str; 7] = [
+    /// REST states a `precondition` with its method and `If-Match`.
+    const NOT_SENT: [&str; 8] = [
         "document",
         "follow",
         "no_batch",
@@ -357,6 +358,7 @@ mod tests {
         "no_strict_images",
         "show_old_versions",
         "immutable",
+        "precondition",
     ];
 
     /// The fields of every request of an operator, as calls name them.

@@ -1,5 +1,7 @@
 //! The renewal of one blob: download it, send it to a publisher, and record the new end.
 
+use std::fmt::Display;
+
 use wcdn_proto::BlobId;
 use wcdn_store::{
     now_ms,
@@ -55,6 +57,10 @@ pub(super) enum RenewalError {
     /// A publisher failed after it may have paid.
     #[error("{0}")]
     MaybePaid(String),
+}
+
+pub(super) fn unencryptable(cause: impl Display) -> RenewalError {
+    RenewalError::Unencryptable(cause.to_string())
 }
 
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.

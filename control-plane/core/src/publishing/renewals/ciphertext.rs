@@ -15,7 +15,10 @@ use wcdn_store::{
     },
 };
 
-use super::{attempt::RenewalError, encrypt::unencryptable, task::Task};
+use super::{
+    attempt::{RenewalError, unencryptable},
+    task::Task,
+};
 use crate::{
     jobs::RetryForever as _,
     publishing::{

@@ -2,8 +2,6 @@
 //!
 //! The plain text stays in use until the ciphertext is certified, so a failure at any step loses nothing.
 
-use std::fmt::Display;
-
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_crypto::content::ContentKey;
@@ -19,7 +17,11 @@ use wcdn_store::{
 };
 use wcdn_walrus::QuiltPart;
 
-use super::{attempt::RenewalError, ciphertext::CiphertextWriter, task::Task};
+use super::{
+    attempt::{RenewalError, unencryptable},
+    ciphertext::CiphertextWriter,
+    task::Task,
+};
 use crate::{
     jobs::RetryForever as _,
     publishing::{PublishingLeader, quilts::to_quilt_part},
@@ -155,8 +157,4 @@ impl PlannedRow {
             EncryptedRow { plain: self.row.key, ciphertext, encryption, earlier_parts: Vec::new() };
         Ok((row, content.into()))
     }
-}
-
-pub(super) fn unencryptable(cause: impl Display) -> RenewalError {
-    RenewalError::Unencryptable(cause.to_string())
 }
