@@ -139,7 +139,9 @@ def purges() -> None:
 
 
 def refusals() -> None:
-    reader = wcdn.create_key({"name": "reader", "scopes": ["files:read"], "allTenants": True})["key"]
+    reader = wcdn.create_key({"name": "reader", "scopes": ["files:read"], "allTenants": True})[
+        "key"
+    ]
     try:
         Client(url, reader).create_vault({"name": "mine"})
     except ApiError as error:

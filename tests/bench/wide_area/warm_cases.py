@@ -29,7 +29,9 @@ def keep_warm(deployment: Deployment, settings: Settings) -> Iterator[Table]:
     """Measures the cost of warming a vault, and the first read of each of its files."""
     links = start_regions(deployment)
     files = {f"{n}.bin": os.urandom(FILE_BYTES) for n in range(settings.size(10_000))}
-    deployment.cli("vaults", "create", VAULT, "--access=public", "--batch-delay", "20s", "--keep-warm")
+    deployment.cli(
+        "vaults", "create", VAULT, "--access=public", "--batch-delay", "20s", "--keep-warm"
+    )
     folder = deployment.write_folder(files)
     deployment.cli("upload", f"{folder}/", "--vault", VAULT, "--wait", "--timeout", "14m")
     wait_until("the vault is warm", partial(is_warm, deployment), interval=1)
