@@ -92,9 +92,18 @@ export function FormDialog({
           command && <CopyableCommand>{command}</CopyableCommand>
         )}
       </form>
-      {mutation.error && <ErrorNotice error={mutation.error} />}
+      {mutation.error && (
+        <div ref={scrollToError}>
+          <ErrorNotice error={mutation.error} />
+        </div>
+      )}
     </Dialog>
   );
+}
+
+/** Reveals an error below a long form. It is centered, because the sticky footer covers the dialog's lower edge. */
+function scrollToError(notice: HTMLElement | null) {
+  notice?.scrollIntoView?.({ block: "center" });
 }
 
 /** Rebuilds the command after each render of the form, so that conditional fields are included. */
