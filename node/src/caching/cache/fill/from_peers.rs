@@ -288,7 +288,9 @@ impl Task {
                     UnavailableReason::Blocked => Err(FillError::Blocked.into()),
                 }
             }
-            Refusal::Large { total, token } if self.adopt(token) => Err(Stop::Large { total }),
+            Refusal::Large { total, token } if self.may_have_length(total) && self.adopt(token) => {
+                Err(Stop::Large { total })
+            }
             _ => Ok(opened),
         }
     }

@@ -36,6 +36,13 @@ impl Task {
         Ok(total)
     }
 
+    /// Returns whether `total` agrees with the blob's hashes, or they are not in memory.
+    pub(super) fn may_have_length(&self, total: u64) -> bool {
+        let storage_nodes = self.shared.verifier.storage_nodes();
+        let hashes = storage_nodes.and_then(|it| it.cached_hashes(&self.fill.key.id));
+        hashes.is_none_or(|hashes| hashes.length() == total)
+    }
+
     /// Stops before the first request if its response could not be verified.
     pub(super) fn check_verifiable(&self) -> Result<(), Stop> {
         let has_hashes = || {

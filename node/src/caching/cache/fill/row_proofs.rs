@@ -158,7 +158,9 @@ impl Task {
             (Part::Whole, Some(pending)) if total > limits.hold => {
                 pending.wait_until_overdue(limits.hash_wait).await
             }
-            (Part::Probe, _) if total > limits.whole => pending.and_then(PendingHashes::now),
+            (Part::Whole | Part::Probe, _) if total > limits.whole => {
+                pending.and_then(PendingHashes::now)
+            }
             _ => None,
         };
         match hashes {
