@@ -65,13 +65,12 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("versions", CatalogWith("UPDATE OF blob ON versions"),
         "plain_blob plain_content plain_end_epoch"),
     ("blobs", Catalog, "state content end_epoch vault spool skips_renewal"),
-    ("blobs", SafeToLose("the plain text stays in use, and its renewal starts again with a new key"),
-        "encryption_plan encryption_problem"),
     ("blobs", CatalogWith("UPDATE OF state ON blobs"),
         "id length digest owner media_type epochs batches received_at_ms next_at_ms attempts \
          asked problem publisher object cost_frost certified_at_ms served remote cid \
          needs_operator estimated_cost_frost retained chunk_hashes walrus_length renewal_problem \
          renewal_failed_ms renewal_retry_ms recoverable missing planned_quilt preload_skipped \
+         encryption_plan encryption_problem \
          is_split split_of split_offset split_epochs extend_epochs own_epochs is_rejected"),
     ("former_patches", CatalogWith("UPDATE OF content ON blobs"), "patch blob"),
     ("blocks", CatalogWith("INSERT ON blocks"),
