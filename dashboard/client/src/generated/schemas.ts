@@ -453,7 +453,7 @@ export type CreatedDeploy = Deploy & {
 
 /** A new vault. */
 export type CreatedVault = Vault & {
-  /** Present if the request created a tenant, or if the vault does not renew its storage, so that its files will disappear. */
+  /** Present if the vault does not renew its storage, so that its files will disappear. */
   warning?: string;
 };
 
@@ -929,8 +929,8 @@ export type FilePatch = {
   metadata?: Record<string, string | null> | null;
   name?: string | null;
   /**
-   * Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
-   * must also be on for the vault.
+   * Whether to renew an imported file. The setting applies to every file of the vault that has the same content, so
+   * turning it off for one of several needs `force=true`. Renewal must also be on for the vault.
    */
   renew?: boolean | null;
   tags?: string[] | null;

@@ -790,7 +790,7 @@ class CreatedVault(Vault):
     """A new vault."""
 
     warning: NotRequired[str]
-    """Present if the request created a tenant, or if the vault does not renew its storage, so that its files will disappear."""
+    """Present if the vault does not renew its storage, so that its files will disappear."""
 
 
 class DailyReport(TypedDict):
@@ -1184,8 +1184,8 @@ class FilePatch(TypedDict):
     """Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed."""
     name: NotRequired[str | None]
     renew: NotRequired[bool | None]
-    """Whether to renew an imported file. The setting applies to every file of the vault that has the same content. Renewal
-    must also be on for the vault.
+    """Whether to renew an imported file. The setting applies to every file of the vault that has the same content, so
+    turning it off for one of several needs `force=true`. Renewal must also be on for the vault.
     """
     tags: NotRequired[list[str] | None]
     vault: NotRequired[str | None]
