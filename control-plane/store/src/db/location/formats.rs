@@ -20,6 +20,7 @@ on_both!(
     the_format_of_cea1c61d_opens,
     the_format_of_799ca31d_opens,
     the_owners_of_ad9f32b5_become_tenants_with_the_same_access,
+    the_format_of_6dc36c31_opens_and_gets_the_safe_defaults,
 );
 
 /// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`. They may use SQLite's
@@ -207,4 +208,42 @@ async fn the_owners_of_ad9f32b5_become_tenants_with_the_same_access(on: Backend)
     }
     assert_eq!(store.owner_for_key("staff").await.unwrap().0, "staff");
     assert_eq!(store.owner_for_key("initech").await.unwrap().0, "key:initech");
+}
+
+/// That version stored the files of private vaults in plain text.
+async fn the_format_of_6dc36c31_opens_and_gets_the_safe_defaults(on: Backend) {
+    let blob = BlobId::from_bytes([b'a'; 32]);
+    let statements = [
+        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
+         created_at_ms, created_by, revision, files, bytes, access, resize_images) VALUES \
+         ('vlt_000000000000000000000001', 'pay', 'pay', 'ann', '', 5, 1, 0, 0, 1, 'test', 1, 1, 5, 3, 0), \
+         ('vlt_000000000000000000000002', 'art', 'art', 'ann', '', 5, 0, 1, 0, 1, 'test', 1, 0, 0, 1, 1)",
+        "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
+         received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
+         cost_frost, certified_at_ms, served, vault) VALUES ($1, 5, $1, 'ann', 'text/plain', CERTIFIED, '', \
+         5, 0, 1, 1, 0, '', '', $1, '', '', 40, 0, 1, '', 'vlt_000000000000000000000001')",
+        "INSERT INTO files (id, vault, name, folded, tags, metadata, current, latest, created_at_ms, \
+         changed_at_ms, trashed_at_ms, revision) VALUES ('fil_000000000000000000000001', \
+         'vlt_000000000000000000000001', $1, '', '', '{}', 1, 1, 1, 1, 0, 1)",
+        "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
+         SELECT id, 1, name, 'text/plain', 1, 'test' FROM files",
+    ];
+    let certified = (VersionState::Certified as i32).to_string();
+    let statements = statements.map(|statement| statement.replace("CERTIFIED", &certified));
+    let fresh = old_store(on, 72, blob, &statements.each_ref().map(String::as_str)).await;
+    let store = fresh.open().await;
+    assert_eq!(store.upgrade_vaults().await.unwrap(), 2);
+
+    let private = store.vault("pay").await.unwrap().unwrap().settings;
+    assert!(private.server_side_encryption && private.renews && !private.batches);
+    let public = store.vault("art").await.unwrap().unwrap().settings;
+    assert!(!public.server_side_encryption && !public.renews && public.batches);
+    assert!(public.delivery.hides_old_versions && public.delivery.strict_images);
+
+    let name = FileName::parse(&"a".repeat(32)).unwrap();
+    let version = store.find_file_by_name("pay", &name).await.unwrap().unwrap().current;
+    assert_eq!((version.blob, version.stored.state), (blob, VersionState::Certified));
+    assert!(version.encryption.is_none());
+    let due = store.expiry_page(Cohort::Certified(40), None, 9).await.unwrap().renewals(26);
+    assert_eq!(Vec::from_iter(due.iter().map(|it| it.id)), [blob], "it is still renewed");
 }
