@@ -1,6 +1,6 @@
 //! Private files that are on Walrus in plain text, and that a renewal stores again as ciphertext.
 //!
-//! The versions keep their plain row until the transaction that certifies the ciphertext ([`switch`]), so a failure loses nothing.
+//! The versions keep their plain row until the transaction that certifies the ciphertext (`switch`), so a failure loses nothing.
 //! The key is recorded first. A retry therefore produces the same ciphertext, and does not pay for it again.
 
 pub(crate) mod switch;
