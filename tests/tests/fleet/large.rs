@@ -65,10 +65,11 @@ async fn viewers_of_the_same_scene_share_its_slices() {
     for reply in join_all(viewers).await {
         assert_eq!(reply.body, body.slice(2_097_152..4_194_304));
     }
-    assert_eq!(
-        fleet.fetches(&id).await,
-        5,
-        "two requests for its length and its first bytes, and three slices of whole rows"
+    // The length needs a second witness, unless the hashes arrive before the first one responds.
+    let fetches = fleet.fetches(&id).await;
+    assert!(
+        (5..=6).contains(&fetches),
+        "{fetches} for its length, its first slice and three others"
     );
     eventually("they are in files", || async {
         let reply = fleet.client.range(&url, "bytes=2097152-4194303").await;
