@@ -55,24 +55,32 @@ impl Quilts {
         let charge = fills.charge(account)?;
         let pending_hashes =
             if fills.checks() { self.context.storage_nodes.request_hashes(id) } else { None };
-        let hashes = match pending_hashes {
+        let mut hashes = match &pending_hashes {
             Some(pending_hashes) => pending_hashes.wait_until_overdue(SLIVER_HASHES_TIMEOUT).await,
             None => None,
         };
         drop(charge);
-        let length = match &hashes {
-            Some(hashes) => hashes.length(),
+        let length = match hashes.as_ref().map(|hashes| hashes.length()) {
+            Some(length) => Ok(length),
             None if fills.region_holds(&id).await => return Ok(None),
-            None => match length::fetch(fills, id, account, timeout).await {
-                Ok((length, _)) => length,
-                Err(error) => match *error {
-                    FillError::Shed(_)
-                    | FillError::Throttled { .. }
-                    | FillError::Verifying
-                    | FillError::Unverifiable { .. } => return Err(error.into()),
-                    // Fetching the whole quilt gives a better error, or finds it on a peer.
-                    _ => return Ok(None),
-                },
+            // Late hashes still count, because the aggregators may never respond.
+            None => tokio::select! {
+                biased;
+                Some(late) = async { pending_hashes.as_ref()?.within(timeout).await } => {
+                    Ok(hashes.insert(late).length())
+                }
+                fetched = length::fetch(fills, id, account, timeout) => fetched.map(|it| it.0),
+            },
+        };
+        let length = match length {
+            Ok(length) => length,
+            Err(error) => match *error {
+                FillError::Shed(_)
+                | FillError::Throttled { .. }
+                | FillError::Verifying
+                | FillError::Unverifiable { .. } => return Err(error.into()),
+                // Fetching the whole quilt gives a better error, or finds it on a peer.
+                _ => return Ok(None),
             },
         };
         if length <= self.small() {
