@@ -28,6 +28,26 @@ async fn recover(commit: &str) -> (Deployment, String) {
     (deployment, output)
 }
 
+/// Only catalog segments have the vaults. `was/p.txt` was stored while its vault was public.
+#[tokio::test]
+async fn the_format_of_6dc36c31_is_recovered() {
+    let (deployment, _) = recover("6dc36c31").await;
+    let store = deployment.open_store().await;
+    store.upgrade_vaults().await.unwrap();
+    for (vault, name, number, is_encrypted) in
+        [("pub", "a.txt", 2, false), ("priv", "s.txt", 1, true), ("was", "p.txt", 1, false)]
+    {
+        let settings = store.vault(vault).await.unwrap().unwrap().settings;
+        assert!(settings.delivery.hides_old_versions, "{vault}");
+        assert_eq!(settings.server_side_encryption, vault != "pub", "{vault}");
+        let name = FileName::parse(name).unwrap();
+        let version = store.find_file_by_name(vault, &name).await.unwrap().unwrap().current;
+        assert_eq!((version.number, version.stored.state), (number, VersionState::Certified));
+        assert_eq!(version.encryption.is_some(), is_encrypted, "{vault}");
+    }
+    store.close().await;
+}
+
 /// The snapshot has the protected site, the warm vault and the split file `old.bin`. Only a later catalog segment has `new.bin`.
 #[tokio::test]
 async fn the_format_of_ad9f32b5_is_recovered() {
