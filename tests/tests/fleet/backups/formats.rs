@@ -28,7 +28,7 @@ async fn recover(commit: &str) -> (Deployment, String) {
     (deployment, output)
 }
 
-/// Only catalog segments have the vaults. `was/p.txt` was stored while its vault was public.
+/// Only catalog segments have the vaults, so all come back private. `was/p.txt` was stored while its vault was public.
 #[tokio::test]
 async fn the_format_of_6dc36c31_is_recovered() {
     let (deployment, _) = recover("6dc36c31").await;
@@ -39,7 +39,7 @@ async fn the_format_of_6dc36c31_is_recovered() {
     {
         let settings = store.vault(vault).await.unwrap().unwrap().settings;
         assert!(settings.delivery.hides_old_versions, "{vault}");
-        assert_eq!(settings.server_side_encryption, vault != "pub", "{vault}");
+        assert!(settings.server_side_encryption, "{vault}");
         let name = FileName::parse(name).unwrap();
         let version = store.find_file_by_name(vault, &name).await.unwrap().unwrap().current;
         assert_eq!((version.number, version.stored.state), (number, VersionState::Certified));
