@@ -230,7 +230,7 @@ impl Publishing {
 
     /// Returns whether renewals store private plain text as ciphertext.
     pub(crate) async fn encrypts_at_renewal(&self) -> Result<bool, StoreError> {
-        Ok(self.0.find_key_risk().await?.is_none_or(|risk| risk.is_temporary()))
+        Ok(KeysNotBackedUp::allows_encryption(self.0.find_key_risk().await?))
     }
 }
 

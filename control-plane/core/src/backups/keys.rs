@@ -26,9 +26,9 @@ pub(crate) enum KeysNotBackedUp {
 }
 
 impl KeysNotBackedUp {
-    /// Returns whether the risk can end without an operator, so that a renewal should wait for that while it can.
-    pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Failing | Self::Behind)
+    /// Returns whether renewals aim to encrypt private plain text. They wait for a risk that can end without an operator.
+    pub(crate) fn allows_encryption(risk: Option<Self>) -> bool {
+        matches!(risk, None | Some(Self::Failing | Self::Behind))
     }
 }
 

@@ -111,7 +111,7 @@ impl Renewer {
         let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
         let has_failed = match &outlook {
             Some(outlook) => {
-                let encrypts = key_risk.is_none_or(|risk| risk.is_temporary());
+                let encrypts = KeysNotBackedUp::allows_encryption(key_risk);
                 Box::pin(Round::new(leader, outlook, retries, encrypts).run()).await
             }
             None => false,

@@ -23,6 +23,7 @@ use super::{
     task::Task,
 };
 use crate::{
+    backups::KeysNotBackedUp,
     jobs::RetryForever as _,
     publishing::{
         PublishingLeader,
@@ -118,7 +119,7 @@ impl PublishingLeader {
             return false;
         }
         let cohort = Cohort::Certified(end_epoch);
-        let encrypts = self.key_risk().await.is_none_or(|risk| risk.is_temporary());
+        let encrypts = KeysNotBackedUp::allows_encryption(self.key_risk().await);
         let is_forced = self.must_repack(&quilt, encrypts).await;
         if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort, &upload.vault)).await {
             return false;
