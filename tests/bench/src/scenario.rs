@@ -102,6 +102,8 @@ pub(crate) enum Scenario {
     Traffic,
     /// The S3 API, compared with Garage: small PUTs, a multipart upload and listing.
     S3,
+    /// CPU time of small S3 requests in a default, encrypted bucket, relative to a public one.
+    S3Small,
     /// One tenant's latency while another saturates each shared resource, and the cost of listing large deploys.
     Fairness,
     /// Pending files, uploads, new edges and rollbacks over long links, compared with plain HTTP.
@@ -206,6 +208,7 @@ impl Scenario {
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,
             Self::S3 => claims::s3::measure,
+            Self::S3Small => claims::s3::small_objects::measure,
             Self::Sites => claims::sites::measure,
             Self::SiteReplication => claims::sites::replication::measure,
             Self::WalrusSites => claims::sites::walrus::measure,

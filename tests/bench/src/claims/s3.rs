@@ -1,6 +1,7 @@
 //! The S3 API compared with Garage: small PUTs, listing, and a large multipart upload. Both servers sync every write.
 
 pub(super) mod client;
+pub(crate) mod small_objects;
 
 use std::{
     sync::atomic::{AtomicU32, Ordering::Relaxed},

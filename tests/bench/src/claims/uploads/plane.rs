@@ -85,11 +85,11 @@ impl Plane {
         }
         let mut vault = json!({"name": VAULT, "access": "public", "batch": false});
         if is_encrypted {
-            let master_key = home.path().join("master.key");
-            write_cluster_key(&master_key)?;
-            command.env("WCDN_ENCRYPTION__MASTER_KEY_FILE", master_key);
             vault["serverSideEncryption"] = true.into();
         }
+        let master_key = home.path().join("master.key");
+        write_cluster_key(&master_key)?;
+        command.env("WCDN_ENCRYPTION__MASTER_KEY_FILE", master_key);
         let process = Process::start(&mut command)?;
         wait_until("the control plane is ready", || Viewer::text(admin, "/readyz").is_ok())?;
         let api = format!("http://127.0.0.1:{http}/api/v1");
