@@ -197,6 +197,9 @@ pub async fn rotate_if(
         // Its end may move: nobody gives more time than they have, nor takes it.
         within(records, access, caller, &key.settings.clone().rotated(now_ms()))?;
         let seed = caller.grant.and_then(|grant| grant.rotation_seed);
+        if seed.is_none() && key.id == caller.key.id {
+            rotation::check_is_recoverable(until_ms)?;
+        }
         let made = seed.map_or_else(|| ApiKey::renew(&key.id), |it| ApiKey::derive(&key.id, &it));
         let (id, text) = (key.id.clone(), access.keyring.hashes(made.expose()));
         if seed.is_some() && rotation::is_retry(records, &text.hash, until_ms).await? {

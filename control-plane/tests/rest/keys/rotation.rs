@@ -43,6 +43,21 @@ async fn a_replaced_secret_can_only_repeat_its_own_rotation() {
 }
 
 #[tokio::test]
+async fn a_rotation_whose_lost_response_would_lock_its_caller_out_is_rejected() {
+    let stage = Stage::begin().await;
+    let secret = stage.make("ann", &["keys:admin"]).await;
+    let without_token = async |grace: &str| {
+        let request = stage.ask("POST", "/keys/ann/rotate").header("x-api-key", &secret);
+        request.json(&json!({"grace": grace})).send().await
+    };
+    for grace in ["0s", "30s"] {
+        assert_eq!(without_token(grace).await.code(), "INVALID_REQUEST", "{grace}");
+    }
+    assert_eq!(stage.ask("GET", "/keys/ann").send().await.headers["etag"], "\"r1\"");
+    secret_of(&without_token("5m").await);
+}
+
+#[tokio::test]
 async fn a_repeated_rotation_takes_effect_once_and_never_revives_a_secret() {
     let stage = Stage::begin().await;
     stage.make("ann", &["files:read"]).await;

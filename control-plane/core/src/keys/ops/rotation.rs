@@ -17,6 +17,9 @@ const MAX_DAYS: u32 = 3_650;
 /// Allowance for the clock of another replica, which may have handled a rotation's first attempt.
 const CLOCK_SKEW_MS: u64 = 5_000;
 
+/// Time that a caller needs to notice a lost response, and to rotate again with its old secret.
+const RECOVERY_MS: u64 = 60_000;
+
 /// Applies the request's rotation schedule to `settings`. Fields that an older client omits keep their previous values.
 ///
 /// # Errors
@@ -46,6 +49,19 @@ pub(super) fn apply_schedule(
         }
         _ => settings.rotated(now_ms()),
     })
+}
+
+/// Checks that a caller that rotates its own key without an idempotency key keeps access if the response is lost.
+///
+/// # Errors
+/// The grace period, which ends at `until_ms`, is too short.
+pub(super) fn check_is_recoverable(until_ms: u64) -> Result<(), Refusal> {
+    if until_ms <= now_ms() + RECOVERY_MS {
+        let problem = "is required to rotate your own key with a grace period of a minute or less, \
+                       because a lost response would lock you out; send a random UUID";
+        return Err(Refusal::invalid("Idempotency-Key", problem));
+    }
+    Ok(())
 }
 
 /// Returns whether an earlier request has already made this derived secret the key's current one. `until_ms` is the end of the
