@@ -153,15 +153,14 @@ impl Store {
         .await
     }
 
-    /// Returns whether every edge accepts signed URLs that name their API key. A lost edge counts while it is remembered,
-    /// because it may still serve viewers.
-    pub async fn all_edges_check_signers(&self) -> Result<bool, StoreError> {
+    /// Returns whether an edge of the previous release may serve viewers. A lost edge counts while it is remembered.
+    pub async fn has_older_edges(&self) -> Result<bool, StoreError> {
         let older = sqlx::query(
             "SELECT node FROM nodes WHERE checks_signers = 0 AND (lost_at_ms IS NULL \
              OR (COALESCE(departed_at_ms, 0) <> lost_at_ms \
              AND lost_at_ms > CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1)) LIMIT 1",
         );
-        Ok(older.bind(sql(REMEMBERED_MS)).fetch_optional(&self.readers).await?.is_none())
+        Ok(older.bind(sql(REMEMBERED_MS)).fetch_optional(&self.readers).await?.is_some())
     }
 
     /// Nodes that are remembered.
@@ -215,7 +214,7 @@ mod tests {
         let register = async |who: &NodeRegistration| {
             store.remember(&[(who.clone(), Position::ORIGIN)], &[], &[]).await.unwrap();
         };
-        let are_current = async || store.all_edges_check_signers().await.unwrap();
+        let are_current = async || !store.has_older_edges().await.unwrap();
         register(&upgraded).await;
         assert!(are_current().await);
         register(&old).await;

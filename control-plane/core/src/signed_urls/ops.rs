@@ -73,7 +73,7 @@ pub async fn create(
     let link =
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
     // An older edge would reject a URL that names its signer as malformed.
-    let names_signer = records.store.in_time(records.store.all_edges_check_signers()).await?;
+    let names_signer = !records.store.in_time(records.store.has_older_edges()).await?;
     let signer = names_signer.then(|| caller.key.id.clone());
     let signed = LinkToken { link, image, signer }.sign(&secret, &path);
     let covered_path = match coverage(covers) {

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Commit, Rollback, Store,
     audit::{self, author::Author},
-    vaults::upgrade::upgrade,
+    vaults::upgrade::match_encryption,
 };
 
 impl Store {
@@ -18,9 +18,7 @@ impl Store {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
             delete_for_vault(&mut tx, &site.vault, author).await?;
-            // Only the job that upgrades all vaults knows whether an older edge runs.
-            let defers_strict_images = true;
-            if let Some(entry) = upgrade(&mut tx, &site.vault.id, defers_strict_images).await? {
+            if let Some(entry) = match_encryption(&mut tx, &site.vault.id).await? {
                 audit::append(&mut tx, &[entry]).await?;
             }
             Ok(Commit(tx, Ok(())))

@@ -7,7 +7,7 @@ use super::{
     change::write_vault,
     defaults::{DEFAULTS_VERSION, usage, with_current_defaults},
     load_and_lock,
-    model::{Vault, VaultId},
+    model::{Vault, VaultId, VaultSettings},
 };
 use crate::{
     Commit, Store, StoreError, Tx,
@@ -28,7 +28,7 @@ impl Store {
     ///
     /// Such a vault was written by an older control plane, or was recovered from a backup.
     pub async fn upgrade_vaults(&self) -> Result<u64, StoreError> {
-        let defers_strict_images = !self.in_time(self.all_edges_check_signers()).await?;
+        let has_older_edges = self.in_time(self.has_older_edges()).await?;
         let mut count = 0;
         let mut after = String::new();
         loop {
@@ -40,7 +40,7 @@ impl Store {
                     let mut entries = Vec::new();
                     // A damaged row must not keep the others from their upgrade. Its own lookups report the damage.
                     for id in ids.iter().filter_map(|id| id.parse().ok()) {
-                        entries.extend(upgrade(&mut tx, &id, defers_strict_images).await?);
+                        entries.extend(upgrade(&mut tx, &id, has_older_edges).await?);
                     }
                     if !entries.is_empty() {
                         audit::append(&mut tx, &entries).await?;
@@ -67,20 +67,38 @@ impl Store {
 /// Upgrades one vault. Returns the audit entry, if a setting has changed.
 ///
 /// An edge of the previous version applies strict images to every type of file, which would break a site's SVG files. While one
-/// runs, `defers_strict_images` keeps the old defaults of a vault that would become strict.
-pub(crate) async fn upgrade(
+/// runs, a vault that would become strict keeps its old defaults.
+async fn upgrade(
     tx: &mut Tx,
     id: &VaultId,
-    defers_strict_images: bool,
+    has_older_edges: bool,
 ) -> Result<Option<AuditDraft>, StoreError> {
     let Some(before) = load_and_lock(tx, id).await? else { return Ok(None) };
     let delivery = &before.settings.delivery;
-    let mut settings = if defers_strict_images && delivery.resizes_images && !delivery.strict_images
-    {
+    let settings = if has_older_edges && delivery.resizes_images && !delivery.strict_images {
         before.settings.clone()
     } else {
         with_current_defaults(tx, &before).await?
     };
+    save_with_encryption(tx, before, settings).await
+}
+
+/// Gives a vault the encryption that its access mode needs. Returns the audit entry, if a setting has changed.
+pub(crate) async fn match_encryption(
+    tx: &mut Tx,
+    id: &VaultId,
+) -> Result<Option<AuditDraft>, StoreError> {
+    let Some(vault) = load_and_lock(tx, id).await? else { return Ok(None) };
+    let settings = vault.settings.clone();
+    save_with_encryption(tx, vault, settings).await
+}
+
+async fn save_with_encryption(
+    tx: &mut Tx,
+    before: Vault,
+    mut settings: VaultSettings,
+) -> Result<Option<AuditDraft>, StoreError> {
+    let id = &before.id;
     settings.match_encryption_to_access(usage(tx, id).await?);
     if settings == before.settings {
         return Ok(None);
