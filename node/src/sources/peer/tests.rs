@@ -2,6 +2,7 @@
 
 mod answering;
 mod asking;
+mod hashes;
 mod keepers;
 mod lying;
 mod neighbors;

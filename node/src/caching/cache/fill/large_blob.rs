@@ -24,13 +24,16 @@ impl Task {
         if is_known || self.is_verified_by_cid() || !self.shared.limits.checks {
             return Ok(claimed);
         }
-        let total = match self.hashes_for_slices().await {
-            Some(hashes) => hashes.length(),
-            None if self.length_in_region().await == Some(claimed) => claimed,
-            None => self.compute_hashes().await?.length(),
+        let hashes = match self.hashes_for_slices().await {
+            Some(hashes) => hashes,
+            None if self.length_in_region().await == Some(claimed) => return Ok(claimed),
+            None => Arc::clone(self.compute_hashes().await?),
         };
-        if total <= self.shared.limits.whole {
-            // Readers start a new fill after this error. It has the hashes, and rejects the false length.
+        let total = hashes.length();
+        // An owner with less memory truthfully reports a blob that this edge could hold as too large.
+        if total != claimed && total <= self.shared.limits.whole {
+            // Readers start a new fill after this error. It needs the hashes to reject the false length.
+            self.shared.cache_hashes(self.fill.key.id, hashes);
             return Err(FillError::Overtaken);
         }
         Ok(total)
@@ -100,7 +103,7 @@ impl Task {
         }
     }
 
-    async fn compute_hashes(&self) -> Result<&SliverHashes, FillError> {
+    async fn compute_hashes(&self) -> Result<&Arc<SliverHashes>, FillError> {
         self.charge.spend();
         self.set_lacks_hashes(true);
         let account = self.charge.account();

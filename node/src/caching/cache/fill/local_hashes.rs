@@ -189,7 +189,7 @@ impl Shared {
         Ok(self.cache_hashes(id, hashes))
     }
 
-    fn cache_hashes(&self, id: BlobId, hashes: Arc<SliverHashes>) -> Arc<SliverHashes> {
+    pub(super) fn cache_hashes(&self, id: BlobId, hashes: Arc<SliverHashes>) -> Arc<SliverHashes> {
         if let Some(storage_nodes) = self.verifier.storage_nodes() {
             storage_nodes.add_local_hashes(id, &hashes);
         }

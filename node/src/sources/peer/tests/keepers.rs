@@ -29,8 +29,6 @@ use crate::{
     },
     peer::{attestation::Voucher, tls},
     peer_server::{Server, serve},
-    quilt::{QuiltReadContext, Quilts},
-    storage_nodes::StorageNodes,
     warm_index::{
         WarmBlob, WarmIndex,
         tests::{listing, open_writer},
@@ -252,20 +250,7 @@ async fn files_of_a_warm_quilt_are_rechecked_within_the_region() {
     let file = built.index.patches()[0].id(id);
     let region = Box::pin(Region::with_blob(id, built.blob)).await;
     let scene = &region.empty.scene;
-    let runtime = (scene.tasks.clone(), CancellationToken::new());
-    let quilts = Quilts::new(QuiltReadContext {
-        encoding: encoding(),
-        cache: Arc::clone(&scene.cache),
-        fills: scene.fills.clone(),
-        storage_nodes: StorageNodes::new(
-            Vec::new(),
-            encoding(),
-            &scene.metrics.verify.proof,
-            runtime,
-        ),
-        metrics: Arc::clone(&scene.metrics.verify),
-        cores: QuiltReadContext::new_cpu_semaphore(),
-    });
+    let quilts = scene.quilts();
     let keeper = scene.peers.keepers(&id).pop().unwrap();
     let checks = scene.checks("match");
 

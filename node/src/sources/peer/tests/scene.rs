@@ -27,7 +27,7 @@ use tokio_util::{
 };
 use wcdn_gossip::member::{Member, Role};
 use wcdn_types::{BlobId, Position};
-use wcdn_walrus::{Encoding, HttpClient, HttpOptions, blob_id};
+use wcdn_walrus::{Encoding, HttpClient, HttpOptions, StorageNode, blob_id};
 
 use super::origin::Origin;
 use crate::{
@@ -53,6 +53,7 @@ use crate::{
         view::View,
         wire::{self, Ask, Found, Refusal},
     },
+    quilt::{QuiltReadContext, Quilts},
     storage_nodes::StorageNodes,
     verify::{Verifier, metrics::VerificationResultLabel},
 };
@@ -241,7 +242,8 @@ pub(super) struct Scene {
     pub(super) metrics: Arc<Metrics>,
     pub(super) config: Config,
     pub(super) tasks: TaskTracker,
-    clients: Clients,
+    pub(super) clients: Clients,
+    storage_nodes: StorageNodes,
     _shutdown: DropGuard,
 }
 
@@ -348,7 +350,9 @@ impl Scene {
         let http = HttpClient::new(HttpOptions::default());
         let spec = OriginSpec::new("o".parse().unwrap(), origin.url.parse().unwrap());
         let ends = (tasks.clone(), shutdown.clone());
-        let storage_nodes = StorageNodes::new(Vec::new(), encoding(), &metrics.verify.proof, ends);
+        let urls = config.walrus.storage_nodes.iter();
+        let nodes = urls.map(|url| StorageNode::new(http.clone(), url.clone())).collect();
+        let storage_nodes = StorageNodes::new(nodes, encoding(), &metrics.verify.proof, ends);
         let context = Context {
             cache: Arc::clone(&cache),
             pool: Pool::new(vec![spec], &http, config.fetch.clone(), &metrics.origin),
@@ -362,7 +366,7 @@ impl Scene {
                 config.liveness,
             )
             .unwrap()
-            .with_storage_nodes(storage_nodes),
+            .with_storage_nodes(storage_nodes.clone()),
             metrics: Arc::clone(&metrics.fill),
             tasks: tasks.clone(),
             shutdown: shutdown.clone(),
@@ -370,7 +374,30 @@ impl Scene {
         let fills = Fills::new(&config, encoding(), context);
         let clients = Clients::new(&config.limits);
         let _shutdown = shutdown.drop_guard();
-        Self { log, cache, fills, peers, notes, metrics, config, tasks, clients, _shutdown }
+        Self {
+            log,
+            cache,
+            fills,
+            peers,
+            notes,
+            metrics,
+            config,
+            tasks,
+            clients,
+            storage_nodes,
+            _shutdown,
+        }
+    }
+
+    pub(super) fn quilts(&self) -> Quilts {
+        Quilts::new(QuiltReadContext {
+            encoding: encoding(),
+            cache: Arc::clone(&self.cache),
+            fills: self.fills.clone(),
+            storage_nodes: self.storage_nodes.clone(),
+            metrics: Arc::clone(&self.metrics.verify),
+            cores: QuiltReadContext::new_cpu_semaphore(),
+        })
     }
 
     pub(super) fn account(&self) -> Account {
