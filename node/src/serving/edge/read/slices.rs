@@ -27,6 +27,10 @@ use crate::{
 /// The random delay before a slice is requested again. Many responses may wait for capacity that frees up within milliseconds.
 const RETRY_JITTER: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(100);
 
+/// Maximum time that a response that has begun waits for the edge to compute a blob's hashes. The computation can take hours
+/// with a slow aggregator, and continues without the response.
+const MAX_HASH_WAIT: Duration = Duration::from_mins(5);
+
 /// A blob, and how it is divided.
 #[derive(Clone, Copy)]
 pub(super) struct SliceLayout {
@@ -117,7 +121,8 @@ impl SliceReader {
             None => self.join_with_retry(n, &within).await?,
         };
         self.prefetch(self.range.start, &joined);
-        let deadline = Instant::now() + self.timeout;
+        let started = Instant::now();
+        let deadline = started + self.timeout;
         loop {
             let mut reader = match joined {
                 Joined::Hit(entry) => return Ok(Some(PayloadSource::Entry(entry, within))),
@@ -130,8 +135,8 @@ impl SliceReader {
             };
             match *error {
                 FillError::Overtaken => return self.refetch(n, within).await,
-                // The response has begun, so its viewer cannot retry. The computation of the hashes is bounded.
-                FillError::Verifying => {}
+                // The response has begun, so its viewer cannot be told to retry.
+                FillError::Verifying if started.elapsed() < MAX_HASH_WAIT => {}
                 // Read-ahead, of this response or of others, releases memory as it is consumed.
                 FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {
                     self.ahead = ReadAhead::default();
