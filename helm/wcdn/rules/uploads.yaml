@@ -18,6 +18,16 @@ groups:
           summary: "Uploads are not reaching Walrus; wcdn files list shows the cause"
           description: "{{ $value | printf \"%.0f\" }} files are waiting. Check the publishers (`wcdn origins list`) and whether the storing.max_frost_per_day budget is used up."
           runbook: docs/operations/troubleshooting.md#uploads-fail
+      - alert: WcdnUploadsRejected
+        # The series appears with the first rejection, which `increase` does not count.
+        expr: >-
+          sum(increase(wcdn_control_refused_calls_total{reason="UPLOADS_FULL"}[10m])) > 0
+          or count(wcdn_control_refused_calls_total{reason="UPLOADS_FULL"} unless wcdn_control_refused_calls_total offset 10m)
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads are rejected because the spool is full"
+          description: "`wcdn doctor` names the tenant with the most pending uploads, and `wcdn usage` shows the wallets and budgets. If both are in order, raise uploads.max_spool."
+          runbook: docs/operations/troubleshooting.md#uploads-fail
       - alert: WcdnRenewalsOverdue
         expr: max(wcdn_storing_renewals_overdue) > 0
         for: 15m

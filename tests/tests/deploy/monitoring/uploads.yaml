@@ -41,6 +41,24 @@ tests:
           - {labels: '{alertname="WcdnPublisherGone"}', value: 1}
           - {labels: '{alertname="WcdnPublisherErrors"}', value: 1}
 
+  - name: the spool rejects its first upload, and another one later
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_control_refused_calls_total{reason="UPLOADS_FULL"}', values: "_x20 1x29 2x30"}
+      - {series: 'wcdn_control_refused_calls_total{reason="OVERLOADED"}', values: "0+1x80"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 15m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="WcdnUploadsRejected"}', value: 1}
+      - {expr: ALERTS, eval_time: 45m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="WcdnUploadsRejected"}', value: 1}
+      - {expr: ALERTS, eval_time: 75m, exp_samples: []}
+
   - name: renewals fail, and other files are about to expire
     interval: 1m
     input_series:
