@@ -51,6 +51,16 @@ it("warns before a move into a public vault, and skips a file that has moved sin
   expect(updateFile).not.toHaveBeenCalled();
 });
 
+it("warns that a move into a private vault does not encrypt a stored file", async () => {
+  await visitPage("/files?vault=releases&flat=yes");
+  const [first] = await screen.findAllByRole("checkbox", { name: "Select" });
+  await userEvent.click(first as HTMLElement);
+  await press("Move");
+  expect(screen.queryByText(/^Moving a file does not encrypt/)).toBeNull();
+  await choose("Destination vault", "talks");
+  screen.getByText(/^Moving a file does not encrypt/);
+});
+
 it("offers no expiry for a signed URL of a public vault", async () => {
   await visitPage("/files?vault=releases");
   await press("Create signed URL");

@@ -10,7 +10,7 @@ import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { SnapshotLoader } from "@/ui/snapshot-loader";
 import { INVALIDATED_BY_FILE_CHANGE, showDeployWarning } from "./change";
-import { moveCommand, PublicMoveNotice, useVaultName, VaultSelect } from "./move-dialog";
+import { MoveExposureNotice, moveCommand, useVaultName, VaultSelect } from "./move-dialog";
 import { words } from "./words";
 
 export function EditFileDialog({ id, close }: { id: string; close: () => void }) {
@@ -71,7 +71,7 @@ function EditFileForm({ snapshot, close }: { snapshot: Snapshot<File>; close: ()
       <Field label={words.vault}>
         {(control) => <VaultSelect {...control} value={vault} change={setVault} />}
       </Field>
-      <PublicMoveNotice files={[file]} to={vault} />
+      <MoveExposureNotice files={[file]} to={vault} />
       <Field label={words.tags} hint={words.tagsHint}>
         {(control) => (
           <Input {...control} value={tags} onChange={({ target }) => setTags(target.value)} />

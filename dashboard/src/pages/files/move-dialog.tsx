@@ -56,7 +56,7 @@ export function MoveDialog({ files, close }: Props) {
       <Field label={words.toVault}>
         {(control) => <VaultSelect {...control} value={vault} change={setVault} />}
       </Field>
-      <PublicMoveNotice files={files} to={vault} />
+      <MoveExposureNotice files={files} to={vault} />
       <Field label={words.toFolder} hint={words.toFolderHint}>
         {(control) => (
           <Input {...control} value={folder} onChange={({ target }) => setFolder(target.value)} />
@@ -91,11 +91,15 @@ export function useVaultName(vault: string): string {
   return useDestinations(vault).find(({ id }) => id === vault)?.name ?? vault;
 }
 
-/** Warns if a move to the vault with the ID `to` publishes any of the files. */
-export function PublicMoveNotice({ files, to }: { files: readonly File[]; to: string }) {
+/** Warns if a move to the vault with the ID `to` publishes any of the files, or only appears to make them secret. */
+export function MoveExposureNotice({ files, to }: { files: readonly File[]; to: string }) {
   const vaults = useDestinations(to);
   const destination = findVault(vaults, to);
-  if (destination?.access !== "public") return null;
+  if (destination?.access !== "public") {
+    const hasPlain = files.some((file) => file.vaultId !== to && !file.serverSideEncryption);
+    if (!destination?.serverSideEncryption || !hasPlain) return null;
+    return <Notice tone="warn">{words.exposure.staysPlain}</Notice>;
+  }
   const exposed = files.filter(({ vaultId }) => findVault(vaults, vaultId)?.access !== "public");
   if (exposed.length === 0) return null;
   const vault = formatInlineName(destination.name);

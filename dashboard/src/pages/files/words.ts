@@ -31,6 +31,8 @@ export const words = selectTranslation({
         "New files are stored on Walrus in plain text, and stay readable there even after you delete them or make the vault private.",
       move: (files: number, vault: string) =>
         `This makes ${formatFileCount(files)} public, because anyone can download from vault ${vault}.`,
+      staysPlain:
+        "Moving a file does not encrypt the versions that were already sent to Walrus. Anyone who knows their blob IDs can still read them.",
     },
     renameBreaksUrls:
       "Renaming the vault breaks every URL that contains its old name, including signed URLs that you have shared.",
@@ -249,7 +251,7 @@ export const words = selectTranslation({
     batchLabel: "Store small files in batches, which costs less",
     batchDelayLabel: "Batch delay (seconds)",
     batchDelayHint:
-      "How long a small file waits for other files to batch with, at most 3,600 seconds. Edges serve the file afterwards. Leave empty for the server's default.",
+      "How long a small file waits for other files to batch with, at most 3,600 seconds. Its name works meanwhile. Leave empty for the server's default.",
     batching: "Batching",
     batchDelay: (seconds: number) => `Yes, after ${plural(seconds, "1 second", "# seconds")}`,
     maxLabel: "Storage quota (GiB)",
