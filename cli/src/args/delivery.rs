@@ -7,7 +7,7 @@ pub(crate) struct DeliveryArgs {
     /// Resize images for the `width`, `height`, `fit` and `format` query parameters [default for a new vault or site: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) resize_images: Option<bool>,
-    /// Return an error instead of the original, with its GPS position, if a URL has image options and edges cannot resize the file
+    /// With --resize-images, return an error instead of the original, with its GPS position, if edges cannot resize a raster image
     /// [default for a new vault or site, and when you turn on --resize-images: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) strict_images: Option<bool>,

@@ -83,7 +83,7 @@ pub struct Vault {
     /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[schema(required = false)]
     pub resize_images: bool,
-    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    /// Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
     #[schema(required = false)]
     pub strict_images: bool,
     /// Hosts whose pages may embed the files, such as `example.com` or `*.example.com`. An empty list allows all.
@@ -176,7 +176,7 @@ pub struct NewVault {
     /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[serde(default)]
     resize_images: bool,
-    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    /// Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
     /// Default: true.
     #[serde(default)]
     strict_images: Option<bool>,
@@ -241,7 +241,7 @@ pub struct VaultPatch {
     /// Whether edges resize images for the `width`, `height`, `fit` and `format` query parameters.
     #[serde(default)]
     resize_images: Option<bool>,
-    /// Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    /// Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
     /// If omitted, turning on `resizeImages` turns this on too.
     #[serde(default)]
     strict_images: Option<bool>,

@@ -36,7 +36,7 @@ pub(super) async fn check_upload(
         Ok(Err(failure)) => (
             CheckStatus::Fail,
             if is_for_scripts { failure.line_for_scripts() } else { failure.line() },
-            "Use an existing, unencrypted vault and a key with the files:write scope.".to_owned(),
+            "Use an existing vault without end-to-end encryption, and a key with the files:write scope.".to_owned(),
         ),
         Ok(Ok(())) | Err(_) => evaluate_upload(&version.unwrap_or_default(), time_limit),
     };

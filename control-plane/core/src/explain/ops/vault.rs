@@ -306,7 +306,8 @@ impl Explainer<'_> {
         report.cause("VAULT_DELETED", "The vault was deleted, and its files cannot be restored.");
         let command =
             format!("wcdn vaults create --tenant={} {}", quote(&owner), last_argument(name));
-        report.suggest_command("First create the vault again; it is public by default", command);
+        let text = "First create the vault again; add --access public if it was public";
+        report.suggest_command(text, command);
         file::suggest_upload(report, name, &parts.name);
         Ok(true)
     }
