@@ -123,10 +123,18 @@ impl MasterKey {
 
     /// Like [`Self::check`], after comparing the key with the database, which another control plane may have written.
     pub(crate) async fn verify(&self, store: &Store) -> Result<(), Refusal> {
-        let used = store.in_time(store.master_key_ids()).await?;
+        self.verify_against(store, &store.in_time(store.master_key_ids()).await?).await
+    }
+
+    /// Like [`Self::verify`], for a caller that has just read the IDs of the master keys in use.
+    pub(crate) async fn verify_against(
+        &self,
+        store: &Store,
+        used: &[String],
+    ) -> Result<(), Refusal> {
         // A version that uses the current key already stops the replicas that lack it, so most uploads need no write.
         let is_established = self.0.ids.first().is_some_and(|current| used.contains(current));
-        let is_right = self.has_all(&used) && (is_established || self.claim(store).await?);
+        let is_right = self.has_all(used) && (is_established || self.claim(store).await?);
         self.0.is_wrong.store(!is_right, Relaxed);
         self.check()
     }

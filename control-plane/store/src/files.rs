@@ -5,7 +5,7 @@ pub(crate) mod availability;
 mod change;
 pub(crate) mod delete;
 pub mod deployed;
-mod encryption;
+pub mod encryption;
 pub(crate) mod etag;
 pub(crate) mod expired;
 pub mod exposed;

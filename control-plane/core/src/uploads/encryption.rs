@@ -174,16 +174,21 @@ impl UploadPipeline {
         Ok(vault.is_some_and(|vault| vault.settings.server_side_encryption))
     }
 
-    /// Returns the key with which the vault has encrypted this plaintext before. It yields the same blob, which is not bought again.
-    pub(super) async fn earlier_key(
+    /// Checks that a plaintext may be encrypted. Returns the key with which the vault has encrypted it before, which yields the
+    /// same blob, so that it is not bought again.
+    pub(super) async fn admit_plaintext(
         &self,
         spec: &UploadSpec,
         cid: &Cid,
         digest: &[u8; 32],
     ) -> Result<Option<(ContentKey, WrappedKey)>, Refusal> {
         let store = &self.0.store;
-        let wrapped = store.in_time(store.key_of_plaintext(&spec.vault.id, cid, digest)).await?;
-        Ok(wrapped.and_then(|it| Some((self.0.master_key.unwrap_key(&it).ok()?, it))))
+        let history = store.in_time(store.plaintext_history(&spec.vault.id, cid, digest)).await?;
+        self.0.master_key.verify_against(store, &history.master_key_ids).await?;
+        if history.is_blocked {
+            return Err(Refusal::ContentBlocked);
+        }
+        Ok(history.key.and_then(|it| Some((self.0.master_key.unwrap_key(&it).ok()?, it))))
     }
 
     async fn encrypt_and_check(
@@ -198,9 +203,7 @@ impl UploadPipeline {
         let (mut key, mut wrapped) = master_key.new_key()?;
         let (Plaintext { size, digest, cid, media_type }, mut hash_task) =
             self.write_age_file(spec, name, &key, share, bytes).await?;
-        if store.in_time(store.is_plaintext_blocked(&cid)).await? {
-            return Err(Refusal::ContentBlocked);
-        }
+        let earlier = self.admit_plaintext(spec, &cid, &digest).await?;
         if size == 0 && Box::pin(self.omits_empty_ciphertext(spec)).await? {
             drop(hash_task);
             let age_file = mem::replace(name, Spool::new_entry_name());
@@ -209,7 +212,7 @@ impl UploadPipeline {
             let hashes = Box::pin(self.hash_entry(spec, name, 0, None)).await?;
             return Ok(spec.to_version(name, 0, media_type, hashes));
         }
-        if let Some((earlier_key, earlier)) = self.earlier_key(spec, &cid, &digest).await? {
+        if let Some((earlier_key, earlier)) = earlier {
             drop(hash_task);
             let first = mem::replace(name, Spool::new_entry_name());
             let plaintext = self.read_age_file(&first, &key, size);

@@ -101,15 +101,9 @@ impl UploadPipeline {
         media_type: String,
         plain: ContentHashes,
     ) -> Result<(NewVersion, Bytes), Refusal> {
-        let store = &self.0.store;
-        let master_key = &self.0.master_key;
-        master_key.verify(store).await?;
-        if store.in_time(store.is_plaintext_blocked(&plain.cid)).await? {
-            return Err(Refusal::ContentBlocked);
-        }
-        let (key, wrapped) = match self.earlier_key(spec, &plain.cid, &plain.digest).await? {
+        let (key, wrapped) = match self.admit_plaintext(spec, &plain.cid, &plain.digest).await? {
             Some(earlier) => earlier,
-            None => master_key.new_key()?,
+            None => self.0.master_key.new_key()?,
         };
         let plaintext = bytes.clone();
         let (age_file, hashes) = compute(bytes.len(), move || {

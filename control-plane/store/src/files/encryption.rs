@@ -1,6 +1,7 @@
 //! The wrapped keys of versions with server-side encryption.
 
 use wcdn_ipfs::Cid;
+use wcdn_proto::RemovalTarget;
 
 use super::model::WrappedKey;
 use crate::{
@@ -28,6 +29,17 @@ fn to_key((id, master_key_id, bytes): KeyRow) -> WrappedKey {
     WrappedKey { id, master_key_id, bytes }
 }
 
+/// What the database knows of a plaintext before it is encrypted.
+#[derive(Debug)]
+pub struct PlaintextHistory {
+    /// The result of [`Store::master_key_ids`].
+    pub master_key_ids: Vec<String>,
+    /// The result of [`Store::is_plaintext_blocked`].
+    pub is_blocked: bool,
+    /// The key with which the vault has encrypted the same plaintext.
+    pub key: Option<WrappedKey>,
+}
+
 impl Store {
     /// Returns a key, if a version in this vault uses it.
     pub async fn content_key(
@@ -41,19 +53,32 @@ impl Store {
         Ok(select.bind(id).bind(vault.as_str()).fetch_optional(&self.readers).await?.map(to_key))
     }
 
-    /// Returns the key with which this vault has encrypted the same plaintext.
-    pub async fn key_of_plaintext(
+    /// Looks up a plaintext that is about to be encrypted. It is one statement, because most small uploads need it.
+    pub async fn plaintext_history(
         &self,
         vault: &VaultId,
         cid: &Cid,
         digest: &[u8; 32],
-    ) -> Result<Option<WrappedKey>, StoreError> {
-        let select = select!(
-            "WHERE r.plain_cid = $1 AND r.plain_digest = $2 \
-             AND (SELECT f.vault FROM files f WHERE f.id = r.file) = $3 LIMIT 1"
+    ) -> Result<PlaintextHistory, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT (SELECT MIN(master_key_id) FROM versions WHERE master_key_id IS NOT NULL), \
+             (SELECT MAX(master_key_id) FROM versions WHERE master_key_id IS NOT NULL), \
+             (SELECT COUNT(*) FROM blocks WHERE content = $4) \
+             + (SELECT COUNT(*) FROM blocks WHERE matching_cid <> '' AND matching_cid = $1), \
+             (SELECT r.key_id FROM versions r WHERE r.plain_cid = $1 AND r.plain_digest = $2 \
+             AND (SELECT f.vault FROM files f WHERE f.id = r.file) = $3 LIMIT 1)",
         );
         let select = select.bind(cid.to_string()).bind(&digest[..]).bind(vault.as_str());
-        Ok(select.fetch_optional(&self.readers).await?.map(to_key))
+        let select = select.bind(RemovalTarget::Ipfs(cid.clone()).id().to_vec());
+        let (first, last, blocks, key_id): (Option<String>, Option<String>, i64, Option<String>) =
+            select.fetch_one(&self.readers).await?;
+        let master_key_ids =
+            if first == last { Vec::from_iter(first) } else { self.master_key_ids().await? };
+        let key = match key_id {
+            Some(id) => self.content_key(vault, &id).await?,
+            None => None,
+        };
+        Ok(PlaintextHistory { master_key_ids, is_blocked: blocks > 0, key })
     }
 
     /// Returns the IDs of the master keys that wrap any key.
