@@ -32,6 +32,9 @@ impl Store {
         if change.name.is_some() {
             self.reserve_freed_names().await?;
         }
+        let chooses_defaults =
+            change.strict_images.is_some() || change.hides_old_versions.is_some();
+        let waits_for_edges = !chooses_defaults && self.has_older_edges().await?;
         self.transaction(None, |mut tx| async {
             let Some(before) = load_and_lock(&mut tx, id).await? else {
                 return Ok(Rollback(Err(VaultRefused::NotFound)));
@@ -53,7 +56,8 @@ impl Store {
             let sets_limit = change.max_bytes.is_some();
             let public_access = change.public_access.take();
             let usage = defaults::usage(&mut tx, id).await?;
-            let current = defaults::with_current_defaults(&mut tx, &before).await?;
+            let current =
+                defaults::with_current_defaults(&mut tx, &before, waits_for_edges).await?;
             let mut settings = change.applied_to(current, usage);
             if !may_change(&caller, &before.settings, &settings) {
                 return Ok(Rollback(Err(VaultRefused::Restricted { key: author.name.clone() })));

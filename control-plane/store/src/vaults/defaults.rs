@@ -54,10 +54,18 @@ pub(super) async fn usage(tx: &mut Tx, id: &VaultId) -> Result<VaultUse, StoreEr
 /// Marks a locked vault as having today's defaults, and returns its settings with those that it lacked.
 ///
 /// An update calls this first, so that a later upgrade does not undo the caller's choice.
+///
+/// An edge of the previous version applies strict images to every type of file, which would break a site's SVG files. With
+/// `waits_for_edges`, a vault that would become strict keeps its old defaults.
 pub(super) async fn with_current_defaults(
     tx: &mut Tx,
     vault: &Vault,
+    waits_for_edges: bool,
 ) -> Result<VaultSettings, StoreError> {
+    let delivery = &vault.settings.delivery;
+    if waits_for_edges && delivery.resizes_images && !delivery.strict_images {
+        return Ok(vault.settings.clone());
+    }
     let select = sqlx::query_scalar("SELECT defaults_version FROM vaults WHERE id = $1");
     let version: i64 = select.bind(vault.id.as_str()).fetch_one(&mut **tx).await?;
     let mut settings = vault.settings.clone();

@@ -65,21 +65,13 @@ impl Store {
 }
 
 /// Upgrades one vault. Returns the audit entry, if a setting has changed.
-///
-/// An edge of the previous version applies strict images to every type of file, which would break a site's SVG files. While one
-/// runs, a vault that would become strict keeps its old defaults.
 async fn upgrade(
     tx: &mut Tx,
     id: &VaultId,
     has_older_edges: bool,
 ) -> Result<Option<AuditDraft>, StoreError> {
     let Some(before) = load_and_lock(tx, id).await? else { return Ok(None) };
-    let delivery = &before.settings.delivery;
-    let settings = if has_older_edges && delivery.resizes_images && !delivery.strict_images {
-        before.settings.clone()
-    } else {
-        with_current_defaults(tx, &before).await?
-    };
+    let settings = with_current_defaults(tx, &before, has_older_edges).await?;
     save_with_encryption(tx, before, settings).await
 }
 

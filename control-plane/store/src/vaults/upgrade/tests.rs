@@ -72,12 +72,15 @@ async fn older_vaults_get_the_safe_defaults_once(on: Backend) {
 
 async fn strict_images_wait_for_older_edges_but_encryption_does_not(on: Backend) {
     let (_fresh, store) = on.store().await;
-    add_vault(&store, "photos").await;
+    let id = add_vault(&store, "photos").await;
     store.run("UPDATE vaults SET defaults_version = 0, access = 3, resize_images = 1").await;
     let edge = "a".parse().unwrap();
     let older = NodeRegistration::unnamed(edge, "r".parse().unwrap(), false, Duration::ZERO);
     store.remember(&[(older, Position::ORIGIN)], &[], &[]).await.unwrap();
     store.upgrade_vaults().await.unwrap();
+    assert_eq!(flags(&store, "photos").await, [true, true, false, false]);
+    let unrelated = VaultChange { compresses: Some(true), ..VaultChange::default() };
+    store.update_vault(&id, 0, unrelated, &author("test")).await.unwrap().unwrap();
     assert_eq!(flags(&store, "photos").await, [true, true, false, false]);
 
     store.run("UPDATE nodes SET checks_signers = 1").await;
