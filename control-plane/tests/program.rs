@@ -209,6 +209,13 @@ async fn a_check_finds_what_is_wrong_and_makes_nothing() {
     replica.env("WCDN_STORE__URL", "postgres://wcdn@db.invalid/wcdn").arg("--check-config");
     let (code, _, error) = said_by(replica).await;
     assert!(code == 2 && error.contains("encryption.master_key_file cannot be used"), "{error}");
+
+    let mut unwritable = program(home.path());
+    unwritable
+        .env("WCDN_ENCRYPTION__MASTER_KEY_FILE", "/dev/null/master.key")
+        .arg("--check-config");
+    let (code, _, error) = said_by(unwritable).await;
+    assert!(code == 2 && error.contains("cannot create /dev/null/master.key"), "{error}");
 }
 
 /// A certificate that signed itself, in the two files; its text.

@@ -275,8 +275,12 @@ pub fn key_id(key: &Key) -> String {
 pub fn check_file(config: &Config) -> Result<(), Problems> {
     let path = config.master_key_file();
     let mut problems = Problems::default();
-    let will_be_created = config.creates_master_key() && !path.exists();
-    if !will_be_created && let Err(error) = read_key(config, &path, false) {
+    let usable = if config.creates_master_key() && !path.exists() {
+        check_can_create(&path)
+    } else {
+        read_key(config, &path, false).map(drop)
+    };
+    if let Err(error) = usable {
         let problem = format!(
             "cannot be used: {error}; private vaults need this installation's master key, the same on \
              every control plane; if it has never had one, create it with openssl rand -hex 32"
@@ -284,6 +288,15 @@ pub fn check_file(config: &Config) -> Result<(), Problems> {
         problems.push("encryption.master_key_file", problem);
     }
     problems.into_result()
+}
+
+/// Creates an unnamed file in the nearest existing folder of `path`.
+fn check_can_create(path: &Path) -> Result<(), Box<dyn Error>> {
+    let folder = path.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."));
+    match tempfile::tempfile_in(folder) {
+        Ok(_) => Ok(()),
+        Err(error) => Err(format!("cannot create {}: {error}", path.display()).into()),
+    }
 }
 
 fn read_key(config: &Config, path: &Path, may_create: bool) -> Result<Key, Box<dyn Error>> {
