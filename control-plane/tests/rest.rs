@@ -45,6 +45,8 @@ mod members;
 mod oidc;
 #[path = "rest/pages.rs"]
 mod pages;
+#[path = "rest/revisions.rs"]
+mod revisions;
 #[path = "rest/s3_credentials.rs"]
 mod s3_credentials;
 #[path = "rest/s3_encryption.rs"]

@@ -32,7 +32,8 @@ pub(super) async fn apply(
         Some(WarmSetting::Regions(regions)) => (Some(true), regions),
     };
     let regions = regions.iter().map(ToString::to_string).collect();
-    let request = SetKeepWarmRequest { vault: vault.to_owned(), enabled, regions };
+    let request =
+        SetKeepWarmRequest { vault: vault.to_owned(), enabled, regions, revisions: Vec::new() };
     let rpc = async |admin: &mut Admin, request| admin.keep_warm.set_keep_warm(request).await;
     let response = Box::pin(client.call(LABEL, request, rpc)).await?;
     let status = client.present(LABEL, response.status, "no status")?;

@@ -88,6 +88,7 @@ pub(super) async fn limit(
         max_frost_per_day: budget,
         warm_allowance_bytes,
         default_warm_allowance: warm_allowance == Some(WarmAllowance::Default),
+        revisions: Vec::new(),
     };
     let rpc = async |admin: &mut Admin, request| admin.tenants.set_limits(request).await;
     let response = client.call(LABEL, request, rpc).await?;

@@ -79,6 +79,7 @@ pub(super) async fn run(
                 vaults: list(filters.vaults, any_vault),
                 enabled: (enable || disable).then_some(enable),
                 all_vaults: any_vault,
+                revisions: Vec::new(),
             };
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.update_webhook(request).await;

@@ -179,6 +179,8 @@ refusals! {
     RuleNameTaken { name: String } => AlreadyExists, "ALERT_RULE_NAME_TAKEN",
     /// An alert channel has this name.
     ChannelNameTaken { name: String } => AlreadyExists, "ALERT_CHANNEL_NAME_TAKEN",
+    /// The settings of a webhook or a site, a keep-warm setting or limits are not at the expected revision.
+    SettingsChanged { resource: &'static str } => Aborted, "SETTINGS_CHANGED",
     /// The alert rule is not at the expected revision.
     RuleChanged { name: String } => Aborted, "ALERT_RULE_CHANGED",
     /// The alert channel is not at the expected revision.

@@ -1,11 +1,7 @@
 //! REST handlers for alerts, rules, channels, silences and cordons.
 
-use axum::{
-    Json,
-    body::Body,
-    response::{IntoResponse, Response},
-};
-use http::{StatusCode, header::ETAG};
+use axum::{Json, body::Body, response::Response};
+use http::StatusCode;
 use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{
     Page,
@@ -16,7 +12,6 @@ use wcdn_json::{
     fleet::Node,
 };
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::revision::RevisionPrecondition;
 
 use crate::server::{error::Problem, etags, id::Id, read, read::list_query, request::ApiCall};
 
@@ -93,7 +88,7 @@ async fn save_rule(call: ApiCall, replaces: Option<Id>, body: Body) -> Result<Re
     let precondition = Some(precondition(&call, replaces, &rule.name)?);
     let request = admin::SetRuleRequest { rule: Some(rule), precondition };
     let saved = call.services.run(&caller, request).await?.rule.unwrap_or_default();
-    Ok(([(ETAG, etags::tag(saved.revision))], Json(AlertRule::from(saved))).into_response())
+    Ok(etags::tagged(saved.revision, Json(AlertRule::from(saved))))
 }
 
 /// Delete an alert rule
@@ -154,7 +149,7 @@ async fn save_channel(
     let precondition = Some(precondition(&call, replaces, &channel.name)?);
     let request = admin::SetChannelRequest { channel: Some(channel), precondition };
     let saved = call.services.run(&caller, request).await?.channel.unwrap_or_default();
-    Ok(([(ETAG, etags::tag(saved.revision))], Json(AlertChannel::from(saved))).into_response())
+    Ok(etags::tagged(saved.revision, Json(AlertChannel::from(saved))))
 }
 
 /// Returns the precondition of a create, or of an update of the rule or channel that `replaces` names.
@@ -166,10 +161,7 @@ fn precondition(
     let Some(id) = replaces else {
         return Ok(admin::AlertPrecondition { exists: false, revisions: Vec::new() });
     };
-    let revisions = match etags::if_match(&call.head.headers)? {
-        RevisionPrecondition::Any => Vec::new(),
-        RevisionPrecondition::OneOf(revisions) => revisions,
-    };
+    let revisions = etags::if_match(&call.head.headers)?.into_wire();
     if id.read()? != name {
         let problem = "differs from the name in the path; rules and channels cannot be renamed";
         return Err(Refusal::invalid("name", problem).into());

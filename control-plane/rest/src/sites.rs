@@ -16,7 +16,7 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::server::{
-    error::Problem, id::PathParams, paths::HOME, read, read::list_query, request::ApiCall,
+    error::Problem, etags, id::PathParams, paths::HOME, read, read::list_query, request::ApiCall,
 };
 
 list_query! {
@@ -63,34 +63,35 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 /// Get a site
 #[utoipa::path(get, path = "/sites/{site}", tag = "sites", operation_id = "getSite",
     params(("site" = String, Path, description = "Site name.")),
-    responses((status = 200, body = Site)))]
-pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Json<Site>, Problem> {
+    responses((status = 200, body = Site, headers(("etag" = String)))))]
+pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetSite).await?;
     let request = admin::GetSiteRequest { site: site.read()? };
-    let response = call.services.run(&caller, request).await?;
-    Ok(Json(response.site.unwrap_or_default().into()))
+    let site = call.services.run(&caller, request).await?.site.unwrap_or_default();
+    Ok(etags::tagged(site.revision, Json(Site::from(site))))
 }
 
 /// Update a site
 ///
 /// Sets the primary domain, the redirect from HTTP to HTTPS, and password protection.
 #[utoipa::path(patch, path = "/sites/{site}", tag = "sites", operation_id = "updateSite",
-    params(("site" = String, Path, description = "Site name.")),
+    params(("site" = String, Path, description = "Site name."),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the site's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = SiteUpdate,
-    responses((status = 200, body = ChangedSite)))]
+    responses((status = 200, body = ChangedSite, headers(("etag" = String)))))]
 pub(crate) async fn update(
     call: ApiCall,
     site: PathParams<String>,
     body: Body,
-) -> Result<Json<ChangedSite>, Problem> {
+) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateSite).await?;
     let site = site.read()?;
+    let revisions = etags::if_match_is_sent(&call.head.headers)?.into_wire();
     let update: SiteUpdate = read::json(&call.head, body, read::BODY).await?;
-    let response = call.services.run(&caller, update.into_request(site)).await?;
-    Ok(Json(ChangedSite {
-        site: response.site.unwrap_or_default().into(),
-        change: response.change.map(Into::into),
-    }))
+    let response = call.services.run(&caller, update.into_request(site, revisions)).await?;
+    let site = Site::from(response.site.unwrap_or_default());
+    let change = response.change.map(Into::into);
+    Ok(etags::tagged(site.revision, Json(ChangedSite { site, change })))
 }
 
 /// Delete a site

@@ -9,7 +9,7 @@ use wcdn_core::auth::Operation;
 use wcdn_json::tenants::{ChangedLimits, NewLimits, Resumption, Suspension, UsageSummary};
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::server::{accepted::accepted_with, error::Problem, read, request::ApiCall};
+use crate::server::{accepted::accepted_with, error::Problem, etags, read, request::ApiCall};
 
 /// Query parameters for the usage summary.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -58,12 +58,15 @@ pub(crate) async fn resume(call: ApiCall, body: Body) -> Result<Response, Proble
 /// Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
 /// exceed a budget wait.
 #[utoipa::path(post, path = "/limits", tag = "tenants", operation_id = "setLimits",
+    params(("If-Match" = Option<String>, Header, description = "Only apply the request if the ETag of the subject's limits is one of these ETags. See `revision` in `GET /usage`.")),
     request_body = NewLimits,
     responses((status = 202, body = ChangedLimits, headers(("location" = String)))))]
 pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::SetLimits).await?;
+    let revisions = etags::if_match_is_sent(&call.head.headers)?.into_wire();
     let body: NewLimits = read::json(&call.head, body, read::BODY).await?;
-    let response = call.services.run(&caller, admin::SetLimitsRequest::from(body)).await?;
+    let request = admin::SetLimitsRequest { revisions, ..body.into() };
+    let response = call.services.run(&caller, request).await?;
     Ok(changed(response.limits, response.change))
 }
 

@@ -17,7 +17,7 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1::{self as admin, DeliveryState};
 
 use crate::server::{
-    error::Problem, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
+    error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
 };
 
 /// List webhooks
@@ -50,31 +50,30 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 /// Get a webhook
 #[utoipa::path(get, path = "/webhooks/{id}", tag = "webhooks", operation_id = "getWebhook",
     params(("id" = String, Path, description = "Webhook ID or name.")),
-    responses((status = 200, body = Webhook)))]
-pub(crate) async fn get(call: ApiCall, webhook: Id) -> Result<Json<Webhook>, Problem> {
+    responses((status = 200, body = Webhook, headers(("etag" = String)))))]
+pub(crate) async fn get(call: ApiCall, webhook: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetWebhook).await?;
     let request = admin::GetWebhookRequest { webhook: webhook.read()? };
-    let response = call.services.run(&caller, request).await?;
-    Ok(Json(response.webhook.unwrap_or_default().into()))
+    let webhook = call.services.run(&caller, request).await?.webhook.unwrap_or_default();
+    Ok(etags::tagged(webhook.revision, Json(Webhook::from(webhook))))
 }
 
 /// Update a webhook
 ///
 /// Omitted fields are unchanged (RFC 7396). Enabling a disabled webhook resumes its pending deliveries.
 #[utoipa::path(patch, path = "/webhooks/{id}", tag = "webhooks", operation_id = "updateWebhook",
-    params(("id" = String, Path, description = "Webhook ID or name.")),
+    params(("id" = String, Path, description = "Webhook ID or name."),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the webhook's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = WebhookPatch,
-    responses((status = 200, body = Webhook)))]
-pub(crate) async fn update(
-    call: ApiCall,
-    webhook: Id,
-    body: Body,
-) -> Result<Json<Webhook>, Problem> {
+    responses((status = 200, body = Webhook, headers(("etag" = String)))))]
+pub(crate) async fn update(call: ApiCall, webhook: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateWebhook).await?;
     let webhook = webhook.read()?;
+    let revisions = etags::if_match_is_sent(&call.head.headers)?.into_wire();
     let patch: WebhookPatch = read::json(&call.head, body, read::BODY).await?;
-    let changed = call.services.run(&caller, patch.into_request(webhook)).await?;
-    Ok(Json(changed.webhook.unwrap_or_default().into()))
+    let changed = call.services.run(&caller, patch.into_request(webhook, revisions)).await?;
+    let webhook = changed.webhook.unwrap_or_default();
+    Ok(etags::tagged(webhook.revision, Json(Webhook::from(webhook))))
 }
 
 /// Delete a webhook

@@ -14,7 +14,7 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use self::precondition::{lock_settings, revision_of};
+use self::precondition::lock_settings;
 pub use self::{
     channels::{RemoveChannelRefused, StoredAlertChannel},
     metrics::BlockedUploads,
@@ -27,7 +27,9 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
-    now_ms, number, sql,
+    now_ms, number,
+    revision::revision_of,
+    sql,
 };
 
 /// Maximum numbers of rules and silences. All of them are loaded every few seconds.

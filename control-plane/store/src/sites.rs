@@ -244,8 +244,16 @@ impl Store {
             let Some(mut site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
-            let SiteChange { primary_domain, force_https, protection: hosts, password_hash } =
-                change;
+            let SiteChange {
+                primary_domain,
+                force_https,
+                protection: hosts,
+                password_hash,
+                replaces,
+            } = change;
+            if !replaces.allows_revision(site.revision()) {
+                return Ok(Rollback(Err(SiteRefused::Changed)));
+            }
             let before = site.settings();
             site.primary_domain = primary_domain.clone().unwrap_or(site.primary_domain);
             site.force_https = force_https.unwrap_or(site.force_https);

@@ -43,6 +43,8 @@ pub enum WebhookRefused {
     LimitReached { resource: &'static str, limit: i64 },
     /// The API key that created the webhook has expired or was revoked.
     CreatorKeyInvalid,
+    /// The revision is not one of the expected ones.
+    Changed,
 }
 
 from_row! {

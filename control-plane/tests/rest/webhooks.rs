@@ -210,6 +210,7 @@ async fn dead_receiver_blocks_no_others_and_a_gone_one_is_disabled() {
     make(&stage, &stage.key, "gone", &gone.url, &["custom.*"]).await;
     let wanted = ["custom.*", "webhook.disabled"];
     make(&stage, &stage.key, "good", &receiver.url, &wanted).await;
+    let created = stage.ask("GET", "/webhooks/gone").send().await;
     let sent = post(&stage, "/custom-events", json!({"name": "sold"})).await;
     assert_eq!(sent.json(), json!({"webhooks": 3}));
     let mut events = receiver.events(2).await;
@@ -219,6 +220,7 @@ async fn dead_receiver_blocks_no_others_and_a_gone_one_is_disabled() {
     let shown = stage.ask("GET", "/webhooks/gone").send().await.json();
     assert_eq!((&shown["enabled"], &shown["waiting"]), (&json!(false), &json!(0)), "{shown}");
     assert_eq!(shown["disabledReason"], "the endpoint returned 410 Gone");
+    assert_eq!(shown["revision"], created.json()["revision"], "deliveries keep the revision");
     let enabling = stage.ask("PATCH", "/webhooks/gone").json(&json!({"enabled": true}));
     assert_eq!(enabling.send().await.json()["disabledReason"], Value::Null);
 }

@@ -99,8 +99,6 @@ interface MutationOptions<Name extends Operation> {
   successMessage?: (response: ResponseOf<Name>, params: ParamsOf<Name>) => string;
   /** Message of the error toast, which appends the cause. */
   errorMessage?: string;
-  /** Runs before the request, which is not sent if it throws. */
-  precondition?: (params: ParamsOf<Name>) => Promise<void>;
   /** Handles a result that must not be lost, at once. The callbacks of `mutate` wait for the invalidated queries. */
   onResult?: (response: ResponseOf<Name>) => void;
 }
@@ -114,19 +112,10 @@ interface MutationCallbacks<Name extends Operation> {
 /** Returns a mutation for an operation: `const pin = useApiMutation("pin", …)`, then `pin.mutate({ id })`. */
 export function useApiMutation<Name extends Operation>(
   name: Name,
-  {
-    invalidates = [],
-    successMessage,
-    errorMessage,
-    precondition,
-    onResult,
-  }: MutationOptions<Name> = {},
+  { invalidates = [], successMessage, errorMessage, onResult }: MutationOptions<Name> = {},
 ) {
   const mutation = useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
-    mutationFn: async (params) => {
-      await precondition?.(params);
-      return callApi(name, params);
-    },
+    mutationFn: (params) => callApi(name, params),
     onSuccess: (response, params) => {
       onResult?.(response);
       if (successMessage) toast.success(successMessage(response, params));

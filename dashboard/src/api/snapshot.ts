@@ -1,6 +1,6 @@
 /** Snapshots for edit forms: a resource with its version, so that saving cannot overwrite a newer change. */
 
-import { ApiError } from "@wcdn/client";
+import { ApiError, type TenantLimits } from "@wcdn/client";
 import type { ResponseOf } from "./calls";
 import { useSession } from "./session";
 
@@ -15,6 +15,11 @@ export interface Snapshot<Resource> {
 
 export function revisionTag(revision: number | string): string {
   return `"r${revision}"`;
+}
+
+/** Returns the ETag of a subject's limits. A subject without limits is not listed, and is at revision 1. */
+export function limitsTag(limits: TenantLimits | undefined): string {
+  return revisionTag(limits?.revision ?? 1);
 }
 
 export async function fetchSnapshot<Name extends VersionedOperation>(
@@ -44,16 +49,6 @@ export function changedFields<Values extends object>(
 
 export function hasChanges(patch: object): boolean {
   return Object.keys(patch).length > 0;
-}
-
-/**
- * Stands in for `If-Match` where the API has no version: fails like it if a field that is about to be saved no longer has the
- * value that the form showed. A change between this check and the update goes unnoticed.
- */
-export function assertUnchanged(patch: object, shown: object, current: object): void {
-  const concurrent = { ...changedFields(current, shown), ...changedFields(shown, current) };
-  const field = Object.keys(patch).find((name) => name in concurrent);
-  if (field) throw new ApiError("CHANGED", 412, `${field} has changed`, "", [], undefined);
 }
 
 export function isConflict(error: Error): boolean {

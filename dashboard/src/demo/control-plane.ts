@@ -85,9 +85,23 @@ export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
 /** Derives a revision from a resource's content, so that handlers need not count changes. */
 export function mockRevision(resource: unknown): number {
   let hash = 0;
-  for (const character of JSON.stringify(resource))
-    hash = (hash * 31 + character.charCodeAt(0)) >>> 0;
+  const content = JSON.stringify(resource, (key, value) =>
+    key === "revision" ? undefined : value,
+  );
+  for (const character of content) hash = (hash * 31 + character.charCodeAt(0)) >>> 0;
   return hash;
+}
+
+/** Returns a copy of a resource whose `revision` matches its ETag. */
+export function withRevision<Resource extends object>(resource: Resource) {
+  return { ...resource, revision: mockRevision(resource) };
+}
+
+/** Rejects an update whose `If-Match` header names another revision. */
+export function checkRevision(ifMatch: string | null | undefined, revision: number): void {
+  if (ifMatch && ifMatch !== revisionTag(revision)) {
+    throw new MockApiError(412, "SETTINGS_CHANGED", "the ETag is outdated");
+  }
 }
 
 /** Finds the operation for a method and path, and extracts the path parameters. */

@@ -36,6 +36,8 @@ pub struct KeepWarmStatus {
     used_bytes: u64,
     /// The progress in each region that should hold the vault.
     progress: Vec<WarmRegion>,
+    /// An opaque number that changes with the vault's own setting, but not with progress. The ETag of revision 7 is `"r7"`.
+    revision: u64,
 }
 
 /// The part of a vault that one region holds.
@@ -64,9 +66,9 @@ struct ColdContent {
 }
 
 impl KeepWarmSetting {
-    /// Converts to the gRPC request for `vault`.
-    pub fn into_request(self, vault: String) -> admin::SetKeepWarmRequest {
-        admin::SetKeepWarmRequest { vault, enabled: self.enabled, regions: self.regions }
+    /// Converts to the gRPC request for `vault`, conditional on `revisions`.
+    pub fn into_request(self, vault: String, revisions: Vec<u64>) -> admin::SetKeepWarmRequest {
+        admin::SetKeepWarmRequest { vault, enabled: self.enabled, regions: self.regions, revisions }
     }
 }
 
@@ -79,6 +81,7 @@ impl From<admin::KeepWarmStatus> for KeepWarmStatus {
             owner: status.owner,
             allowance_bytes: status.allowance_bytes,
             used_bytes: status.used_bytes,
+            revision: status.revision,
             progress: status.progress.into_iter().map(Into::into).collect(),
         }
     }

@@ -57,6 +57,8 @@ pub struct Site {
     /// Number of files that were stored on Walrus in plain text before the site's vault had server-side encryption. 0 if
     /// it does not have it.
     pub plain_text_files: u64,
+    /// An opaque number that changes with the settings, but not with deploys. The ETag of revision 7 is `"r7"`.
+    pub revision: u64,
 }
 
 /// The host names that require the site's password: `none`, those of single deploys (`previews`), or `all`.
@@ -304,13 +306,14 @@ impl From<admin::Site> for Site {
             domains: site.domains,
             primary_domain: some(site.primary_domain),
             force_https: site.force_https,
+            revision: site.revision,
         }
     }
 }
 
 impl SiteUpdate {
-    /// Converts to the gRPC request.
-    pub fn into_request(self, site: String) -> admin::UpdateSiteRequest {
+    /// Converts to the gRPC request, conditional on `revisions`.
+    pub fn into_request(self, site: String, revisions: Vec<u64>) -> admin::UpdateSiteRequest {
         let Self { primary_domain, force_https, protection, password } = self;
         let protection = match protection {
             None => admin::SiteProtection::Unspecified,
@@ -324,6 +327,7 @@ impl SiteUpdate {
             force_https,
             protection: protection.into(),
             password,
+            revisions,
         }
     }
 }

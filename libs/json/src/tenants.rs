@@ -93,6 +93,9 @@ pub struct TenantLimits {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     warm_allowance_bytes: Option<u64>,
+    /// An opaque number that changes with the caps, the budget and the warm allowance. The ETag of revision 7 is `"r7"`.
+    /// A subject that has none of them is at revision 1.
+    revision: u64,
 }
 
 /// A limit on storage purchases in any 24 hours, in FROST (10⁻⁹ WAL).
@@ -182,6 +185,7 @@ impl From<NewLimits> for admin::SetLimitsRequest {
             max_frost_per_day,
             warm_allowance_bytes: warm_allowance_bytes.flatten(),
             default_warm_allowance: warm_allowance_bytes == Some(None),
+            revisions: Vec::new(),
         }
     }
 }
@@ -197,6 +201,7 @@ impl From<admin::Limits> for TenantLimits {
             traffic_bytes: it.traffic_bytes,
             vaults: it.vaults,
             warm_allowance_bytes: it.warm_allowance_bytes,
+            revision: it.revision,
             suspended_at: time(it.suspended_at_ms),
             reason: some(it.reason),
             budget: it.budget.map(Into::into),

@@ -38,6 +38,8 @@ pub struct Webhook {
     pub failures: u32,
     /// Number of pending deliveries.
     pub waiting: u32,
+    /// An opaque number that changes with the settings, but not with deliveries. The ETag of revision 7 is `"r7"`.
+    pub revision: u64,
 }
 
 /// Settings for a new webhook.
@@ -187,6 +189,7 @@ impl From<admin::Webhook> for Webhook {
             last_success_at: time(webhook.last_success_at_ms),
             failures: webhook.failures,
             waiting: webhook.waiting,
+            revision: webhook.revision,
         }
     }
 }
@@ -231,8 +234,8 @@ impl From<NewWebhook> for admin::CreateWebhookRequest {
 }
 
 impl WebhookPatch {
-    /// Converts to the gRPC request for `webhook`.
-    pub fn into_request(self, webhook: String) -> admin::UpdateWebhookRequest {
+    /// Converts to the gRPC request for `webhook`, conditional on `revisions`.
+    pub fn into_request(self, webhook: String, revisions: Vec<u64>) -> admin::UpdateWebhookRequest {
         let list =
             |items: Option<Vec<String>>| admin::WebhookEvents { items: items.unwrap_or_default() };
         admin::UpdateWebhookRequest {
@@ -243,6 +246,7 @@ impl WebhookPatch {
             vaults: self.vaults.map(list),
             enabled: self.enabled,
             all_vaults: self.all_vaults,
+            revisions,
         }
     }
 }

@@ -3,7 +3,11 @@
 use std::collections::BTreeSet;
 
 use wcdn_proto::pb::admin::v1::{self as admin, ColdReason};
-use wcdn_store::{keep_warm::model::KeepWarm, vaults::model::Vault};
+use wcdn_store::{
+    keep_warm::model::KeepWarm,
+    revision::RevisionPrecondition,
+    vaults::{VaultRefused, model::Vault},
+};
 
 use super::status::vault_status;
 use crate::{auth::Caller, fleet::Nodes, ops::parse, records::Records, refusal::Refusal, vaults};
@@ -26,7 +30,15 @@ pub async fn set(
 ) -> Result<admin::SetKeepWarmResponse, Refusal> {
     let vault = vaults::ops::find(records, caller, &request.vault).await?;
     let setting = parse_setting(request.enabled, &request.regions)?;
-    records.store.set_keep_warm(&vault.id, &setting, &caller.author()).await??;
+    let replaces = RevisionPrecondition::from_wire(request.revisions);
+    let saved =
+        records.store.set_keep_warm(&vault.id, &setting, &replaces, &caller.author()).await?;
+    saved.map_err(|refused| match refused {
+        VaultRefused::RevisionMismatch { .. } => {
+            Refusal::SettingsChanged { resource: "the keep-warm setting" }
+        }
+        other => other.into(),
+    })?;
     // The setting takes effect with the vault's next name event.
     vaults::ops::try_notify_edges(records, caller).await;
     Ok(admin::SetKeepWarmResponse { status: Some(describe(records, nodes, &vault).await?) })

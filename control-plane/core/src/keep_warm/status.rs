@@ -67,6 +67,7 @@ pub(crate) async fn vault_status(
         allowance_bytes: summary.allowance_bytes,
         used_bytes: summary.used_bytes,
         progress: progress.collect(),
+        revision: summary.revision,
     })
 }
 

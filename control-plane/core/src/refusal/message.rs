@@ -433,6 +433,9 @@ impl Refusal {
             Self::ChannelNameTaken { name } => format!(
                 "an alert channel named {name:?} already exists; update it, or choose another name"
             ),
+            Self::SettingsChanged { resource } => {
+                format!("another request modified {resource}; fetch the current revision and retry")
+            }
             Self::RuleChanged { name } => {
                 format!("the alert rule {name:?} was modified; fetch it again and retry")
             }

@@ -103,6 +103,7 @@ impl From<SiteRefused> for Refusal {
             SiteRefused::Vault(refused) => refused.into(),
             SiteRefused::Quota(refused) => refused.into(),
             SiteRefused::NoSite(site) => Self::NoSite { site },
+            SiteRefused::Changed => Self::SettingsChanged { resource: "the site's settings" },
             SiteRefused::NoDeploy(deploy) => Self::NoDeploy { deploy },
             SiteRefused::Conflict { live } => Self::DeployConflict { live },
             SiteRefused::Live(deploy) => Self::DeployLive { deploy },

@@ -10,6 +10,7 @@ mod renewal;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     base32, now_ms,
+    revision::RevisionPrecondition,
     sites::model::{Site, SiteChange, SiteRefused},
     vaults::{
         VaultRefused, fold_for_search,
@@ -158,8 +159,12 @@ pub async fn update(
     let protection =
         passwords::parse_change(records, sites, &site, request.protection, request.password)
             .await?;
-    let settings =
-        SiteChange { primary_domain: primary, force_https: request.force_https, ..protection };
+    let settings = SiteChange {
+        primary_domain: primary,
+        force_https: request.force_https,
+        replaces: RevisionPrecondition::from_wire(request.revisions),
+        ..protection
+    };
     let problem = renewal::live_problem(records, &site).await?;
     let site = store.update_site(&site, &settings, &caller.author()).await??;
     let change = try_notify_edges(records, caller).await;
@@ -265,6 +270,7 @@ async fn to_wire(
         protection: site.protection().into(),
         plain_text_files,
         server_side_encryption: site.vault.settings.server_side_encryption,
+        revision: site.revision(),
     })
 }
 

@@ -7,7 +7,8 @@ use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     now_ms,
-    tenants::model::{AboveOperatorCap, LimitChange, Subject, WarmAllowance},
+    revision::RevisionPrecondition,
+    tenants::model::{LimitChange, LimitRefused, Subject, WarmAllowance},
 };
 
 use crate::{
@@ -25,8 +26,14 @@ pub async fn suspend(
     request: admin::SuspendRequest,
 ) -> Result<admin::SuspendResponse, Refusal> {
     let reason = parse::text("reason", request.reason)?;
-    let Applied { limits, change } =
-        apply(urls, caller, request.subject, LimitChange::Suspend { reason }).await?;
+    let Applied { limits, change } = apply(
+        urls,
+        caller,
+        request.subject,
+        LimitChange::Suspend { reason },
+        RevisionPrecondition::Any,
+    )
+    .await?;
     Ok(admin::SuspendResponse { limits, change })
 }
 
@@ -36,7 +43,8 @@ pub async fn resume(
     request: admin::ResumeRequest,
 ) -> Result<admin::ResumeResponse, Refusal> {
     let Applied { limits, change } =
-        apply(urls, caller, request.subject, LimitChange::Resume).await?;
+        apply(urls, caller, request.subject, LimitChange::Resume, RevisionPrecondition::Any)
+            .await?;
     Ok(admin::ResumeResponse { limits, change })
 }
 
@@ -47,8 +55,13 @@ pub async fn set_limits(
     request: admin::SetLimitsRequest,
 ) -> Result<admin::SetLimitsResponse, Refusal> {
     let warm_allowance = parse_warm_allowance(&request)?;
-    let admin::SetLimitsRequest { subject, traffic_cap_bytes: cap, max_frost_per_day, .. } =
-        request;
+    let admin::SetLimitsRequest {
+        subject,
+        traffic_cap_bytes: cap,
+        max_frost_per_day,
+        revisions,
+        ..
+    } = request;
     let is_owner = subject.as_ref().is_some_and(|subject| !subject.owner.is_empty());
     let (is_tenant, deployment) = (caller.key.settings.is_bound(), storing.max_frost_per_day);
     let change = match (cap, max_frost_per_day) {
@@ -83,7 +96,8 @@ pub async fn set_limits(
         (Some(cap), None) if is_tenant => LimitChange::TenantCap(cap),
         _ => LimitChange::ByOperator { cap, max_frost_per_day, warm_allowance },
     };
-    let Applied { limits, change } = apply(urls, caller, subject, change).await?;
+    let replaces = RevisionPrecondition::from_wire(revisions);
+    let Applied { limits, change } = apply(urls, caller, subject, change, replaces).await?;
     Ok(admin::SetLimitsResponse { limits, change })
 }
 
@@ -113,14 +127,21 @@ async fn apply(
     caller: &Caller,
     subject: Option<admin::LimitSubject>,
     change: LimitChange,
+    replaces: RevisionPrecondition,
 ) -> Result<Applied, Refusal> {
     let subject = Box::pin(find_subject(urls, caller, subject.unwrap_or_default())).await?;
-    let changed =
-        urls.records.store.change_limits(&subject, &change, &caller.author(), now_ms()).await?;
-    let limits = changed.map_err(|AboveOperatorCap(bytes)| Refusal::BeyondCaller {
-        what: format!(
-            "the operator has set a traffic cap of {bytes} bytes, which only an operator can raise"
-        ),
+    let changed = urls
+        .records
+        .store
+        .change_limits(&subject, &change, &replaces, &caller.author(), now_ms())
+        .await?;
+    let limits = changed.map_err(|refused| match refused {
+        LimitRefused::AboveOperatorCap(bytes) => Refusal::BeyondCaller {
+            what: format!(
+                "the operator has set a traffic cap of {bytes} bytes, which only an operator can raise"
+            ),
+        },
+        LimitRefused::Changed => Refusal::SettingsChanged { resource: "the limits" },
     })?;
     let change = notify_edges(&urls.records, caller).await?;
     Ok(Applied { limits: Some(limits), change: Some(change) })

@@ -11,6 +11,7 @@ use wcdn_store::{
     audit::model::{AuditCategory, AuditDraft},
     keys::transfer::Transfer,
     now_ms,
+    revision::RevisionPrecondition,
     vaults::model::VaultId,
     webhooks::{
         WebhookChange, WebhookRefused,
@@ -114,11 +115,16 @@ pub async fn update(
             None => None,
         },
         enabled: request.enabled,
+        replaces: RevisionPrecondition::from_wire(request.revisions),
     };
     if !before.vaults.is_empty() && change.vaults.as_ref().is_some_and(Vec::is_empty) {
         WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
     }
     if change.enabled == Some(true) {
+        // The transfer has its own transaction, so a request that is already outdated must not reach it.
+        if !change.replaces.allows_revision(before.revision()) {
+            return Err(to_refusal(WebhookRefused::Changed, &before));
+        }
         adopt_if_orphaned(records, caller, &before).await?;
     }
     let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
@@ -257,6 +263,7 @@ fn not_found(id_or_name: &str) -> Refusal {
 fn to_refusal(error: WebhookRefused, webhook: &Webhook) -> Refusal {
     match error {
         WebhookRefused::NotFound => not_found(webhook.id.as_str()),
+        WebhookRefused::Changed => Refusal::SettingsChanged { resource: "the webhook" },
         WebhookRefused::NameTaken => Refusal::WebhookNameTaken { name: webhook.name.clone() },
         WebhookRefused::LimitReached { resource: what, limit: max } => {
             Refusal::LimitReached { what, most: max }

@@ -105,7 +105,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 57] = [
+const SENT_AS: [(&str, &str); 58] = [
     ("trust_rule", "trustRule"),
     ("all_tenants", "allTenants"),
     ("all_files", "allFiles"),
@@ -129,6 +129,7 @@ const SENT_AS: [(&str, &str); 57] = [
     ("page_token", "cursor"),
     ("page_size", "limit"),
     ("revision", "If-Match"),
+    ("revisions", "If-Match"),
     ("idempotency_token", "Idempotency-Key"),
     ("per_minute", "perMinute"),
     ("expires_at_ms", "expiresAt"),
@@ -192,6 +193,7 @@ pub(crate) fn status(reason: &str, code: Code) -> StatusCode {
             | "KEY_CHANGED"
             | "VAULT_CHANGED"
             | "FILE_CHANGED"
+            | "SETTINGS_CHANGED"
             | "ALERT_RULE_CHANGED"
             | "ALERT_CHANNEL_CHANGED",
             _,

@@ -18,6 +18,11 @@ pub(crate) fn tag(revision: u64) -> String {
     format!("\"{}\"", inner(revision))
 }
 
+/// Adds the ETag of a resource's settings. Its status changes without a new revision, so this never returns 304.
+pub(crate) fn tagged(revision: u64, response: impl IntoResponse) -> Response {
+    ([(ETAG, tag(revision))], response).into_response()
+}
+
 /// What a caller reads who has this revision not yet; 304 if they have.
 pub(crate) fn unless_known(
     headers: &HeaderMap,

@@ -8,13 +8,15 @@ use super::{
     append_audit,
     deliveries::OUTCOME_DELIVERED,
     load_rules,
-    precondition::{AlertRefused, check_precondition, lock_settings, revision_of},
+    precondition::{AlertRefused, check_precondition, lock_settings},
 };
 use crate::{
     Commit, Rollback, Store, StoreError,
     audit::{author::Author, model::AuditAction},
     db::row::from_row,
-    number, sql,
+    number,
+    revision::revision_of,
+    sql,
 };
 
 /// Maximum number of channels. Each can be slow to deliver to.

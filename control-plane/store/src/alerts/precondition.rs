@@ -4,10 +4,10 @@
 
 use wcdn_proto::pb::admin::v1::AlertPrecondition;
 
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, revision::DEFAULT_REVISION};
 
 /// The revision of a built-in rule that has its default settings.
-pub const BUILT_IN_REVISION: u64 = 1;
+pub const BUILT_IN_REVISION: u64 = DEFAULT_REVISION;
 
 /// Advisory lock ("wcdnalrt") that serializes writes to rules and channels. A row lock cannot cover a name that has no row.
 const SETTINGS_LOCK_KEY: i64 = 0x7763_646e_616c_7274;
@@ -40,13 +40,6 @@ pub fn check_precondition(
         }
         _ => Ok(()),
     }
-}
-
-/// Returns the revision of stored settings. It has 48 bits, so that JavaScript represents it exactly.
-pub(super) fn revision_of(settings: &[u8]) -> u64 {
-    let mut bytes = [0; 8];
-    bytes[..6].copy_from_slice(&blake3::hash(settings).as_bytes()[..6]);
-    u64::from_le_bytes(bytes) + BUILT_IN_REVISION + 1
 }
 
 /// Blocks other writes to rules and channels until the transaction ends.

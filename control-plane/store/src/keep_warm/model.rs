@@ -30,6 +30,8 @@ pub struct WarmSummary {
     /// The setting after the default is applied.
     pub setting: KeepWarm,
     pub is_default: bool,
+    /// A hash of the vault's own setting.
+    pub revision: u64,
     pub is_suspended: bool,
     /// Whether changes to the vault have yet to reach the warm set.
     pub is_updating: bool,

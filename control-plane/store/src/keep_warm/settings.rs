@@ -13,6 +13,7 @@ use crate::{
     db::{row::from_row, states::with_states},
     files::names,
     number,
+    revision::{RevisionPrecondition, revision_of},
     tenants::restriction::{decode_restriction, restriction_of_vault},
     vaults::{VaultRefused, audit_detail, audit_entry, load_and_lock, model::VaultId},
 };
@@ -36,10 +37,13 @@ from_row! {
 
 impl Store {
     /// Replaces a vault's setting. It takes effect when the vault's name event is published.
+    ///
+    /// `replaces` applies to [`WarmSummary::revision`], not to the vault's revision.
     pub async fn set_keep_warm(
         &self,
         id: &VaultId,
         setting: &KeepWarm,
+        replaces: &RevisionPrecondition,
         author: &Author,
     ) -> Result<Result<(), VaultRefused>, StoreError> {
         self.transaction(None, |mut tx| async move {
@@ -48,6 +52,10 @@ impl Store {
             };
             let select = sqlx::query_scalar("SELECT keep_warm FROM vaults WHERE id = $1");
             let before: String = select.bind(id.as_str()).fetch_one(&mut *tx).await?;
+            let revision = revision_of(before.as_bytes());
+            if !replaces.allows_revision(revision) {
+                return Ok(Rollback(Err(VaultRefused::RevisionMismatch { revision })));
+            }
             // The new revision also makes the catalog record the vault.
             sqlx::query("UPDATE vaults SET keep_warm = $1, revision = revision + 1 WHERE id = $2")
                 .bind(setting.encode())
@@ -109,6 +117,7 @@ impl Store {
         Ok(row.map(|row| WarmSummary {
             setting: KeepWarm::decode(&row.setting),
             is_default: row.keep_warm.is_empty(),
+            revision: revision_of(row.keep_warm.as_bytes()),
             is_suspended: decode_restriction(row.restriction) == Restriction::Suspended,
             is_updating: row.is_updating != 0,
             allowance_bytes: number(row.allowance),

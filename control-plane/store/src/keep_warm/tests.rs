@@ -21,6 +21,7 @@ use crate::{
     },
     now_ms,
     publishing::epoch::{EpochClock, SavedEpoch},
+    revision::RevisionPrecondition,
     tenants::model::{LimitChange, Subject, WarmAllowance},
     testing::{Backend, StoreExt as _, TestStore, on_both},
     vaults::model::VaultId,
@@ -112,7 +113,11 @@ impl Scene {
 
     async fn set(&self, setting: KeepWarm) {
         let author = Author::internal("test");
-        self.store.set_keep_warm(&self.vault, &setting, &author).await.unwrap().unwrap();
+        self.store
+            .set_keep_warm(&self.vault, &setting, &RevisionPrecondition::Any, &author)
+            .await
+            .unwrap()
+            .unwrap();
         assert!(self.summary().await.is_updating);
         settle(&self.store).await;
     }
@@ -120,7 +125,11 @@ impl Scene {
     async fn limit(&self, change: LimitChange) {
         let owner = Subject::Owner("ann".to_owned());
         let author = Author::internal("test");
-        self.store.change_limits(&owner, &change, &author, now_ms()).await.unwrap().unwrap();
+        self.store
+            .change_limits(&owner, &change, &RevisionPrecondition::Any, &author, now_ms())
+            .await
+            .unwrap()
+            .unwrap();
         settle(&self.store).await;
     }
 

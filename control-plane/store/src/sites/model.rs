@@ -1,5 +1,6 @@
 //! Sites and their deploys.
 
+use serde_json::json;
 use wcdn_proto::pb::admin::v1::SiteProtection;
 
 use super::settings::SiteSettings;
@@ -8,6 +9,7 @@ use crate::{
         FileRefused,
         model::{FileName, RenewalStatus},
     },
+    revision::{RevisionPrecondition, revision_of},
     vaults::{VaultRefused, model::Vault},
 };
 
@@ -52,6 +54,14 @@ pub struct Site {
 }
 
 impl Site {
+    /// Returns a hash of the settings. It reveals nothing about the password, whose stored hash has a random salt.
+    pub fn revision(&self) -> u64 {
+        let SiteSettings { primary_domain, force_https, password_hash, previews_only } =
+            self.settings();
+        let settings = json!([primary_domain, force_https, password_hash, previews_only]);
+        revision_of(settings.to_string().as_bytes())
+    }
+
     pub(super) fn settings(&self) -> SiteSettings {
         SiteSettings {
             primary_domain: self.primary_domain.clone(),
@@ -69,6 +79,7 @@ pub struct SiteChange {
     pub force_https: Option<bool>,
     pub protection: Option<SiteProtection>,
     pub password_hash: Option<String>,
+    pub replaces: RevisionPrecondition,
 }
 
 /// An immutable version of a site.
@@ -185,6 +196,8 @@ pub enum SiteRefused {
     Vault(VaultRefused),
     /// The site with this name was deleted.
     NoSite(String),
+    /// The revision of the settings is not one of the expected ones.
+    Changed,
     /// The deploy with this ID was deleted.
     NoDeploy(String),
     /// The live deploy is not the expected one.

@@ -4,7 +4,7 @@ use serde_json::json;
 use wcdn_proto::pb::admin::v1 as admin;
 
 use super::{
-    model::{AboveOperatorCap, LimitChange, Limits, Subject},
+    model::{LimitChange, LimitRefused, Limits, Subject},
     report,
     rows::{self, select_limits},
 };
@@ -18,6 +18,7 @@ use crate::{
     files::names,
     jobs::FencingToken,
     publishing::budget,
+    revision::RevisionPrecondition,
     vaults,
 };
 
@@ -27,9 +28,10 @@ impl Store {
         &self,
         subject: &Subject,
         change: &LimitChange,
+        replaces: &RevisionPrecondition,
         author: &Author,
         now_ms: u64,
-    ) -> Result<Result<admin::Limits, AboveOperatorCap>, StoreError> {
+    ) -> Result<Result<admin::Limits, LimitRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
             // A vault that takes over this one's name must see the change.
             if let Subject::Vault(id) = subject
@@ -38,6 +40,9 @@ impl Store {
                 vaults::load_and_lock(&mut tx, &id).await?;
             }
             let before = rows::lock(&mut tx, subject).await?;
+            if !replaces.allows_revision(before.revision()) {
+                return Ok(Rollback(Err(LimitRefused::Changed)));
+            }
             let mut after = before.clone();
             if let Err(refused) = after.apply(change, now_ms) {
                 return Ok(Rollback(Err(refused)));

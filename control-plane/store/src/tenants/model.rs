@@ -1,6 +1,9 @@
 //! The limits of one vault or owner.
 
+use serde_json::json;
 use wcdn_proto::pb::edge::v1::Restriction;
+
+use crate::revision::{DEFAULT_REVISION, revision_of};
 
 /// The percentage of a cap at which its owner is warned.
 pub const CAP_WARNING_PERCENT: u64 = 80;
@@ -47,9 +50,14 @@ impl WarmAllowance {
     }
 }
 
-/// A tenant asked for a cap above the operator's, which is this many bytes.
+/// The reason why a change of limits is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AboveOperatorCap(pub u64);
+pub enum LimitRefused {
+    /// A tenant asked for a cap above the operator's, which is this many bytes.
+    AboveOperatorCap(u64),
+    /// The revision is not one of the expected ones.
+    Changed,
+}
 
 /// A row of `tenant_limits`. The migration describes the fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -84,6 +92,21 @@ impl Limits {
         }
     }
 
+    /// Returns a hash of the caps, the budget and the warm allowance. Listings omit a subject that has none of them, so
+    /// its revision is a constant that callers know.
+    pub(super) fn revision(&self) -> u64 {
+        let settings = (
+            self.operator_cap,
+            self.tenant_cap,
+            self.max_frost_per_day,
+            self.warm_allowance.bytes(),
+        );
+        if settings == (0, 0, 0, None) {
+            return DEFAULT_REVISION;
+        }
+        revision_of(json!(settings).to_string().as_bytes())
+    }
+
     /// Returns the cap that applies; 0 if there is none.
     pub(super) fn cap(&self) -> u64 {
         lower_cap(self.operator_cap, self.tenant_cap)
@@ -105,11 +128,7 @@ impl Limits {
         }
     }
 
-    pub(super) fn apply(
-        &mut self,
-        change: &LimitChange,
-        now_ms: u64,
-    ) -> Result<(), AboveOperatorCap> {
+    pub(super) fn apply(&mut self, change: &LimitChange, now_ms: u64) -> Result<(), LimitRefused> {
         match *change {
             LimitChange::Suspend { ref reason } => {
                 if self.suspended_at_ms == 0 {
@@ -126,7 +145,7 @@ impl Limits {
                 self.max_frost_per_day = max_frost_per_day.unwrap_or(self.max_frost_per_day);
             }
             LimitChange::TenantCap(cap) if (1..cap).contains(&self.operator_cap) => {
-                return Err(AboveOperatorCap(self.operator_cap));
+                return Err(LimitRefused::AboveOperatorCap(self.operator_cap));
             }
             LimitChange::TenantCap(cap) => self.tenant_cap = cap,
         }

@@ -123,6 +123,7 @@ async fn select(
         let restriction = limits.restriction().max(decode_restriction(labels.vault_restriction));
         described.push(admin::Limits {
             kind: limits.kind().to_owned(),
+            revision: limits.revision(),
             name: [limits.owner, limits.site]
                 .into_iter()
                 .find(|name| !name.is_empty())

@@ -14,7 +14,9 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditDraft},
     },
-    now_ms, sql,
+    now_ms,
+    revision::RevisionPrecondition,
+    sql,
     vaults::model::VaultId,
 };
 
@@ -26,6 +28,7 @@ pub struct WebhookChange {
     pub events: Option<Vec<EventPattern>>,
     pub vaults: Option<Vec<VaultId>>,
     pub enabled: Option<bool>,
+    pub replaces: RevisionPrecondition,
 }
 
 /// The reason shown for a webhook that was disabled because its API key is no longer valid.
@@ -90,6 +93,9 @@ impl Store {
             let Some(before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
                 return Ok(Rollback(Err(WebhookRefused::NotFound)));
             };
+            if !change.replaces.allows_revision(before.revision()) {
+                return Ok(Rollback(Err(WebhookRefused::Changed)));
+            }
             let is_reenabled = change.enabled == Some(true) && !before.enabled;
             if is_reenabled && !is_api_key_active(&mut tx, &before.created_by).await? {
                 return Ok(Rollback(Err(WebhookRefused::CreatorKeyInvalid)));

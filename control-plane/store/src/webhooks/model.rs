@@ -6,11 +6,14 @@ use std::str::FromStr;
 
 use http::{Uri, uri::Scheme};
 use serde::Serialize;
-use serde_json::value::RawValue;
+use serde_json::{json, value::RawValue};
 use wcdn_proto::pb::admin::v1 as admin;
 
 use self::events::EventPattern;
-use crate::vaults::model::{VaultId, id};
+use crate::{
+    revision::revision_of,
+    vaults::model::{VaultId, id},
+};
 
 id! {
     /// The id of a webhook.
@@ -252,6 +255,19 @@ impl DeliveryState {
 }
 
 impl Webhook {
+    /// Returns a hash of the settings that a caller chose, so disabling the webhook automatically does not change it.
+    pub fn revision(&self) -> u64 {
+        let is_disabled_manually = !self.enabled && self.disabled_reason.is_empty();
+        let settings = json!([
+            self.name,
+            self.url.to_string(),
+            super::join_with_newlines(&self.events),
+            super::join_with_newlines(&self.vaults),
+            is_disabled_manually,
+        ]);
+        revision_of(settings.to_string().as_bytes())
+    }
+
     pub fn to_wire(&self) -> admin::Webhook {
         admin::Webhook {
             id: self.id.to_string(),
@@ -266,6 +282,7 @@ impl Webhook {
             last_success_at_ms: self.last_success_at_ms,
             failures: self.failures,
             waiting: u32::try_from(self.pending_deliveries).unwrap_or(u32::MAX),
+            revision: self.revision(),
         }
     }
 }

@@ -1,7 +1,7 @@
 /** Mock keep-warm settings. A vault becomes warm at once in every region that exists. */
 
 import type { KeepWarmSetting, KeepWarmStatus, WarmRegion } from "@wcdn/client";
-import type { MockHandlers } from "../control-plane";
+import { checkRevision, type MockHandlers, mockRevision } from "../control-plane";
 import { createMockState } from "../mock-state";
 import { REGIONS } from "../scenario";
 import { mockWarmAllowance } from "./usage";
@@ -31,12 +31,14 @@ function mockStatus({ enabled, regions = [] }: KeepWarmSetting = {}): KeepWarmSt
     allowanceBytes: mockWarmAllowance(OWNER),
     usedBytes: enabled ? VAULT_BYTES : 0,
     progress: enabled ? chosen.map(mockProgress) : [],
+    revision: mockRevision([enabled, regions]),
   };
 }
 
 export const handlers: MockHandlers = {
   getKeepWarm: ({ id }) => mockStatus(store.value.get(id)),
-  setKeepWarm: ({ id, body }) => {
+  setKeepWarm: ({ id, ifMatch, body }) => {
+    checkRevision(ifMatch, mockStatus(store.value.get(id)).revision);
     store.value.set(id, body);
     return mockStatus(body);
   },

@@ -2,7 +2,7 @@
 
 import type { Deploy, Domain, Site } from "@wcdn/client";
 import { isObjectId } from "@/pages/sites/walrus/site";
-import { MockApiError, type MockHandlers } from "../control-plane";
+import { MockApiError, type MockHandlers, withRevision } from "../control-plane";
 import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
 import { recordCacheChange } from "./purges";
@@ -21,6 +21,7 @@ export const mockSite = (name: string, overrides: Partial<Site> = {}): Site => (
   protection: "none",
   plainTextFiles: 0,
   renews: true,
+  revision: 0,
   ...overrides,
 });
 
@@ -118,7 +119,7 @@ export const handlers: MockHandlers = {
       [name, ...domains].some((text) => text.includes(q)),
     ),
   }),
-  getSite: ({ site }) => findSite(site),
+  getSite: ({ site }) => withRevision(findSite(site)),
   createSite: ({ body: { name } }) => {
     if (store.value.sites.some((site) => site.name === name)) {
       throw new MockApiError(409, "SITE_NAME_TAKEN", `the site name ${name} is taken`);

@@ -8,7 +8,7 @@ import type {
   TenantLimits,
   Usage,
 } from "@wcdn/client";
-import type { MockHandlers } from "../control-plane";
+import { checkRevision, type MockHandlers } from "../control-plane";
 import { DAY } from "../fixtures";
 import { createMockState } from "../mock-state";
 import { isoTimeAgo, NOW } from "../scenario";
@@ -41,6 +41,7 @@ const mockLimits = (kind: string, name: string, rest: Partial<TenantLimits>): Te
   trafficBytes: 6.7e11,
   operatorCapBytes: 0,
   tenantCapBytes: 0,
+  revision: 1,
   ...rest,
 });
 
@@ -118,8 +119,10 @@ export const handlers: MockHandlers = {
     if (format === "csv") return "month,owner,vault,requests,bytes\n";
     return { month, usages: USAGE_ROWS, completeUntil: new Date(NOW).toISOString() };
   },
-  setLimits: ({ body }) => {
+  setLimits: ({ ifMatch, body }) => {
     const limits = findOrAddLimits(body);
+    checkRevision(ifMatch, limits.revision);
+    limits.revision += 1;
     limits.operatorCapBytes = body.trafficCapBytes ?? limits.operatorCapBytes;
     if (body.warmAllowanceBytes !== undefined) {
       limits.warmAllowanceBytes = body.warmAllowanceBytes ?? undefined;

@@ -1,7 +1,7 @@
 /** Mock webhooks, including a disabled one and one that responds with HTML, and mock purge hooks. */
 
 import type { Delivery, Webhook } from "@wcdn/client";
-import { MockApiError, type MockHandlers } from "../control-plane";
+import { MockApiError, type MockHandlers, withRevision } from "../control-plane";
 import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
 import { XSS_TEST_TEXT } from "./keys";
@@ -15,6 +15,7 @@ const mockWebhook = (id: string, name: string, overrides: Partial<Webhook> = {})
   enabled: true,
   failures: 0,
   waiting: 0,
+  revision: 0,
   createdAt: isoTimeAgo(90_000 * MINUTE_MS),
   createdBy: "ops-oncall",
   lastSuccessAt: isoTimeAgo(2 * MINUTE_MS),
@@ -116,8 +117,8 @@ const mockPurgeHookStore = createMockState(() => [
 ]);
 
 export const handlers: MockHandlers = {
-  listWebhooks: () => ({ items: mockWebhookStore.value }),
-  getWebhook: ({ id }) => findWebhook(id),
+  listWebhooks: () => ({ items: mockWebhookStore.value.map(withRevision) }),
+  getWebhook: ({ id }) => withRevision(findWebhook(id)),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
       throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);

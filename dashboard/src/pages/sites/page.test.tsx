@@ -369,10 +369,11 @@ it("shows a read-only key the settings without actions", async () => {
 
 it("requires a unit for a traffic cap, warns if it is used up, and removes it with 0", async () => {
   const setLimits = vi.fn().mockReturnValue({});
-  const limits = withLimits({ trafficBytes: 3 * 2 ** 30 });
+  const limits = withLimits({ trafficBytes: 3 * 2 ** 30, revision: 7 });
   await visitPage("/sites?site=blog&tab=settings", { setLimits, ...limits });
   const type = async (text: string) =>
     userEvent.type(await screen.findByLabelText("Cap set by operator"), text);
+  await screen.findByText("Cap set by operator");
   await press("Set cap");
   await type("2{Enter}");
   await type(" GiB");
@@ -384,7 +385,7 @@ it("requires a unit for a traffic cap, warns if it is used up, and removes it wi
   await press("Remove cap");
   await screen.findAllByText("Traffic cap removed");
   expect(setLimits.mock.calls).toEqual([
-    [{ body: { site: "blog", trafficCapBytes: 2 * 2 ** 30 } }],
-    [{ body: { site: "blog", trafficCapBytes: 0 } }],
+    [{ ifMatch: '"r7"', body: { site: "blog", trafficCapBytes: 2 * 2 ** 30 } }],
+    [{ ifMatch: '"r7"', body: { site: "blog", trafficCapBytes: 0 } }],
   ]);
 });

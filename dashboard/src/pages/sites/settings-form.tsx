@@ -2,9 +2,9 @@
 
 import type { Site, SiteProtection, SiteUpdate } from "@wcdn/client";
 import { useState } from "react";
-import { callApi, useApiMutation } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { assertUnchanged, changedFields, hasChanges, isConflict } from "@/api/snapshot";
+import { changedFields, hasChanges, isConflict, revisionTag } from "@/api/snapshot";
 import { MasterKeyNotice, PlainTextNotice } from "@/pages/files/encryption";
 import { Button } from "@/ui/button";
 import { ErrorNotice } from "@/ui/error-notice";
@@ -25,23 +25,23 @@ export function SettingsForm({ site }: { site: Site }) {
   // The polled site is shown until the first edit. The form then keeps that version.
   const [snapshot, setSnapshot] = useState<Site>();
   const shown = snapshot ?? site;
+  const [password, setPassword] = useState("");
   const edit = (part: SiteUpdate) => {
     const before = { ...shown, primaryDomain: shown.primaryDomain ?? "" };
     const changed = changedFields({ ...edits, ...part }, before);
     setEdits(changed);
-    setSnapshot(hasChanges(changed) ? shown : undefined);
+    setSnapshot(hasChanges(changed) || password ? shown : undefined);
   };
-  const [password, setPassword] = useState("");
+  const editPassword = (value: string) => {
+    setPassword(value);
+    setSnapshot(hasChanges(edits) || value ? shown : undefined);
+  };
   const hasPassword = shown.protection !== "none";
   const protection = edits.protection ?? shown.protection;
   const isProtected = protection !== "none";
   const body = isProtected && password ? { ...edits, password } : edits;
   const showChange = useChangeToast();
-  const update = useApiMutation("updateSite", {
-    invalidates: INVALIDATED_BY_SITE_CHANGE,
-    precondition: async ({ body }) =>
-      assertUnchanged(body, shown, await callApi("getSite", { site: site.name })),
-  });
+  const update = useApiMutation("updateSite", { invalidates: INVALIDATED_BY_SITE_CHANGE });
   const discardEdits = () => {
     setEdits({});
     setSnapshot(undefined);
@@ -50,7 +50,7 @@ export function SettingsForm({ site }: { site: Site }) {
   const isReady = hasChanges(body) && !update.isPending;
   const save = () =>
     update.mutate(
-      { site: site.name, body },
+      { site: site.name, ifMatch: revisionTag(shown.revision), body },
       {
         onSuccess: ({ change }) => {
           showChange(text.saved, change);
@@ -113,7 +113,7 @@ export function SettingsForm({ site }: { site: Site }) {
               autoComplete="new-password"
               required={!hasPassword}
               value={password}
-              onChange={({ target }) => setPassword(target.value)}
+              onChange={({ target }) => editPassword(target.value)}
             />
           )}
         </Field>

@@ -1,9 +1,11 @@
 /** A site's monthly traffic cap, and the dialog that sets it. */
 
+import type { TenantLimits } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { isRestrictedKey } from "@/api/permissions";
 import { useCanCall, useSession } from "@/api/session";
+import { limitsTag } from "@/api/snapshot";
 import { wcdnCommand } from "@/format/shell";
 import { parseSize } from "@/pages/keys/draft";
 import { Button } from "@/ui/button";
@@ -21,12 +23,17 @@ const { cap: text } = words;
 
 const capValue = (bytes = 0) => (bytes > 0 ? <FormattedByteSize value={bytes} /> : text.none);
 
+type Limits = readonly TenantLimits[] | undefined;
+
+const findSiteLimits = (limits: Limits, site: string) =>
+  limits?.find(({ kind, name }) => kind === "site" && name === site);
+
 export function TrafficCapPanel({ site }: { site: string }) {
   const [isEditing, setEditing] = useState(false);
   const canRead = useCanCall("getUsageSummary");
   const canEdit = useCanCall("setLimits");
   const limits = useLimits();
-  const own = limits?.find(({ kind, name }) => kind === "site" && name === site);
+  const own = findSiteLimits(limits, site);
   if (!canRead && !canEdit) return null;
   return (
     <Panel title={text.title}>
@@ -43,23 +50,28 @@ export function TrafficCapPanel({ site }: { site: string }) {
             ]}
           />
         )}
-        {canEdit && <Button onClick={() => setEditing(true)}>{text.open}</Button>}
+        {canEdit && (
+          <Button disabled={canRead && !limits} onClick={() => setEditing(true)}>
+            {text.open}
+          </Button>
+        )}
       </PanelBody>
-      {isEditing && (
-        <CapDialog site={site} usedBytes={own?.trafficBytes ?? 0} close={() => setEditing(false)} />
-      )}
+      {isEditing && <CapDialog site={site} limits={limits} close={() => setEditing(false)} />}
     </Panel>
   );
 }
 
 interface DialogProps {
   site: string;
-  /** This month's traffic, or 0 if it is unknown. */
-  usedBytes: number;
+  /** Undefined if the API key cannot read them. The cap is then saved unconditionally. */
+  limits: Limits;
   close: () => void;
 }
 
-function CapDialog({ site, usedBytes, close }: DialogProps) {
+function CapDialog({ site, limits, close }: DialogProps) {
+  const own = findSiteLimits(limits, site);
+  const usedBytes = own?.trafficBytes ?? 0;
+  const [precondition] = useState(limits && { ifMatch: limitsTag(own) });
   const [input, setInput] = useState("");
   const bytes = input.trim() === "0" ? 0 : parseSize(input);
   // The API chooses which of the two caps to set from the key.
@@ -68,7 +80,7 @@ function CapDialog({ site, usedBytes, close }: DialogProps) {
   const update = useApiMutation("setLimits", { invalidates: ["getUsageSummary"] });
   const save = () =>
     update.mutate(
-      { body: { site, trafficCapBytes: bytes } },
+      { ...precondition, body: { site, trafficCapBytes: bytes } },
       {
         onSuccess: ({ change }) => {
           showChange(bytes === 0 ? text.removed : text.saved, change);

@@ -2,8 +2,8 @@
 
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
-import { callApi, useApiMutation } from "@/api/calls";
-import { assertUnchanged, changedFields, hasChanges } from "@/api/snapshot";
+import { useApiMutation } from "@/api/calls";
+import { changedFields, hasChanges, revisionTag } from "@/api/snapshot";
 import { useListedVaults } from "@/api/vault";
 import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
@@ -45,9 +45,6 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   });
   const update = useApiMutation("updateWebhook", {
     invalidates: ["listWebhooks"],
-    precondition: async ({ id, body }) => {
-      if (existing) assertUnchanged(body, existing, await callApi("getWebhook", { id }));
-    },
     successMessage: ({ name }) => words.updated(formatInlineName(name)),
   });
   const mutation = existing ? update : create;
@@ -62,7 +59,9 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   const confirmation = isAllVaults && patch.vaults && { allVaults: true };
   const submit = () => {
     if (existing) {
-      update.mutate({ id: existing.id, body: { ...patch, ...confirmation } }, { onSuccess: close });
+      const ifMatch = revisionTag(existing.revision);
+      const body = { ...patch, ...confirmation };
+      update.mutate({ id: existing.id, ifMatch, body }, { onSuccess: close });
       return;
     }
     const body = { ...values, ...confirmation };

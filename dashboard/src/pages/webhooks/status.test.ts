@@ -13,6 +13,7 @@ const webhook = (name: string, more: Partial<Webhook> = {}): Webhook => ({
   vaults: [],
   failures: 0,
   waiting: 0,
+  revision: 1,
   ...more,
 });
 

@@ -138,7 +138,7 @@ operations! {
     CreateWebhook       [HooksAdmin]                 Viewer      WEBHOOK_CREATE       [createWebhook(404, 409)];
     GetWebhook          [HooksAdmin]                 Owner       -                    [getWebhook(404)];
     ListWebhooks        [HooksAdmin]                 Owner       -                    [listWebhooks];
-    UpdateWebhook       [HooksAdmin]                 Viewer      WEBHOOK_UPDATE       [updateWebhook(404, 409)];
+    UpdateWebhook       [HooksAdmin]                 Viewer      WEBHOOK_UPDATE       [updateWebhook(404, 409, 412)];
     DeleteWebhook       [HooksAdmin]                 Owner       WEBHOOK_DELETE       [deleteWebhook(404)];
     RotateWebhookSecret [HooksAdmin]                 Owner       WEBHOOK_ROTATE       [rotateWebhookSecret(404)];
     TestWebhook         [HooksAdmin]                 Owner       -                    [testWebhook(404)];
@@ -155,7 +155,7 @@ operations! {
     DeleteVault         [FilesWrite]                 Owner       VAULT_DELETE         [deleteVault(404, 409, 412)];
     ExportCatalog       [FilesWrite]                 Owner       VAULT_EXPORT         [exportCatalog(404)];
     GetKeepWarm         [FilesRead]                  Viewer      -                    [getKeepWarm(404)];
-    SetKeepWarm         [FilesWrite]                 Owner       VAULT_UPDATE         [setKeepWarm(404)];
+    SetKeepWarm         [FilesWrite]                 Owner       VAULT_UPDATE         [setKeepWarm(404, 412)];
     ListReservedNames   [FilesRead]                  -           -                    [listReservedNames];
     ReleaseReservedName [FilesWrite]                 -           VAULT_RELEASE_NAME   [releaseReservedName(404)];
 
@@ -191,7 +191,7 @@ operations! {
     CreateSite          [FilesWrite]                 Owner       SITE_CREATE          [createSite(409)];
     GetSite             [FilesRead, SitesPreview]    Viewer      -                    [getSite(404)];
     ListSites           [FilesRead, SitesPreview]    Viewer      -                    [listSites];
-    UpdateSite          [FilesWrite]                 Owner       SITE_UPDATE          [updateSite(404)];
+    UpdateSite          [FilesWrite]                 Owner       SITE_UPDATE          [updateSite(404, 412)];
     DeleteSite          [FilesWrite]                 Owner       SITE_DELETE          [deleteSite(404, 409)];
     CreateDeploy        [FilesWrite, SitesPreview]   Contributor -                    [createDeploy(404, 409)];
     GetDeploy           [FilesRead, SitesPreview]    Viewer      -                    [getDeploy(404)];
@@ -209,7 +209,7 @@ operations! {
     DeleteTenant        [KeysAdmin]                  -           TENANT_DELETE        [deleteTenant(404, 409)];
     Suspend             [BlocksWrite]                -           TENANT_SUSPEND       [suspend(404)];
     Resume              [BlocksWrite]                -           TENANT_RESUME        [resume(404)];
-    SetLimits           [FilesWrite]                 Owner       TENANT_LIMIT         [setLimits(404)];
+    SetLimits           [FilesWrite]                 Owner       TENANT_LIMIT         [setLimits(404, 412)];
     GetUsageSummary     [AnalyticsRead]              Owner       -                    [getUsageSummary(404)];
     ReserveSiteName     [FilesWrite]                 -           SITE_RESERVE_NAME    [reserveName(409)];
 

@@ -30,6 +30,7 @@ use crate::{
         model::{Action, Request},
     },
     publishing::expiry::{Cohort, RenewalProblem},
+    revision::RevisionPrecondition,
     testing::{Backend, StoreExt as _, add_vault, author, on_both},
     vaults::model::{VaultId, VaultScope},
 };
@@ -248,7 +249,11 @@ async fn all_parts_of_a_file_are_kept_warm_or_none(on: Backend) {
     let defaults = WarmDefaults { warms_sites: true, allowance_bytes: 2_048 + 30 };
     store.set_warm_defaults(defaults).await.unwrap();
     let vault = add_vault(&store, "ann").await;
-    store.set_keep_warm(&vault, &KeepWarm::AllRegions, &author("test")).await.unwrap().unwrap();
+    store
+        .set_keep_warm(&vault, &KeepWarm::AllRegions, &RevisionPrecondition::Any, &author("test"))
+        .await
+        .unwrap()
+        .unwrap();
     let mut edge = Follower::default();
     let mut warm_parts = async || {
         settle(&store).await;

@@ -5,6 +5,7 @@ use crate::{
         model::{KeepWarm, WarmDefaults},
         tests::{Follower, settle},
     },
+    revision::RevisionPrecondition,
     testing::{Backend, StoreExt as _, on_both},
 };
 
@@ -30,7 +31,12 @@ async fn a_site_keeps_its_live_deploy_and_fallback_assets_warm(on: Backend) {
     assert_eq!(warm_blobs(&scene, &mut edge).await, [3, 4]);
 
     let vault = &scene.template.vault;
-    scene.store.set_keep_warm(vault, &KeepWarm::Off, &author()).await.unwrap().unwrap();
+    scene
+        .store
+        .set_keep_warm(vault, &KeepWarm::Off, &RevisionPrecondition::Any, &author())
+        .await
+        .unwrap()
+        .unwrap();
     assert!(warm_blobs(&scene, &mut edge).await.is_empty());
 }
 
@@ -57,10 +63,18 @@ async fn fallback_assets_yield_to_the_owners_current_files(on: Backend) {
     assert_eq!(warm_blobs(&scene, &mut edge).await, [2, 3, 4]);
 
     let elsewhere = KeepWarm::Regions(vec!["us".to_owned()]);
-    store.set_keep_warm(&other, &elsewhere, &author()).await.unwrap().unwrap();
+    store
+        .set_keep_warm(&other, &elsewhere, &RevisionPrecondition::Any, &author())
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(warm_blobs(&scene, &mut edge).await, [3, 4]);
     assert_eq!(store.warm_summary(&other).await.unwrap().unwrap().blob_bytes, 1);
-    store.set_keep_warm(&other, &KeepWarm::Off, &author()).await.unwrap().unwrap();
+    store
+        .set_keep_warm(&other, &KeepWarm::Off, &RevisionPrecondition::Any, &author())
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(warm_blobs(&scene, &mut edge).await, [2, 3, 4]);
 }
 

@@ -1,6 +1,7 @@
 import { screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { expect, it, vi } from "vitest";
+import { callApi } from "@/api/calls";
 import { visitPage } from "@/demo/visit";
 
 const PAGE = "/sites?site=blog&tab=settings";
@@ -27,7 +28,32 @@ it.each([
   await visitPage(PAGE, { setLimits });
   await press("Set allowance");
   await userEvent.type(await screen.findByLabelText("Warm allowance"), input);
+  await screen.findByText("Current allowance");
   await press("Save allowance");
   await waitFor(() => expect(setLimits).toHaveBeenCalledOnce());
-  expect(setLimits).toHaveBeenCalledWith({ body: { owner: "acme", warmAllowanceBytes: bytes } });
+  expect(setLimits).toHaveBeenCalledWith({
+    ifMatch: '"r1"',
+    body: { owner: "acme", warmAllowanceBytes: bytes },
+  });
+});
+
+it("does not undo a concurrent change to the setting", async () => {
+  await visitPage(PAGE);
+  await press("Choose regions");
+  await userEvent.selectOptions(await screen.findByLabelText("Kept warm in"), "off");
+  await callApi("setKeepWarm", { id: "vlt_blog", body: { enabled: true } });
+  await press("Save setting");
+  await screen.findByText(/^Nothing was saved/);
+  expect((await callApi("getKeepWarm", { id: "vlt_blog" })).enabled).toBe(true);
+});
+
+it("does not undo a concurrent change to the allowance", async () => {
+  await visitPage(PAGE);
+  await press("Set allowance");
+  await screen.findByText("Current allowance");
+  await userEvent.type(screen.getByLabelText("Warm allowance"), "0");
+  await callApi("setLimits", { body: { owner: "acme", warmAllowanceBytes: 5 } });
+  await press("Save allowance");
+  await screen.findByText(/^Nothing was saved/);
+  expect((await callApi("getKeepWarm", { id: "vlt_blog" })).allowanceBytes).toBe(5);
 });

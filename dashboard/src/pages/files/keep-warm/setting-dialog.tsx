@@ -2,8 +2,8 @@
 
 import type { KeepWarmStatus } from "@wcdn/client";
 import { useState } from "react";
-import { callApi, useApiMutation } from "@/api/calls";
-import { assertUnchanged } from "@/api/snapshot";
+import { useApiMutation } from "@/api/calls";
+import { revisionTag } from "@/api/snapshot";
 import { shellQuote, wcdnCommand } from "@/format/shell";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -45,11 +45,10 @@ export function SettingDialog({ subject: { vaultId, noun, name }, status, close 
   const regions = mode === "chosen" ? input.split(/[\s,]+/).filter(Boolean) : [];
   const update = useApiMutation("setKeepWarm", {
     invalidates: ["getKeepWarm"],
-    precondition: async ({ id, body }) =>
-      assertUnchanged(body, before, await callApi("getKeepWarm", { id })),
     successMessage: () => words.saved,
   });
   const body = { enabled, regions };
+  const ifMatch = revisionTag(before.revision);
   const isChanged =
     mode !== modeOf(before) || (mode === "chosen" && regions.join() !== before.regions.join());
   return (
@@ -57,7 +56,7 @@ export function SettingDialog({ subject: { vaultId, noun, name }, status, close 
       title={words.title}
       submitLabel={words.save}
       close={close}
-      onSubmit={() => update.mutate({ id: vaultId, body }, { onSuccess: close })}
+      onSubmit={() => update.mutate({ id: vaultId, ifMatch, body }, { onSuccess: close })}
       mutation={update}
       isReady={isChanged && (mode !== "chosen" || regions.length > 0)}
       command={wcdnCommand(`${noun} update`, [name], { [cliOption(mode, regions)]: true })}

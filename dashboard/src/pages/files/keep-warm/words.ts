@@ -25,6 +25,7 @@ export const words = selectTranslation({
       used: (used: string, max: string) => `${used} of ${max}`,
       missing: "Nothing is warm until an operator gives this tenant an allowance.",
       open: "Set allowance",
+      current: "Current allowance",
       title: (owner: string) => `Warm allowance of ${owner}`,
       hint: "For all of the tenant's vaults and sites. Enter a size such as 50 GiB, 0 or default.",
       save: "Save allowance",
