@@ -33,6 +33,10 @@ struct DeliveryListJson {
     deliveries: Vec<json::Delivery>,
 }
 
+fn all_events() -> Vec<String> {
+    vec!["*".to_owned()]
+}
+
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -48,7 +52,8 @@ pub(super) async fn run(
     match args.command {
         None | Some(C::List) => list(client, output).await,
         Some(C::Create { name, url, wanted: filters }) => {
-            let (events, vaults) = (filters.events, filters.vaults);
+            let events = if filters.events.is_empty() { all_events() } else { filters.events };
+            let vaults = filters.vaults;
             let all_vaults = vaults.is_empty();
             let request = CreateWebhookRequest { name, url, events, vaults, all_vaults };
             create(client, output, request).await
@@ -75,7 +80,7 @@ pub(super) async fn run(
                 webhook,
                 name,
                 url,
-                events: list(filters.events, any_event),
+                events: list(if any_event { all_events() } else { filters.events }, false),
                 vaults: list(filters.vaults, any_vault),
                 enabled: (enable || disable).then_some(enable),
                 all_vaults: any_vault,

@@ -75,7 +75,7 @@ impl<'a> Customer<'a> {
         let begun = begun.header("upload-metadata", &about).send().await;
         assert_eq!(begun.status, 201, "{begun:?}");
         let upload = begun.header("location").rsplit('/').next().unwrap().to_owned();
-        let asked = json!({"name": name, "url": "https://hooks.example/", "allVaults": true});
+        let asked = json!({"name": name, "url": "https://hooks.example/", "events": ["*"], "allVaults": true});
         let made = ask("/webhooks").json(&asked).send().await.json();
         let webhook = text(&made["webhook"]["id"]);
         let (file, blob) = (text(&file["id"]), text(&file["blobId"]));

@@ -187,7 +187,7 @@ async fn retry_and_redelivery_keep_the_message_id() {
 #[tokio::test]
 async fn both_secrets_sign_during_rotation() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
-    let former = make(&stage, &stage.key, "cms", &receiver.url, &[]).await;
+    let former = make(&stage, &stage.key, "cms", &receiver.url, &["*"]).await;
     let rotated = post(&stage, "/webhooks/cms/rotate", json!({"grace": "1h"})).await.json();
     let latter = rotated["secret"].as_str().unwrap().to_owned();
     let tried = post(&stage, "/webhooks/cms/test", json!({})).await.json();
@@ -232,7 +232,7 @@ async fn restricted_key_sees_only_its_own_vault_events_and_webhooks() {
     let scopes = ["hooks:admin", "files:read"];
     let about = json!({"name": "ann", "scopes": scopes, "vaults": ["photos"]});
     let ann = post(&stage, "/keys", about).await.json()["key"].as_str().unwrap().to_owned();
-    make(&stage, &ann, "anns", &receiver.url, &[]).await;
+    make(&stage, &ann, "anns", &receiver.url, &["*"]).await;
     make(&stage, &stage.key, "ours", "http://127.0.0.1:1/", &["system.*"]).await;
     upload(&stage, &stage.key, "private", "secret.txt", "a").await;
     upload(&stage, &stage.key, "photos", "a.txt", "b").await;
@@ -253,6 +253,17 @@ async fn restricted_key_sees_only_its_own_vault_events_and_webhooks() {
     assert!(stage.ask("DELETE", "/keys/ann").send().await.status.is_success());
     let shown = stage.ask("GET", "/webhooks/anns").send().await.json();
     assert_eq!(shown["enabled"], false, "{shown}");
+}
+
+#[tokio::test]
+async fn stored_webhook_without_events_still_gets_all_of_them() {
+    let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
+    make(&stage, &stage.key, "cms", &receiver.url, &["custom.a"]).await;
+    stage.run_sql("UPDATE webhooks SET events = ''").await;
+    let renamed = stage.ask("PATCH", "/webhooks/cms").json(&json!({"name": "all"})).send().await;
+    assert_eq!(renamed.json()["events"], json!(["*"]), "{renamed:?}");
+    post(&stage, "/custom-events", json!({"name": "b"})).await;
+    while receiver.next().await.json()["type"] != "custom.b" {}
 }
 
 #[tokio::test]

@@ -22,7 +22,7 @@ pub struct Webhook {
     pub name: String,
     #[schema(example = "https://cms.example.com/wcdn")]
     pub url: String,
-    /// Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types.
+    /// Event types that the webhook receives, such as "file.certified" or "file.*". "*" means all types.
     pub events: Vec<String>,
     /// IDs of the vaults whose events the webhook receives. Empty for all vaults.
     pub vaults: Vec<String>,
@@ -52,9 +52,9 @@ pub struct NewWebhook {
     /// `outgoing.allow_private` setting permits other addresses.
     #[schema(example = "https://cms.example.com/wcdn")]
     url: String,
-    /// Event types to receive, such as "file.certified" or "file.*". Default: all types.
+    /// Event types to receive, such as "file.certified" or "file.*". Use "*" for all types. Cannot be empty.
     #[serde(default)]
-    #[schema(example = json!(["file.*"]))]
+    #[schema(required = true, example = json!(["file.*"]))]
     events: Vec<String>,
     /// IDs or names of the vaults to receive events for. Required unless `allVaults` is set.
     #[serde(default)]
@@ -75,8 +75,7 @@ pub struct CreatedWebhook {
     secret: String,
 }
 
-/// Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
-/// null to receive events for all vaults.
+/// Updates to a webhook. Omitted fields are unchanged. Set `vaults` to null to receive events for all vaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct WebhookPatch {
@@ -84,7 +83,9 @@ pub struct WebhookPatch {
     name: Option<String>,
     #[serde(default)]
     url: Option<String>,
+    /// Event types to receive. Use "*" for all types. Cannot be null or empty.
     #[serde(default, with = "given")]
+    #[schema(nullable = false)]
     events: Option<Option<Vec<String>>>,
     #[serde(default, with = "given")]
     vaults: Option<Option<Vec<String>>>,

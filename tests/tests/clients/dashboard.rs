@@ -57,7 +57,7 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
     has(uploader, Method::POST, "/invalidate", json!({"ids": [blob], "force": true})).await;
     let key = json!({"name": MARKUP, "scopes": ["files:read"], "allTenants": true});
     let key = has(uploader, Method::POST, "/keys", key).await;
-    let hook = json!({"name": MARKUP, "url": webhook, "allVaults": true});
+    let hook = json!({"name": MARKUP, "url": webhook, "events": ["*"], "allVaults": true});
     let hook = has(uploader, Method::POST, "/webhooks", hook).await;
     let rule = json!({
         "name": "hostile", "note": note, "kind": "threshold", "figure": "error_rate", "bound": 5,

@@ -1,6 +1,7 @@
 //! Confirmations. A missing or empty field means "everything" only if the request says so.
 //!
-//! Signed URLs confirm with `covers` instead of a flag; see `signed_urls::ops`.
+//! Signed URLs confirm with `covers` instead of a flag; see `signed_urls::ops`. A webhook's `events` use the
+//! pattern `*`; see `webhooks::ops`.
 
 use crate::refusal::Refusal;
 

@@ -304,6 +304,11 @@ fn parse_url(sender: &WebhookSender, text: &str) -> Result<Url, Refusal> {
 
 /// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
 fn parse_event_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<EventPattern>, Refusal> {
+    if texts.is_empty() {
+        let problem =
+            "is missing or empty; list event types, or subscribe to all of them with [\"*\"]";
+        return Err(Refusal::invalid("events", problem));
+    }
     check_filter_entry_count("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
         let invalid =

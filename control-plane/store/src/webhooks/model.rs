@@ -273,7 +273,11 @@ impl Webhook {
             id: self.id.to_string(),
             name: self.name.clone(),
             url: self.url.to_string(),
-            events: self.events.iter().map(ToString::to_string).collect(),
+            // Requests cannot have an empty list, so a caller could not send one back.
+            events: match self.events.is_empty() {
+                true => vec![EventPattern::all().to_string()],
+                false => self.events.iter().map(ToString::to_string).collect(),
+            },
             vaults: self.vaults.iter().map(ToString::to_string).collect(),
             enabled: self.enabled,
             disabled_reason: self.disabled_reason.clone(),

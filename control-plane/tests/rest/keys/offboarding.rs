@@ -44,7 +44,10 @@ async fn the_impact_lists_access_until_it_is_revoked() {
         ("/keys", json!({"name": "child", "scopes": ["files:read"], "allTenants": true})),
         ("/keys/bob/rotate", json!({"grace": "0s"})),
         ("/hooks", json!({"name": "purger"})),
-        ("/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true})),
+        (
+            "/webhooks",
+            json!({"name": "cms", "url": receiver.url, "events": ["*"], "allVaults": true}),
+        ),
         ("/vaults/photos/members", json!({"key": "bob", "role": "viewer"})),
     ] {
         post(&stage, &ann, path, body).await;
@@ -111,8 +114,13 @@ async fn a_tenants_webhook_moves_only_within_the_tenant() {
     let ann = tenant_key("ann", "acme").await;
     let rival = tenant_key("rival", "globex").await;
     tenant_key("bob", "acme").await;
-    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true}))
-        .await;
+    post(
+        &stage,
+        &ann,
+        "/webhooks",
+        json!({"name": "cms", "url": receiver.url, "events": ["*"], "allVaults": true}),
+    )
+    .await;
     stage.ask("DELETE", "/keys/ann").send().await;
     assert_eq!(transfer(&stage, &rival, "rival").await.status, 403);
     assert_eq!(transfer(&stage, &stage.key, "rival").await.status, 400);
@@ -130,8 +138,13 @@ async fn a_transfer_needs_permissions_and_keeps_hooks_working() {
     stage.make("weak", &["hooks:admin", "keys:admin"]).await;
     stage.make("strong", &["*"]).await;
     let hook = Hook::of(&post(&stage, &ann, "/hooks", json!({"name": "purger"})).await);
-    post(&stage, &ann, "/webhooks", json!({"name": "cms", "url": receiver.url, "allVaults": true}))
-        .await;
+    post(
+        &stage,
+        &ann,
+        "/webhooks",
+        json!({"name": "cms", "url": receiver.url, "events": ["*"], "allVaults": true}),
+    )
+    .await;
     assert_eq!(transfer(&stage, &ann, "strong").await.code(), "BEYOND_CALLER");
     // This key could have the webhook, but not the purge hook, so neither moves.
     assert_eq!(transfer(&stage, &stage.key, "weak").await.status, 400);

@@ -10,7 +10,7 @@ const mockWebhook = (id: string, name: string, overrides: Partial<Webhook> = {})
   id,
   name,
   url: `https://${id}.example.com/wcdn`,
-  events: [],
+  events: ["*"],
   vaults: [],
   enabled: true,
   failures: 0,
@@ -122,7 +122,7 @@ export const handlers: MockHandlers = {
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
       throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
-    const { name, url, events = [], vaults = [] } = body;
+    const { name, url, events, vaults = [] } = body;
     const created = mockWebhook(`whk_${mockWebhookStore.value.length}`, name, {
       url,
       events,

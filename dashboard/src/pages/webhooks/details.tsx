@@ -14,6 +14,7 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { WebhookStateBadge } from "./badges";
 import { DeleteWebhookDialog } from "./delete";
+import { isAllEvents } from "./events";
 import { WebhookForm } from "./form";
 import { RotateSecretDialog } from "./rotate";
 import { getWebhookState } from "./status";
@@ -112,7 +113,10 @@ function WebhookProperties({ webhook }: { webhook: Webhook }) {
     <DescriptionList
       items={[
         [propertiesText.url, renderList([url])],
-        [propertiesText.events, renderList(events, propertiesText.allEvents)],
+        [
+          propertiesText.events,
+          isAllEvents(events) ? propertiesText.allEvents : renderList(events),
+        ],
         [propertiesText.vaults, renderList(vaults, propertiesText.allVaults)],
         [propertiesText.success, renderTime(webhook.lastSuccessAt) ?? words.never],
         [propertiesText.failures, failures > 0 ? formatInteger(failures) : undefined],

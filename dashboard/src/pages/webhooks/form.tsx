@@ -14,6 +14,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput } from "@/ui/multi-value-input";
 import { SegmentedControl } from "@/ui/segments";
+import { ALL_EVENTS, isAllEvents } from "./events";
 import { revealWebhookSecret } from "./rotate";
 import { words } from "./words";
 
@@ -32,8 +33,8 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   const [existing] = useState(webhook);
   const [name, setName] = useState(existing?.name ?? "");
   const [url, setUrl] = useState(existing?.url ?? "");
-  const [isAll, setAll] = useState(!existing?.events.length);
-  const [events, setEvents] = useState(existing?.events ?? []);
+  const [isAll, setAll] = useState(isAllEvents(existing?.events ?? []));
+  const [events, setEvents] = useState(isAll ? [] : (existing?.events ?? []));
   const [vaults, setVaults] = useState(existing?.vaults ?? []);
   const [isAllVaults, setAllVaults] = useState(existing?.vaults.length === 0);
   const create = useApiMutation("createWebhook", {
@@ -52,7 +53,7 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   const values = {
     name: name.trim(),
     url: url.trim(),
-    events: isAll ? [] : events,
+    events: isAll ? [ALL_EVENTS] : events,
     vaults: isAllVaults ? [] : vaults,
   };
   const patch = changedFields(values, existing ?? {});
@@ -68,7 +69,11 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
     create.mutate({ body }, { onSuccess: ({ webhook }) => onCreated?.(webhook?.id) });
   };
   const hasVaults = isAllVaults || vaults.length > 0;
-  const filterOptions = { event: patch.events, vault: hasVaults ? patch.vaults : "VAULT" };
+  const eventOption = events.length > 0 ? patch.events : "EVENT";
+  const filterOptions = {
+    event: isAll ? undefined : eventOption,
+    vault: hasVaults ? patch.vaults : "VAULT",
+  };
   const command = existing
     ? wcdnCommand("webhooks update", [existing.id], {
         name: patch.name,

@@ -5,6 +5,7 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { WebhookStateBadge } from "./badges";
+import { isAllEvents } from "./events";
 import { getWebhookState } from "./status";
 import { words } from "./words";
 
@@ -37,7 +38,9 @@ const COLUMNS: readonly Column<Webhook>[] = [
     id: "events",
     header: columns.events,
     hidePriority: 3,
-    cell: ({ events }) => <UntrustedText truncate="lines" text={events.join(", ") || words.all} />,
+    cell: ({ events }) => (
+      <UntrustedText truncate="lines" text={isAllEvents(events) ? words.all : events.join(", ")} />
+    ),
   },
   {
     id: "success",

@@ -49,7 +49,7 @@ describe("the page of webhooks", () => {
     expect(updateWebhook).not.toHaveBeenCalled();
   });
 
-  it("subscribes to all vaults only when that is chosen", async () => {
+  it("subscribes to all vaults and all events only when that is chosen", async () => {
     const createWebhook = vi.fn(handlers.createWebhook);
     await visitPage("/webhooks", { createWebhook });
     await press("Create webhook");
@@ -58,8 +58,15 @@ describe("the page of webhooks", () => {
     expect(createWebhook).not.toHaveBeenCalled();
     await press("All vaults");
     await press("Create webhook");
+    expect(createWebhook).not.toHaveBeenCalled();
+    await press("All events");
+    await press("Create webhook");
     await screen.findByRole("dialog", { name: "Signing secret for webhook shop" });
-    expect(createWebhook.mock.lastCall?.[0].body).toMatchObject({ vaults: [], allVaults: true });
+    expect(createWebhook.mock.lastCall?.[0].body).toMatchObject({
+      events: ["*"],
+      vaults: [],
+      allVaults: true,
+    });
   });
 
   it("shows what was sent and what came back as text", async () => {

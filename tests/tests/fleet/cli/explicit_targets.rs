@@ -32,6 +32,9 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
         "webhooks create all https://hooks.example/ --event custom.a",
         "webhooks create one https://hooks.example/ --event custom.a --vault v",
         "webhooks update one --any-vault",
+        "vaults create quiet",
+        "webhooks create any https://hooks.example/ --vault quiet",
+        "webhooks update any --any-event",
         "alerts silences create --for 1h --reason test",
     ] {
         user.succeed(line).await;
