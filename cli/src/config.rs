@@ -71,6 +71,8 @@ pub(crate) enum ConfigError {
     },
     #[error("no API key: run `wcdn login URL`, set WCDN_API_KEY, or pass --api-key-file")]
     NoKey,
+    #[error("{name} is set but empty; give it a value, or run `unset {name}`")]
+    EmptyVariable { name: &'static str },
     #[error("logged out; run `wcdn login URL{}`", if name == DEFAULT_PROFILE { String::new() } else { format!(" --profile {name}") })]
     LoggedOut { name: String },
     #[error(
@@ -117,6 +119,8 @@ struct Settings {
     endpoint: Option<String>,
     api_key_file: Option<PathBuf>,
     ca_file: Option<PathBuf>,
+    /// The trust rule through which a CI job logged in.
+    trust_rule: Option<String>,
     /// Of the environment only.
     #[serde(skip)]
     api_key: Option<String>,
@@ -177,18 +181,19 @@ fn places(
     variable: impl Fn(&str) -> Option<OsString>,
 ) -> Result<Vec<Settings>, ConfigError> {
     let set = |name| variable(name).filter(|value| !value.is_empty());
-    let text = |name| set(name).and_then(|value| value.into_string().ok());
+    // An empty value is kept, so that an undefined shell variable does not select a saved key or endpoint.
+    let text = |name| variable(name).map(|value| value.to_string_lossy().into_owned());
     let flags = Settings {
         endpoint: args.endpoint,
         api_key_file: args.api_key_file,
         ca_file: args.ca_file,
-        api_key: None,
+        ..Settings::default()
     };
-    let environment = Settings {
+    let mut environment = Settings {
         endpoint: text("WCDN_ENDPOINT"),
-        api_key_file: None,
         ca_file: set("WCDN_CA_FILE").map(PathBuf::from),
         api_key: text("WCDN_API_KEY"),
+        ..Settings::default()
     };
     let is_named = args.profile.is_some();
     let name = args.profile.clone().unwrap_or_else(|| DEFAULT_PROFILE.to_owned());
@@ -197,10 +202,18 @@ fn places(
         None if is_named => return Err(ConfigError::NoHome),
         None => Default::default(),
     };
+    let has_endpoint = flags.endpoint.is_some() || (is_named && profile.endpoint.is_some());
+    if !has_endpoint && environment.endpoint.as_deref() == Some("") {
+        return Err(ConfigError::EmptyVariable { name: "WCDN_ENDPOINT" });
+    }
     // The key and CA of a login belong to its endpoint, and must not be used for another one.
     let requested = flags.endpoint.as_ref().or(environment.endpoint.as_ref());
     if !is_named && requested.is_some() && requested != profile.endpoint.as_ref() {
         return Ok(vec![flags, environment, head]);
+    }
+    // CI systems pass a secret that does not exist as an empty variable.
+    if profile.trust_rule.is_some() {
+        environment.api_key = environment.api_key.filter(|key| !key.is_empty());
     }
     let key_file =
         file_path(&variable).map(|path| path.with_file_name(profile::key_file_path(&name)));
@@ -249,7 +262,7 @@ fn settings(path: &Path, profile: Option<String>) -> Result<(Settings, Settings)
         endpoint: file.endpoint,
         api_key_file: file.api_key_file,
         ca_file: file.ca_file,
-        api_key: None,
+        ..Settings::default()
     };
     let folder = path.parent().unwrap_or(path);
     Ok((named.beside(folder), head.beside(folder)))
@@ -342,9 +355,10 @@ impl ApiKey {
     fn of(place: &Settings) -> Option<Result<Self, ConfigError>> {
         match &place.api_key_file {
             Some(path) => Some(Self::read(path)),
-            None => {
-                place.api_key.as_deref().map(|text| Self::parse(text, "WCDN_API_KEY".to_owned()))
-            }
+            None => place.api_key.as_deref().map(|text| match text {
+                "" => Err(ConfigError::EmptyVariable { name: "WCDN_API_KEY" }),
+                _ => Self::parse(text, "WCDN_API_KEY".to_owned()),
+            }),
         }
     }
 

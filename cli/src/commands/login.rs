@@ -54,6 +54,7 @@ pub(super) async fn run(
     let trusted_ca = ca_file.clone().or(profile.ca_file(&endpoint)?);
     let timeout = flags.call_timeout.duration();
     let anonymous = Connection::new(&endpoint, trusted_ca, ApiKey::anonymous(), timeout)?;
+    let trust_rule = args.trust_rule.clone();
     let Some(key) = obtain_key(args, flags.api_key_file.as_deref(), &anonymous).await? else {
         return Ok(CommandOutcome::Interrupted);
     };
@@ -62,7 +63,7 @@ pub(super) async fn run(
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
     let caller = client.call(LOGIN_LABEL, GetCallerRequest {}, rpc).await?;
     let key_name = &client.present(LOGIN_LABEL, caller.key, "no key")?.name;
-    profile.save(&endpoint, &key, ca_file.as_deref())?;
+    profile.save(&endpoint, &key, ca_file.as_deref(), trust_rule.as_deref())?;
 
     let path = &profile.path.to_string_lossy();
     if output.is_json() {

@@ -53,12 +53,17 @@ impl Profile {
         endpoint: &str,
         key: &ApiKey,
         ca_file: Option<&Path>,
+        trust_rule: Option<&str>,
     ) -> Result<(), ConfigError> {
         let key_file = key_file_path(&self.name);
         let ca_file = ca_file.map(Path::to_string_lossy);
         let mut settings = vec![("endpoint", endpoint), ("api_key_file", &key_file)];
         settings.extend(ca_file.as_deref().map(|path| ("ca_file", path)));
+        settings.extend(trust_rule.map(|name| ("trust_rule", name)));
         let (mut text, file) = self.read_config_file()?;
+        if trust_rule.is_none() {
+            remove_setting(&mut text, &self.name, "trust_rule");
+        }
         if file.profile.get(&self.name).is_some_and(|old| old.endpoint.as_deref() != Some(endpoint))
         {
             remove_setting(&mut text, &self.name, "ca_file");
@@ -248,11 +253,11 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let profile = Profile::locate("a", |_| Some(home.path().into())).unwrap();
         let (key, ca) = (ApiKey::parse("wcdn_k", String::new()).unwrap(), Path::new("/ca.pem"));
-        profile.save("https://old", &key, Some(ca)).unwrap();
-        profile.save("https://old", &key, None).unwrap();
+        profile.save("https://old", &key, Some(ca), None).unwrap();
+        profile.save("https://old", &key, None, None).unwrap();
         assert_eq!(profile.ca_file("https://old").unwrap().as_deref(), Some(ca));
         assert_eq!(profile.ca_file("https://new").unwrap(), None);
-        profile.save("https://new", &key, None).unwrap();
+        profile.save("https://new", &key, None, None).unwrap();
         assert_eq!(profile.ca_file("https://new").unwrap(), None);
     }
 

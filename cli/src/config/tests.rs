@@ -99,6 +99,41 @@ fn a_login_overrides_the_top_level_but_its_key_goes_only_to_its_own_endpoint() {
     }
 }
 
+/// Saves a login with the key `wcdn_login`.
+fn log_in(home: &Path, trust_rule: Option<&str>) {
+    let variable = |name: &str| (name == "HOME").then(|| OsString::from(home));
+    let login = profile::Profile::locate(DEFAULT_PROFILE, variable).unwrap();
+    let key = ApiKey::parse("wcdn_login", String::new()).unwrap();
+    login.save("http://login:5", &key, None, trust_rule).unwrap();
+}
+
+#[test]
+fn an_empty_variable_never_selects_a_saved_key_or_endpoint() {
+    let without_login = home(FILE);
+    let with_login = home(FILE);
+    log_in(with_login.path(), None);
+    for home in [&without_login, &with_login] {
+        for name in ["WCDN_API_KEY", "WCDN_ENDPOINT"] {
+            let error = read(flags(None, None), home.path(), &[(name, "")]).unwrap_err();
+            assert!(error.to_string().starts_with(&format!("{name} is set but empty")), "{error}");
+        }
+    }
+    // A profile that is selected explicitly takes precedence over the variables.
+    let empty = [("WCDN_API_KEY", ""), ("WCDN_ENDPOINT", "")];
+    assert_eq!(address(flags(None, Some("default")), with_login.path(), &empty), "http://login:5");
+}
+
+#[test]
+fn only_the_login_of_a_ci_job_applies_with_an_empty_key_variable() {
+    let home = home(FILE);
+    let connect = |endpoint| read(flags(endpoint, None), home.path(), &[("WCDN_API_KEY", "")]);
+    log_in(home.path(), Some("deploy"));
+    assert_eq!(connect(None).unwrap().key.header(), "wcdn_login");
+    assert!(matches!(connect(Some("http://other:6")), Err(ConfigError::EmptyVariable { .. })));
+    log_in(home.path(), None);
+    assert!(matches!(connect(None), Err(ConfigError::EmptyVariable { .. })));
+}
+
 #[test]
 fn a_handwritten_profile_named_default_applies_only_when_it_is_selected() {
     let plain = address(flags(None, None), home(FILE).path(), &[]);
@@ -110,7 +145,7 @@ fn a_handwritten_profile_named_default_applies_only_when_it_is_selected() {
 #[test]
 fn without_any_word_it_is_the_local_control_plane_but_a_key_is_needed() {
     let empty = tempfile::tempdir().unwrap();
-    let with_key = [("WCDN_API_KEY", "wcdn_key"), ("WCDN_ENDPOINT", "")];
+    let with_key = [("WCDN_API_KEY", "wcdn_key")];
     assert_eq!(address(flags(None, None), empty.path(), &with_key), DEFAULT_ENDPOINT);
     let without = read(flags(None, None), empty.path(), &[]);
     assert!(matches!(without, Err(ConfigError::NoKey)));

@@ -88,6 +88,15 @@ async fn a_variable_that_overrides_the_login_causes_a_warning() {
 }
 
 #[tokio::test]
+async fn an_empty_key_variable_allows_a_login_but_does_not_select_it() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::bare().set("WCDN_API_KEY", "");
+    shell.pipe(KEY, &format!("login {}", control_plane.url())).await.done();
+    let error = shell.run("whoami").await.failed(2);
+    assert!(error.starts_with("WCDN_API_KEY is set but empty"), "{error}");
+}
+
+#[tokio::test]
 async fn the_prompt_does_not_echo_the_key() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::bare();
