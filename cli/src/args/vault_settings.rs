@@ -198,7 +198,7 @@ pub(crate) fn describe(vault: Vault, size: impl Fn(u64) -> String) -> Vec<(&'sta
         ("batching", format!("{}{delay}", yes_no(batch))),
         ("repacking", yes_no(repack)),
         ("backend", backend.unwrap_or_else(|| "Walrus publishers".to_owned())),
-        ("encrypted", encryption),
+        ("encrypt uploads", encryption),
         ("access", access.unwrap_or_default()),
         ("max age", max_age),
         ("website", hosted_site.unwrap_or_else(|| yes_no(site))),

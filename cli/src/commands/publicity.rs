@@ -9,12 +9,19 @@ pub(super) fn announce_vault(vault: &Vault) {
     if vault.access() != VaultAccess::Public {
         return;
     }
+    let files = match vault.files {
+        0 => "its files".to_owned(),
+        1 => "its 1 existing file".to_owned(),
+        count => format!("all {count} existing files"),
+    };
     let effect = if vault.encrypted {
-        "anyone can download its ciphertext by name"
+        format!("anyone can download the ciphertext of {files} by name")
     } else if vault.server_side_encryption {
-        "edges decrypt its files for anyone who requests them by name"
+        format!("anyone can download {files} by name, because edges decrypt the content")
     } else {
-        "anyone can download its files, and new ones stay readable on Walrus even after you delete them"
+        format!(
+            "anyone can download {files}, and new ones stay readable on Walrus even after you delete them"
+        )
     };
     complain(&format!("vault {} is public: {effect}", quoted(&vault.name)));
 }

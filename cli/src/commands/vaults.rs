@@ -89,13 +89,13 @@ pub(super) async fn run(
                 UpdateVaultRequest { name, owner, ..change.to_update_request(vault, no_tags) };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
-            print_warning(&response.warning);
             let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
-            if change.server_side_encryption {
-                server_side_encryption::confirm_enabled(&vault)?;
-            }
             if change.server_side_encryption || change.access.is_some() {
                 publicity::announce_vault(&vault);
+            }
+            print_warning(&response.warning);
+            if change.server_side_encryption {
+                server_side_encryption::confirm_enabled(&vault)?;
             }
             delivery::confirm_applied(client, &vault, &change.delivery, change.hide_old_versions)?;
             keep_warm::apply(client, output, &vault.id, change.warm).await?;

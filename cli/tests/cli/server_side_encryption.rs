@@ -36,7 +36,10 @@ async fn commands_report_what_encryption_does_not_protect() {
     let (_control_plane, shell) = start().await;
     for (line, notice) in [
         ("vaults update docs --server-side-encryption", "2 files will remain in plain text"),
-        ("vaults update docs --access public", "edges decrypt its files for anyone"),
+        (
+            "vaults update docs --access public",
+            "all 2 existing files by name, because edges decrypt",
+        ),
         ("export --vault docs", "rejects those rows"),
         ("files trash fil_1", "keep their keys in the trash"),
         ("files rm fil_1 --yes", "wrapped keys stay in database backups"),

@@ -30,7 +30,10 @@ async fn files_are_secret_until_a_command_says_that_they_are_public() {
     assert!(!says_public("files move open/b.txt open/renamed.txt --wait").await);
     assert_leads(&fleet, "/cdn/n/open/renamed.txt", "content of b.txt").await;
 
-    assert!(says_public("vaults update docs --access public --wait").await);
+    let (shown, notices) = user.succeed("vaults update docs --access public --wait").await;
+    let first = "wcdn: vault docs is public: anyone can download its 1 existing file";
+    assert!(notices.starts_with(first), "{notices}");
+    assert!(shown.contains("\nencrypt uploads no\n"), "{shown}");
     assert_leads(&fleet, "/cdn/n/docs/a.txt", "content of a.txt").await;
     user.succeed("upload c.txt --vault docs --wait").await;
     assert_eq!(stored(&owner.file("docs%2Fc.txt").await).await, "content of c.txt");
