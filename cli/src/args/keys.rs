@@ -72,7 +72,8 @@ pub(crate) enum KeysCommand {
     },
     /// Replace an API key's secret, and print the new one, which is shown only once
     ///
-    /// If you rotate the key that you are logged in with, the login gets the new secret.
+    /// If you rotate the key that you are logged in with, the login gets the new secret. URLs that the key signed stay
+    /// valid; to revoke them, run `wcdn keys delete KEY` or `wcdn links rotate VAULT`.
     #[command(after_long_help = examples(&["wcdn keys rotate ci --grace 1h"]))]
     Rotate {
         /// API key name or ID

@@ -171,6 +171,23 @@ fn note_combined_access(key: &ApiKey) {
     }
 }
 
+/// Prints that a new key can access all tenants, if nothing restricts it.
+fn note_unrestricted_access(key: &ApiKey) {
+    let key = key_document(key.clone());
+    if key.owners.is_empty() && key.vaults.is_empty() && !key.member_only {
+        complain(
+            "note: this key applies to every tenant; to restrict it, pass --tenant, --site or --vault to \
+             `wcdn keys update`",
+        );
+    }
+}
+
+/// Replaces the request field `owners` with the flag that sets it.
+fn name_tenant_flag(violation: &FieldViolation) -> Option<FieldViolation> {
+    let problem = violation.description.replace("specify the owner", "specify the tenant");
+    violation.field.starts_with("owners").then(|| FieldViolation::new("--tenant", problem))
+}
+
 /// Prints the scopes that an update removed, because users expect `--scope` to add one.
 fn note_lost_scopes(former: &[String], key: &ApiKey) {
     let current = key.settings.iter().flat_map(|settings| &settings.scopes);
@@ -215,9 +232,11 @@ async fn create(
             let problem = "is required, such as --role developer or --scope cache:purge";
             (has_no_scopes && it.field == "scopes")
                 .then(|| FieldViolation::new("--role or --scope", problem))
+                .or_else(|| name_tenant_flag(it))
         })
     })?;
     let key = client.present(KEY, made.key, "no key")?;
+    note_unrestricted_access(&key);
     note_combined_access(&key);
     secret::print(output, &made.text, key)
 }
@@ -244,7 +263,8 @@ async fn set(
     let settings = Some(applied(args, before));
     let question = UpdateKeyRequest { key, revision, settings, all_tenants };
     let rpc = async |admin: &mut Admin, request| admin.keys.update_key(request).await;
-    let told = client.call(KEY, question, rpc).await?;
+    let told = client.call(KEY, question, rpc).await;
+    let told = told.map_err(|failure| failure.reword_violations(name_tenant_flag))?;
     let key = client.present(KEY, told.key, "no key")?;
     note_lost_scopes(&former_scopes, &key);
     note_combined_access(&key);

@@ -45,7 +45,10 @@ async fn scopes_and_networks_of_a_key_apply_on_the_http_port() {
     let (fleet, _) = fleet(|it| it.regions = 1).await;
     let plane = fleet.cluster.control_plane().unwrap();
     let (operator, user) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let login = |key: &str| format!("login http://{}/#key={}", plane.http, key.trim());
+    // The key is the first line, and notices follow it.
+    let login = |printed: &str| {
+        format!("login http://{}/#key={}", plane.http, printed.lines().next().unwrap())
+    };
     run(&operator, &login(&plane.key), 0).await;
 
     let create = "keys create -q --scope files:read --network";

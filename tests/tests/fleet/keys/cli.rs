@@ -53,6 +53,9 @@ async fn surprising_or_invalid_flags_are_explained() {
 
     for (command, start) in [
         ("keys create x", "wcdn: --role or --scope is required"),
+        ("keys create x --role ci --tenant acmee", "wcdn: --tenant refers to the unknown tenant"),
+        ("keys create x --role ci --tenant=", "wcdn: --tenant is empty; specify the tenant"),
+        ("keys update bob --tenant acmee", "wcdn: --tenant refers to the unknown tenant"),
         ("keys delete ann --transfer-to ci", "wcdn: --transfer-to is \"ci\""),
         ("keys transfer ann --to ci", "wcdn: --to is \"ci\""),
     ] {
