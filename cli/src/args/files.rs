@@ -60,7 +60,8 @@ pub(crate) enum FilesCommand {
     },
     /// List the files of non-public vaults that anyone can read from Walrus in plain text, and until when
     ///
-    /// Renewal stores an uploaded file as ciphertext. The file is listed until its plain text expires.
+    /// Renewal stores an uploaded file as ciphertext. The file is listed until its plain text expires. The list includes
+    /// the trash, but not permanently deleted files, whose plain text also stays on Walrus until it expires.
     #[command(after_long_help = examples(&["wcdn files exposed", "wcdn files exposed --vault invoices --json"]))]
     Exposed {
         /// Only list the files of this site

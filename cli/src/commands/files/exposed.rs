@@ -18,6 +18,9 @@ use crate::{
 const RENEWING_ADVICE: &str = "files in the state \"renewing\" stay exposed: upload imported files again, \
     and for the others, have the operator check `wcdn alerts list`";
 
+const DELETED_NOTICE: &str = "permanently deleted files are not listed; those that were stored in plain text \
+    stay readable on Walrus until their storage expires";
+
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -62,10 +65,11 @@ fn print(output: &Output, files: Vec<ExposedFile>) -> io::Result<()> {
     }
     output.table(&table)?;
     if files.is_empty() {
-        output
-            .remark("no private file that is visible to this API key is on Walrus in plain text")?;
+        output.remark(
+            "no existing private file that is visible to this API key is on Walrus in plain text",
+        )?;
     } else if files.iter().any(|file| file.state() == ExposureState::Renewing) {
         output.remark(RENEWING_ADVICE)?;
     }
-    Ok(())
+    output.remark(DELETED_NOTICE)
 }

@@ -148,7 +148,12 @@ async fn blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_e
     let all_in =
         |state: &str| json!(contents.each_ref().map(|(name, _)| json!([name, state, end])));
     assert_eq!(deployment.exposed().await, all_in("scheduled"));
-    assert_eq!(network.tenant("bob").await.run_json("files exposed").await["files"], json!([]));
+    let bob = network.tenant("bob").await;
+    assert_eq!(bob.run_json("files exposed").await["files"], json!([]));
+    for account in [ann, &bob] {
+        let printed = account.run("files exposed").await;
+        assert!(printed.contains("permanently deleted files are not listed"), "{printed}");
+    }
 
     fleet.operator().barrier().await;
     let mut urls = Vec::new();
