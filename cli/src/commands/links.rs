@@ -78,8 +78,14 @@ async fn create(
             TargetProblem::Missing => ("does not exist yet", "uploaded"),
             TargetProblem::NeedsPin => ("is rejected by the edges (content.only)", "pinned"),
         };
+        let hint = match problem {
+            TargetProblem::Missing if !target.is_folder() => {
+                format!("; to sign a folder, pass `{vault}/{path}/ --folder`")
+            }
+            _ => String::new(),
+        };
         complain(&format!(
-            "warning: {vault}/{path} {cause}; the signed URL will work once it is {remedy}"
+            "warning: {vault}/{path} {cause}; the signed URL will work once it is {remedy}{hint}"
         ));
     }
     if link.public_vault && !output.is_json() && !output.is_quiet() {

@@ -39,6 +39,8 @@ async fn omitted_flags_keep_their_meaning_and_empty_values_are_rejected() {
     ] {
         user.succeed(line).await;
     }
+    let (_, warning) = user.succeed("links create v/d").await;
+    assert!(warning.contains("to sign a folder, pass `v/d/ --folder`"), "{warning}");
     // This is what a script sends for "v/$name" with an empty name.
     let unconfirmed = user.run("links create v/ -q").await;
     let message = String::from_utf8_lossy(&unconfirmed.stderr);
