@@ -1,13 +1,13 @@
 //! TIFF sources. A file with several pages gives its first one.
 
-use std::io::Cursor;
+use std::io::{Cursor, ErrorKind};
 
 use image::{
     ColorType, DynamicImage, ImageDecoder as _, ImageError, Limits, codecs::tiff::TiffDecoder,
 };
 use wcdn_resize::ResizeError;
 
-use super::decoded::{Decoded, checked_size, damaged};
+use super::decoded::{Decoded, checked_size, damaged, truncated};
 use crate::{
     color::{ColorModel, ColorSpace},
     orientation::Orientation,
@@ -42,6 +42,9 @@ fn supported<T>(result: Result<T, ImageError>) -> Result<Option<T>, ResizeError>
         Ok(value) => Ok(Some(value)),
         Err(ImageError::Unsupported(_)) => Ok(None),
         Err(ImageError::Limits(_)) => Err(ResizeError::out_of_memory()),
+        Err(ImageError::IoError(error)) if error.kind() == ErrorKind::UnexpectedEof => {
+            Err(truncated())
+        }
         Err(error) => Err(damaged(error)),
     }
 }

@@ -34,7 +34,7 @@ async fn a_tiff_becomes_a_format_that_browsers_show() {
 async fn a_truncated_or_oversized_tiff_is_rejected() {
     let source = image("tiff/lzw.tif");
     let cut = pool(Limits::default()).resize(THUMBNAIL, &[source.slice(..100)]).await;
-    assert!(matches!(cut, Err(ResizeError::Damaged(_))), "{cut:?}");
+    assert!(matches!(&cut, Err(ResizeError::Damaged(why)) if why.contains("truncated")), "{cut:?}");
     let limited = pool(Limits { max_pixels: 1_000, ..Limits::default() });
     let large = limited.resize(THUMBNAIL, &[source]).await;
     assert!(matches!(large, Err(ResizeError::TooLarge(_))), "{large:?}");

@@ -208,6 +208,7 @@ async fn explain_names_the_image_as_the_cause_even_while_it_is_pending() {
     check("a.jpg?width=300&height=200&fit=cover", "SERVED", "cropped to at most 512 by 341").await;
     check("a.jpg?fit=fill", "SERVED", "ignores the invalid fit").await;
     check("phone.heic?width=64", "IMAGE_NOT_RESIZABLE", "unsupported format").await;
+    check("phone.heic?width=64", "IMAGE_NOT_RESIZABLE", "TIFF with a palette").await;
 
     operator.run("vaults update media --resize-images=false --wait").await;
     let off = check("a.jpg?width=64", "SERVED", "resizing is off").await;

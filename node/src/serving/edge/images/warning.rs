@@ -78,8 +78,8 @@ impl Obstacle {
             }
             Self::Unverified => "the edge's verify.mode is off; the operator can enable it",
             Self::Unsupported => {
-                "the file has an unsupported format, such as HEIC; upload a JPEG, PNG, WebP or \
-                 AVIF image"
+                "the file has an unsupported format, such as HEIC, BigTIFF, or TIFF with a palette, \
+                 YCbCr or gray with alpha; upload a JPEG, PNG, WebP, AVIF or RGB TIFF image"
             }
         }
     }
