@@ -46,11 +46,27 @@ pub(crate) struct Redirector {
     lookups: LookupLimiter,
 }
 
-/// Returns whether a request is an unsigned read that an edge could serve.
-pub(crate) fn is_read(parts: &Parts, target: &Target, query: &Query) -> bool {
+/// Rejects an unsigned read of an old version. The bucket is not looked up, so the error reveals nothing about it.
+pub(crate) fn reject_old_version(parts: &Parts, target: &Target, query: &Query) -> S3Result<()> {
+    let names_version = query.get("versionId").is_some_and(|version| version != "null");
+    if names_version && is_unsigned_read(parts, target, query) {
+        return Err(S3Code::AccessDenied.error(
+            "old versions need an API key, and S3 does not serve them; request the file from an edge \
+             with ?version=N and the x-api-key header",
+        ));
+    }
+    Ok(())
+}
+
+fn is_unsigned_read(parts: &Parts, target: &Target, query: &Query) -> bool {
     (parts.method == Method::GET || parts.method == Method::HEAD)
         && !target.key.is_empty()
         && auth::is_unsigned(&parts.headers, query)
+}
+
+/// Returns whether a request is an unsigned read that an edge could serve.
+pub(crate) fn is_read(parts: &Parts, target: &Target, query: &Query) -> bool {
+    is_unsigned_read(parts, target, query)
         && !query
             .iter()
             .any(|(name, _)| SUBRESOURCES.contains(&name) || name.starts_with("response-"))

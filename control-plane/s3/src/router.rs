@@ -157,6 +157,7 @@ impl Server {
         auth::promote_query_headers(&mut parts.headers, &query)?;
         let route = Route::select(&parts, &target, &query)?;
         exchange.operation = route.name;
+        anonymous::reject_old_version(&parts, &target, &query)?;
         let (caller, payload) =
             auth::authenticate(&services, &parts, &query, body, address, route.operation).await?;
         headers::reject_unsupported(&parts.headers)?;

@@ -62,6 +62,8 @@ def test_unsigned_reads_of_a_public_bucket_redirect_to_an_edge(network, alice, s
         assert headers["access-control-allow-origin"] == "*"
     assert network.fetch(alice.endpoint + path)[2] == b"public"
     assert b"NoSuchKey" in network.fetch(f"{alice.endpoint}/assets/missing")[2]
+    status, _, body = network.fetch(f"{alice.endpoint}{path}?versionId=1")
+    assert status == 403 and b"old versions need an API key" in body
     for target, method in [("/assets", "GET"), (f"{path}?tagging", "GET"), (path, "DELETE")]:
         assert unsigned(alice, target, method)[0] == 403
 
