@@ -1031,6 +1031,8 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   setLimits: { takes: {
+    /** Only apply the request if the ETag of the subject's limits is one of these ETags. See `revision` in `GET /usage`. */
+    ifMatch?: string;
     body: Api.NewLimits;
   }; gives: Api.ChangedLimits };
   /**
@@ -1580,6 +1582,8 @@ export interface Operations {
   updateSite: { takes: {
     /** Site name. */
     site: string;
+    /** Only apply the request if the site's current ETag is one of these ETags. Use * to match any ETag. */
+    ifMatch?: string;
     body: Api.SiteUpdate;
   }; gives: Api.ChangedSite };
   /**
@@ -2097,6 +2101,8 @@ export interface Operations {
   setKeepWarm: { takes: {
     /** Vault ID or name. For a site, pass its `vaultId`. */
     id: string;
+    /** Only apply the request if the keep-warm setting's current ETag is one of these ETags. Use * to match any ETag. */
+    ifMatch?: string;
     body: Api.KeepWarmSetting;
   }; gives: Api.KeepWarmStatus };
   /**
@@ -2346,6 +2352,8 @@ export interface Operations {
   updateWebhook: { takes: {
     /** Webhook ID or name. */
     id: string;
+    /** Only apply the request if the webhook's current ETag is one of these ETags. Use * to match any ETag. */
+    ifMatch?: string;
     body: Api.WebhookPatch;
   }; gives: Api.Webhook };
   /**

@@ -1262,6 +1262,8 @@ export type KeepWarmStatus = {
   progress: WarmRegion[];
   /** The chosen regions. Empty for all regions, including those that are added later. */
   regions: string[];
+  /** An opaque number that changes with the vault's own setting, but not with progress. The ETag of revision 7 is `"r7"`. */
+  revision: number;
   /** The part of the allowance that all of the owner's vaults use. */
   usedBytes: number;
 };
@@ -2054,7 +2056,7 @@ export type NewVault = {
   /** Whether to serve the vault as a website. */
   site?: boolean;
   /**
-   * Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+   * Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
    * Default: true.
    */
   strictImages?: boolean | null;
@@ -2065,8 +2067,8 @@ export type NewVault = {
 export type NewWebhook = {
   /** Confirms that `vaults` is empty, so the webhook receives the events of every vault. Required in that case. */
   allVaults?: boolean;
-  /** Event types to receive, such as "file.certified" or "file.*". Default: all types. */
-  events?: string[];
+  /** Event types to receive, such as "file.certified" or "file.*". Use "*" for all types. Cannot be empty. */
+  events: string[];
   name: string;
   /**
    * URL that receives the events. The webhook URL must be a public `https` address, unless the control plane's
@@ -2833,6 +2835,8 @@ export type Site = {
   renewalProblem?: string;
   /** Whether the site's storage is renewed automatically. */
   renews: boolean;
+  /** An opaque number that changes with the settings, but not with deploys. The ETag of revision 7 is `"r7"`. */
+  revision: number;
   /** URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null. */
   url?: string | null;
   /** ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys. */
@@ -2999,6 +3003,11 @@ export type TenantLimits = {
   reason?: string | null;
   /** The error code that viewers get because of this subject or its owner, such as `SUSPENDED`. */
   restriction?: string | null;
+  /**
+   * An opaque number that changes with the caps, the budget and the warm allowance. The ETag of revision 7 is `"r7"`.
+   * A subject that has none of them is at revision 1.
+   */
+  revision: number;
   /** Null unless this subject itself is suspended. */
   suspendedAt?: string | null;
   /** The monthly traffic cap that the tenant set. 0 if there is none. The lower cap applies. */
@@ -3331,7 +3340,7 @@ export type Vault = {
    * apply the rules in the `_redirects` and `_headers` files.
    */
   site: boolean;
-  /** Whether a request with image options gets an error instead of the original, if edges cannot resize the file. */
+  /** Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image. */
   strictImages?: boolean;
   tags: string[];
 };
@@ -3384,7 +3393,7 @@ export type VaultPatch = {
   serverSideEncryption?: boolean | null;
   site?: boolean | null;
   /**
-   * Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+   * Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
    * If omitted, turning on `resizeImages` turns this on too.
    */
   strictImages?: boolean | null;
@@ -3601,7 +3610,7 @@ export type Webhook = {
   /** Reason why the webhook was disabled automatically, or null if it was not. */
   disabledReason?: string | null;
   enabled: boolean;
-  /** Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types. */
+  /** Event types that the webhook receives, such as "file.certified" or "file.*". "*" means all types. */
   events: string[];
   /** Number of failed attempts since the last successful delivery. */
   failures: number;
@@ -3609,6 +3618,8 @@ export type Webhook = {
   lastSuccessAt?: string | null;
   /** Unique name of the webhook. */
   name: string;
+  /** An opaque number that changes with the settings, but not with deliveries. The ETag of revision 7 is `"r7"`. */
+  revision: number;
   url: string;
   /** IDs of the vaults whose events the webhook receives. Empty for all vaults. */
   vaults: string[];
@@ -3616,16 +3627,14 @@ export type Webhook = {
   waiting: number;
 };
 
-/**
- * Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
- * null to receive events for all vaults.
- */
+/** Updates to a webhook. Omitted fields are unchanged. Set `vaults` to null to receive events for all vaults. */
 export type WebhookPatch = {
   /** Confirms that the update removes the vault filter. Required in that case. */
   allVaults?: boolean;
   /** Enabling the webhook of a revoked or expired API key transfers it to the caller's key. */
   enabled?: boolean | null;
-  events?: string[] | null;
+  /** Event types to receive. Use "*" for all types. Cannot be null or empty. */
+  events?: string[];
   name?: string | null;
   url?: string | null;
   vaults?: string[] | null;

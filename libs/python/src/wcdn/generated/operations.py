@@ -1368,15 +1368,22 @@ class Operations(BaseClient):
         )
         return result
 
-    def set_limits(self, body: api.NewLimits) -> api.ChangedLimits:
+    def set_limits(self, body: api.NewLimits, *, if_match: str | None = None) -> api.ChangedLimits:
         """Set a traffic cap, a storage budget or a warm allowance
 
         Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
         exceed a budget wait.
 
         Requires an API key with the scope `files:write`.
+
+        - `if_match`: Only apply the request if the ETag of the subject's limits is one of these ETags. See `revision` in `GET /usage`.
         """
-        result: api.ChangedLimits = self._call("POST", "/limits", body=body)
+        result: api.ChangedLimits = self._call(
+            "POST",
+            "/limits",
+            headers={"If-Match": if_match},
+            body=body,
+        )
         return result
 
     def resume(self, body: api.Resumption) -> api.ChangedLimits:
@@ -2003,7 +2010,13 @@ class Operations(BaseClient):
         result: api.Site = self._call("GET", f"/sites/{quote_segment(site)}")
         return result
 
-    def update_site(self, site: str, body: api.SiteUpdate) -> api.ChangedSite:
+    def update_site(
+        self,
+        site: str,
+        body: api.SiteUpdate,
+        *,
+        if_match: str | None = None,
+    ) -> api.ChangedSite:
         """Update a site
 
         Sets the primary domain, the redirect from HTTP to HTTPS, and password protection.
@@ -2011,8 +2024,14 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `site`: Site name.
+        - `if_match`: Only apply the request if the site's current ETag is one of these ETags. Use * to match any ETag.
         """
-        result: api.ChangedSite = self._call("PATCH", f"/sites/{quote_segment(site)}", body=body)
+        result: api.ChangedSite = self._call(
+            "PATCH",
+            f"/sites/{quote_segment(site)}",
+            headers={"If-Match": if_match},
+            body=body,
+        )
         return result
 
     def list_deploys(
@@ -2651,7 +2670,13 @@ class Operations(BaseClient):
         result: api.KeepWarmStatus = self._call("GET", f"/vaults/{quote_segment(id)}/keep-warm")
         return result
 
-    def set_keep_warm(self, id: str, body: api.KeepWarmSetting) -> api.KeepWarmStatus:
+    def set_keep_warm(
+        self,
+        id: str,
+        body: api.KeepWarmSetting,
+        *,
+        if_match: str | None = None,
+    ) -> api.KeepWarmStatus:
         """Keep a vault or site warm
 
         Edges keep the current files and their names on disk, so that reads do not wait for Walrus. They fetch the files in the
@@ -2660,10 +2685,12 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name. For a site, pass its `vaultId`.
+        - `if_match`: Only apply the request if the keep-warm setting's current ETag is one of these ETags. Use * to match any ETag.
         """
         result: api.KeepWarmStatus = self._call(
             "PUT",
             f"/vaults/{quote_segment(id)}/keep-warm",
+            headers={"If-Match": if_match},
             body=body,
         )
         return result
@@ -2942,7 +2969,13 @@ class Operations(BaseClient):
         result: api.Webhook = self._call("GET", f"/webhooks/{quote_segment(id)}")
         return result
 
-    def update_webhook(self, id: str, body: api.WebhookPatch) -> api.Webhook:
+    def update_webhook(
+        self,
+        id: str,
+        body: api.WebhookPatch,
+        *,
+        if_match: str | None = None,
+    ) -> api.Webhook:
         """Update a webhook
 
         Omitted fields are unchanged (RFC 7396). Enabling a disabled webhook resumes its pending deliveries.
@@ -2950,8 +2983,14 @@ class Operations(BaseClient):
         Requires an API key with the scope `hooks:admin`.
 
         - `id`: Webhook ID or name.
+        - `if_match`: Only apply the request if the webhook's current ETag is one of these ETags. Use * to match any ETag.
         """
-        result: api.Webhook = self._call("PATCH", f"/webhooks/{quote_segment(id)}", body=body)
+        result: api.Webhook = self._call(
+            "PATCH",
+            f"/webhooks/{quote_segment(id)}",
+            headers={"If-Match": if_match},
+            body=body,
+        )
         return result
 
     def list_deliveries(

@@ -585,6 +585,8 @@ class Site(TypedDict):
     """
     renews: bool
     """Whether the site's storage is renewed automatically."""
+    revision: int
+    """An opaque number that changes with the settings, but not with deploys. The ETag of revision 7 is `"r7"`."""
     url: NotRequired[str | None]
     """URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null."""
     vaultId: str
@@ -673,7 +675,7 @@ class Vault(TypedDict):
     apply the rules in the `_redirects` and `_headers` files.
     """
     strictImages: NotRequired[bool]
-    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file."""
+    """Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image."""
     tags: list[str]
 
 
@@ -1523,6 +1525,8 @@ class KeepWarmStatus(TypedDict):
     """The progress in each region that should hold the vault."""
     regions: list[str]
     """The chosen regions. Empty for all regions, including those that are added later."""
+    revision: int
+    """An opaque number that changes with the vault's own setting, but not with progress. The ETag of revision 7 is `"r7"`."""
     usedBytes: int
     """The part of the allowance that all of the owner's vaults use."""
 
@@ -2327,7 +2331,7 @@ class NewVault(TypedDict):
     site: NotRequired[bool]
     """Whether to serve the vault as a website."""
     strictImages: NotRequired[bool | None]
-    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    """Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
     Default: true.
     """
     tags: NotRequired[list[str]]
@@ -2338,8 +2342,8 @@ class NewWebhook(TypedDict):
 
     allVaults: NotRequired[bool]
     """Confirms that `vaults` is empty, so the webhook receives the events of every vault. Required in that case."""
-    events: NotRequired[list[str]]
-    """Event types to receive, such as "file.certified" or "file.*". Default: all types."""
+    events: list[str]
+    """Event types to receive, such as "file.certified" or "file.*". Use "*" for all types. Cannot be empty."""
     name: str
     url: str
     """URL that receives the events. The webhook URL must be a public `https` address, unless the control plane's
@@ -3274,6 +3278,10 @@ class TenantLimits(TypedDict):
     """The reason for the suspension."""
     restriction: NotRequired[str | None]
     """The error code that viewers get because of this subject or its owner, such as `SUSPENDED`."""
+    revision: int
+    """An opaque number that changes with the caps, the budget and the warm allowance. The ETag of revision 7 is `"r7"`.
+    A subject that has none of them is at revision 1.
+    """
     suspendedAt: NotRequired[str | None]
     """Null unless this subject itself is suspended."""
     tenantCapBytes: int
@@ -3582,7 +3590,7 @@ class VaultPatch(TypedDict):
     """
     site: NotRequired[bool | None]
     strictImages: NotRequired[bool | None]
-    """Whether a request with image options gets an error instead of the original, if edges cannot resize the file.
+    """Whether edges return an error instead of the original, if resizing is on and they cannot resize a raster image.
     If omitted, turning on `resizeImages` turns this on too.
     """
     tags: NotRequired[list[str] | None]
@@ -3698,13 +3706,15 @@ class Webhook(TypedDict):
     """Reason why the webhook was disabled automatically, or null if it was not."""
     enabled: bool
     events: list[str]
-    """Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types."""
+    """Event types that the webhook receives, such as "file.certified" or "file.*". "*" means all types."""
     failures: int
     """Number of failed attempts since the last successful delivery."""
     id: str
     lastSuccessAt: NotRequired[str | None]
     name: str
     """Unique name of the webhook."""
+    revision: int
+    """An opaque number that changes with the settings, but not with deliveries. The ETag of revision 7 is `"r7"`."""
     url: str
     vaults: list[str]
     """IDs of the vaults whose events the webhook receives. Empty for all vaults."""
@@ -3713,15 +3723,14 @@ class Webhook(TypedDict):
 
 
 class WebhookPatch(TypedDict):
-    """Updates to a webhook. Omitted fields are unchanged. Set `events` to null to receive all event types, or `vaults` to
-    null to receive events for all vaults.
-    """
+    """Updates to a webhook. Omitted fields are unchanged. Set `vaults` to null to receive events for all vaults."""
 
     allVaults: NotRequired[bool]
     """Confirms that the update removes the vault filter. Required in that case."""
     enabled: NotRequired[bool | None]
     """Enabling the webhook of a revoked or expired API key transfers it to the caller's key."""
-    events: NotRequired[list[str] | None]
+    events: NotRequired[list[str]]
+    """Event types to receive. Use "*" for all types. Cannot be null or empty."""
     name: NotRequired[str | None]
     url: NotRequired[str | None]
     vaults: NotRequired[list[str] | None]
