@@ -155,7 +155,7 @@ async fn a_webhook_receives_events_of_another_tenants_vault_only_with_consent() 
     let deliveries = bob.ok("GET /webhooks/all/deliveries", NONE).await;
     assert_eq!(deliveries["items"].as_array().unwrap().len(), 1, "{deliveries}");
 
-    let named = json!({"name": "named", "url": receiver.url, "vaults": ["anns"]});
+    let named = json!({"name": "named", "url": receiver.url, "events": ["*"], "vaults": ["anns"]});
     bob.ok("POST /webhooks", named).await;
     assert_eq!(recipients().await, 1);
     let invitation = ann.ok("POST /vaults/anns/invitations", json!({"role": "viewer"})).await;
