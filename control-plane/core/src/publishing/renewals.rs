@@ -100,6 +100,7 @@ impl Renewer {
         let started_ms = now_ms();
         let outlook = leader.plan_renewals().await;
         let key_risk = leader.key_risk().await;
+        leader.round_began_backed_up.store(key_risk.is_none(), Relaxed);
         if key_risk == Some(KeysNotBackedUp::Behind)
             && outlook.as_ref().is_some_and(|it| it.census.plain_files().files > 0)
             && self.awaits_backup_since.get_or_insert_with(Instant::now).elapsed() < MAX_BACKUP_WAIT

@@ -2,6 +2,8 @@
 //!
 //! The plain text stays in use until the ciphertext is certified, so a failure at any step loses nothing.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_crypto::content::ContentKey;
@@ -23,6 +25,7 @@ use super::{
     task::Task,
 };
 use crate::{
+    backups::KeysNotBackedUp,
     jobs::RetryForever as _,
     publishing::{PublishingLeader, quilts::to_quilt_part},
     refusal::Refusal,
@@ -104,8 +107,11 @@ impl PublishingLeader {
 
     /// Reads these rows in order, and gives each a durable key unless an earlier attempt has.
     async fn plan_encryption(&self, rows: &[BlobKey]) -> Result<Vec<PlannedRow>, RenewalError> {
-        if let Some(risk) = self.key_risk().await {
-            return Err(unencryptable(risk));
+        match self.key_risk().await {
+            None => {}
+            // Only the start of a round waits for a late backup. Failing here would renew urgent plain text for a whole term.
+            Some(KeysNotBackedUp::Behind) if self.round_began_backed_up.load(Relaxed) => {}
+            Some(risk) => return Err(unencryptable(risk)),
         }
         let store = self.store();
         let master_key = &self.shared.records.master_key;
