@@ -3,6 +3,7 @@
 //! - No edge contradicts a change that it has confirmed, even after a crash or with a failed volume.
 //! - An edge that is connected to the control plane enforces every change, even if it cannot save it.
 //! - No viewer receives wrong bytes, and one honest aggregator is enough without storage nodes.
+//! - Walrus never has the plain text of an upload to a vault that is not public.
 //! - A warm vault is served without Walrus, Redis and the control plane.
 //!
 //! `WCDN_CLUSTER_SEEDS=3..5` selects seeds 3 and 4 for the extended test. A failed test prints its seed and its steps.
@@ -71,4 +72,5 @@ async fn run(seed: u64, faults: &mut [Fault]) {
         Box::pin(model.inject(*fault)).await;
         model.check_all().await;
     }
+    model.check_walrus().await;
 }

@@ -73,6 +73,12 @@ impl Model {
         for place in Place::all().step_by(2) {
             self.upload(place).await;
         }
+        // A short run might otherwise have no encrypted file.
+        let place = Place::all().last().unwrap();
+        let mut next = self.state().clone();
+        let request = set_access(&mut next, place.vault, Access::Key).unwrap();
+        self.commit(next, request).await;
+        self.upload(place).await;
     }
 
     /// Makes a few random changes, and checks some reads after each.
@@ -165,6 +171,12 @@ impl Model {
         let id = api.upload_to(VAULTS[place.vault], place.name, &body).await;
         let stored = api.sees(&id, "certified", 0).await;
         self.contents[content].id = (size != SPLIT_BYTES).then(|| text(&stored["blobId"]));
+        if self.state().vaults[place.vault].access != Access::Public {
+            self.contents[content].is_secret = true;
+            if let Some(id) = &self.contents[content].id {
+                self.contents[content].ciphertext = Some(self.network.read_from_walrus(id).await);
+            }
+        }
 
         let mut next = self.state().clone();
         let file = File { id, versions: BTreeMap::new(), current: content };

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     keep_warm::support::{keep_warm_in, wait_until_warm},
-    support::account::success,
+    support::{account::success, walrus_contents::WalrusContents},
 };
 
 /// A vault that is warm in the home region, and never changes.
@@ -48,6 +48,10 @@ pub(super) struct Content {
     pub(super) body: Bytes,
     /// Its blob or patch ID. A split file has none.
     pub(super) id: Option<String>,
+    /// Whether it was uploaded to a vault that was not public.
+    pub(super) is_secret: bool,
+    /// What its ID returns, if that is not `body`.
+    pub(super) ciphertext: Option<Bytes>,
 }
 
 /// A viewer's request.
@@ -91,7 +95,12 @@ impl Model {
     /// Adds content that differs from all earlier content.
     pub(super) fn new_content(&mut self, size: usize) -> Bytes {
         let body = bytes(self.contents.len() as u64 + 1, size);
-        self.contents.push(Content { body: body.clone(), id: None });
+        self.contents.push(Content {
+            body: body.clone(),
+            id: None,
+            is_secret: false,
+            ciphertext: None,
+        });
         body
     }
 
@@ -170,6 +179,16 @@ impl Model {
                 async || self.read_and_compare(&read).await.is_ok_and(|it| current.contains(&it));
             eventually(&format!("{} is one of {current:?}", self.describe(&read)), is_current)
                 .await;
+        }
+    }
+
+    /// Checks that Walrus has the public contents in plain text, and none of the secret ones.
+    pub(super) async fn check_walrus(&self) {
+        let mut walrus = WalrusContents::default();
+        walrus.scan(&self.network.fleet).await;
+        for (number, Content { body, is_secret, .. }) in self.contents.iter().enumerate() {
+            // No blob has the whole of a split file.
+            assert_ne!(walrus.contains(&body[..SUFFIX_BYTES]), *is_secret, "content {number}");
         }
     }
 
@@ -255,7 +274,9 @@ impl Model {
     }
 
     fn identify(&self, received: &[u8], probe: &Probe) -> Option<ContentNumber> {
-        self.contents.iter().position(|Content { body, .. }| {
+        self.contents.iter().position(|Content { body, ciphertext, .. }| {
+            let is_by_id = matches!(probe.target, Target::Id(_));
+            let body = ciphertext.as_ref().filter(|_| is_by_id).unwrap_or(body);
             let start = if probe.is_range { body.len() - SUFFIX_BYTES } else { 0 };
             body[start..] == *received
         })

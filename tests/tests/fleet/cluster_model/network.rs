@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeMap, fs, net::SocketAddr};
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use serde_json::json;
 use wcdn_dev::ports;
 use wcdn_proto::{
-    ByteSize, Region, Span,
+    BlobId, ByteSize, Region, Span,
     pb::admin::v1::{Change, NodeState},
 };
 use wcdn_tests::{
@@ -18,7 +19,10 @@ use wcdn_tests::{
     uploader::{self, Uploader},
 };
 
-use crate::{keep_warm::support::enable_disk, support::volume::Volume};
+use crate::{
+    keep_warm::support::enable_disk,
+    support::{account::success, volume::Volume},
+};
 
 /// The region with Redis and the warm library.
 pub(super) const HOME: &str = "home";
@@ -146,6 +150,13 @@ impl Network {
             edge.process.start_again()
         }))
         .await;
+    }
+
+    /// Reads a blob or a quilt patch from an aggregator.
+    pub(super) async fn read_from_walrus(&self, id: &str) -> Bytes {
+        let route = if id.parse::<BlobId>().is_ok() { "" } else { "by-quilt-patch-id/" };
+        let url = format!("{}/v1/blobs/{route}{id}", self.fleet.aggregator(0));
+        success(self.fleet.client.get(&url).await).body
     }
 
     pub(super) async fn set_walrus_down(&self, is_down: bool) {
