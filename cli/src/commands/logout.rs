@@ -8,7 +8,7 @@ use super::login::{env_var, split_login_url};
 use crate::{
     args::ConnectionArgs,
     client::{Admin, Client},
-    config::{Connection, DEFAULT_PROFILE, profile::Profile},
+    config::{ConfigError, Connection, DEFAULT_PROFILE, profile::Profile},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain, print_warning},
@@ -19,7 +19,10 @@ pub(super) async fn run(
     output: &Output,
 ) -> Result<CommandOutcome, Failure> {
     let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
-    let from_env = env_var("WCDN_ENDPOINT").filter(|_| flags.profile.is_none());
+    let from_env = env::var("WCDN_ENDPOINT").ok().filter(|_| flags.profile.is_none());
+    if flags.endpoint.is_none() && from_env.as_deref() == Some("") {
+        return Err(ConfigError::EmptyVariable { name: "WCDN_ENDPOINT" }.into());
+    }
     let endpoint = flags.endpoint.clone().or(from_env).map(|url| split_login_url(&url).0);
     let profile = Profile::locate(name, |name| env::var_os(name))?;
     let session = profile.has_session().then(|| saved_connection(flags, name));

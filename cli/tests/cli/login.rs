@@ -97,6 +97,16 @@ async fn an_empty_key_variable_allows_a_login_but_does_not_select_it() {
 }
 
 #[tokio::test]
+async fn an_empty_endpoint_variable_does_not_log_out() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::bare().set("WCDN_ENDPOINT", "");
+    shell.pipe(KEY, &format!("login {}", control_plane.url())).await.done();
+    let error = shell.run("logout").await.failed(2);
+    assert!(error.starts_with("WCDN_ENDPOINT is set but empty"), "{error}");
+    shell.run("whoami --profile default").await.done();
+}
+
+#[tokio::test]
 async fn the_prompt_does_not_echo_the_key() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::bare();
