@@ -29,7 +29,7 @@ fn to_key((id, master_key_id, bytes): KeyRow) -> WrappedKey {
     WrappedKey { id, master_key_id, bytes }
 }
 
-/// What the database knows of a plaintext before it is encrypted.
+/// The stored state that decides whether a plaintext may be encrypted, and with which key.
 #[derive(Debug)]
 pub struct PlaintextHistory {
     /// The result of [`Store::master_key_ids`].

@@ -53,7 +53,7 @@ impl WarmAllowance {
 /// The reason why a change of limits is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LimitRefused {
-    /// A tenant asked for a cap above the operator's, which is this many bytes.
+    /// A tenant requested a cap above the operator's. The value is the operator's cap in bytes.
     AboveOperatorCap(u64),
     /// The revision is not one of the expected ones.
     Changed,

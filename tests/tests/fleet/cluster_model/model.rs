@@ -50,7 +50,7 @@ pub(super) struct Content {
     pub(super) id: Option<String>,
     /// Whether it was uploaded to a vault that was not public.
     pub(super) is_secret: bool,
-    /// What its ID returns, if that is not `body`.
+    /// The encrypted bytes that a request by ID returns instead of `body`.
     pub(super) ciphertext: Option<Bytes>,
 }
 

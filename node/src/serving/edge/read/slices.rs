@@ -135,7 +135,7 @@ impl SliceReader {
             };
             match *error {
                 FillError::Overtaken => return self.refetch(n, within).await,
-                // The response has begun, so its viewer cannot be told to retry.
+                // The headers were sent, so the edge can no longer return 503.
                 FillError::Verifying if started.elapsed() < MAX_HASH_WAIT => {}
                 // Read-ahead, of this response or of others, releases memory as it is consumed.
                 FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {

@@ -30,7 +30,7 @@ const OBJECT_SIZE: usize = 1 << 10;
 const CONCURRENCY: usize = 8;
 const MAX_RATIO: f64 = 1.15;
 
-/// What a round measures, in order.
+/// The names of the measured steps of a round, in order.
 const STEPS: [&str; 4] =
     ["PUT", "GET from the spool", "storing on Walrus", "GET from an edge's memory"];
 
