@@ -251,7 +251,7 @@ export const words = selectTranslation({
     batchLabel: "Store small files in batches, which costs less",
     batchDelayLabel: "Batch delay (seconds)",
     batchDelayHint:
-      "How long a small file waits for other files to batch with, at most 3,600 seconds. Its name works meanwhile. Leave empty for the server's default.",
+      "How long a small file waits for other files to batch with, at most 3,600 seconds. Edges serve it by name during the wait. Leave empty for the server's default.",
     batching: "Batching",
     batchDelay: (seconds: number) => `Yes, after ${plural(seconds, "1 second", "# seconds")}`,
     maxLabel: "Storage quota (GiB)",
