@@ -17,7 +17,7 @@ use crate::{
     s3::credentials,
     sign_in::ops::{browser, exchange, logins, people, sessions, trust_rules},
     signed_urls, sites,
-    sites::ops::deploys,
+    sites::ops::{deploys, publish},
     status, tenants, uploads, vaults,
     vaults::ops::reserved_names,
     walrus_sites, webhooks,
@@ -175,8 +175,8 @@ handlers! {
     GetDeploy               => deploys::get(records, sites).await;
     ListDeploys             => deploys::list(records, sites, planner).await;
     ListDeployFiles         => deploys::list_files(records).await;
-    PublishDeploy           => deploys::publish(records, sites).await;
-    RollBackSite            => deploys::roll_back(records, sites).await;
+    PublishDeploy           => publish::publish(records, sites).await;
+    RollBackSite            => publish::roll_back(records, sites).await;
     DeleteDeploy            => deploys::delete(records, sites).await;
 
     // TeamService

@@ -5,6 +5,7 @@ mod immutable;
 mod manifest;
 mod passwords;
 mod progress;
+pub mod publish;
 mod renewal;
 
 use wcdn_proto::pb::admin::v1 as admin;
