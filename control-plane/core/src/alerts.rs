@@ -34,9 +34,10 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     StoreError,
-    alerts::{BUILT_IN_REVISION, StoredAlertChannel, model::AlertWriteTimestamps},
+    alerts::{StoredAlertChannel, model::AlertWriteTimestamps},
     audit::model::{AuditAction, AuditDraft},
     now_ms,
+    revision::DEFAULT_REVISION,
     sealing::Sealer,
 };
 
@@ -93,7 +94,7 @@ impl Alerting {
         let store = &self.0.records.store;
         let built_in = defaults::built_in_rules()
             .into_iter()
-            .map(|rule| (rule.name.clone(), (rule, BUILT_IN_REVISION)));
+            .map(|rule| (rule.name.clone(), (rule, DEFAULT_REVISION)));
         let mut rules: BTreeMap<String, (Rule, u64)> = built_in.collect();
         for stored in store.in_time(store.alert_rules()).await? {
             let name = stored.name.clone();

@@ -18,7 +18,7 @@ use self::precondition::lock_settings;
 pub use self::{
     channels::{RemoveChannelRefused, StoredAlertChannel},
     metrics::BlockedUploads,
-    precondition::{AlertRefused, BUILT_IN_REVISION, check_precondition},
+    precondition::{AlertRefused, check_precondition},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
@@ -28,7 +28,7 @@ use crate::{
     },
     db::row::from_row,
     now_ms, number,
-    revision::revision_of,
+    revision::{DEFAULT_REVISION, revision_of},
     sql,
 };
 
@@ -115,7 +115,7 @@ impl Store {
             let select = sqlx::query_scalar("SELECT rule FROM alert_rules WHERE name = $1");
             let stored: Option<Vec<u8>> = select.bind(&rule.name).fetch_optional(&mut *tx).await?;
             let current =
-                stored.as_deref().map(revision_of).or(is_built_in.then_some(BUILT_IN_REVISION));
+                stored.as_deref().map(revision_of).or(is_built_in.then_some(DEFAULT_REVISION));
             if let Err(refused) = check_precondition(precondition, current) {
                 return Ok(Rollback(Err(SetRuleRefused::Write(refused))));
             }

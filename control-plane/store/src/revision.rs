@@ -1,7 +1,7 @@
 //! Optimistic concurrency control: the revisions that an update may replace.
 
 /// The revision of settings that have their defaults. No hash has this value.
-pub(crate) const DEFAULT_REVISION: u64 = 1;
+pub const DEFAULT_REVISION: u64 = 1;
 
 /// Returns the revision of encoded settings. It has 48 bits, so that JavaScript represents it exactly.
 pub(crate) fn revision_of(settings: &[u8]) -> u64 {

@@ -7,11 +7,12 @@ use std::time::Duration;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     alerts::{
-        AlertRefused, BUILT_IN_REVISION, RowLimitReached, SetRuleRefused,
+        AlertRefused, RowLimitReached, SetRuleRefused,
         model::{AlertId, RuleAndSubject, SilenceId},
     },
     now_ms,
     publishing::expiry::ExpiryLoss,
+    revision::DEFAULT_REVISION,
 };
 
 pub use self::channels::{
@@ -79,7 +80,7 @@ pub async fn list_rules(
     let rules = alerting.load_rules().await?;
     let to_wire = |(rule, revision): &(Rule, u64)| admin::AlertRule {
         revision: *revision,
-        ..rule.to_wire(*revision == BUILT_IN_REVISION)
+        ..rule.to_wire(*revision == DEFAULT_REVISION)
     };
     Ok(admin::ListRulesResponse {
         rules: rules.values().map(to_wire).collect(),

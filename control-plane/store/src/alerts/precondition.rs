@@ -4,10 +4,7 @@
 
 use wcdn_proto::pb::admin::v1::AlertPrecondition;
 
-use crate::{StoreError, Tx, revision::DEFAULT_REVISION};
-
-/// The revision of a built-in rule that has its default settings.
-pub const BUILT_IN_REVISION: u64 = DEFAULT_REVISION;
+use crate::{StoreError, Tx};
 
 /// Advisory lock ("wcdnalrt") that serializes writes to rules and channels. A row lock cannot cover a name that has no row.
 const SETTINGS_LOCK_KEY: i64 = 0x7763_646e_616c_7274;
