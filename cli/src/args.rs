@@ -36,7 +36,7 @@ pub(crate) use self::{
     stats::{StatsArgs, StatsFilterArgs, TopKindArg},
     vaults::{VaultsArgs, VaultsCommand, VaultsGroup, VaultsListArgs},
     wait::WaitArgs,
-    webhooks::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
+    webhooks::{DeliveryStateArg, EventFilterArgs, WebhooksArgs, WebhooksCommand},
 };
 use self::{help::examples, leading_dash::escape_dash_ids};
 

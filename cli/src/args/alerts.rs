@@ -94,14 +94,18 @@ pub(crate) enum SilencesCommand {
     List,
     /// Mute alert notifications for a period of time
     #[command(override_usage = "wcdn alerts silences create [OPTIONS]\n       \
-        --for <DURATION> --reason <TEXT> [RULE]")]
+        --for <DURATION> --reason <TEXT> <RULE|--all-rules>")]
     #[command(after_long_help = examples(&[
         "wcdn alerts silences create node-lost --subject eu-west --for 2h --reason 'disk replacement'",
+        "wcdn alerts silences create --all-rules --for 30m --reason 'database upgrade'",
     ]))]
     Create {
-        /// Rule to silence [default: all rules]
+        /// Rule to silence, from `wcdn alerts rules list`
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         rule: Option<String>,
+        /// Silence every rule, instead of one
+        #[arg(long, conflicts_with = "rule")]
+        all_rules: bool,
         /// Silence only alerts about this subject, such as an edge or region [default: all subjects]
         #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
         subject: Option<String>,

@@ -36,17 +36,22 @@ pub(crate) enum KeysCommand {
     List(KeysListArgs),
     /// Create an API key, and print its secret, which is shown only once
     ///
-    /// A --role or at least one --scope is required. Use --site, --vault or --tenant to restrict the key to certain
-    /// sites, vaults or tenants. These flags add up: --site blog --tenant acme allows the site and all of acme's vaults.
+    /// A --role or at least one --scope is required. Restrict the key with --site, --vault, --tenant or --member-only,
+    /// or pass --all-tenants. The restrictions add up: --site blog --tenant acme allows the site and all of acme's
+    /// vaults.
     #[command(after_long_help = examples(&[
         "wcdn keys create blog-ci --role ci --site blog --expires 90d",
         "wcdn keys create bob --role developer --tenant acme",
         "wcdn keys create ann --scope files:write --member-only",
+        "wcdn keys create on-call --role operator --all-tenants",
     ]) + help::SCOPES)]
     Create {
         /// Key name, which identifies the key in the audit log and as the author of changes. A name can never be
         /// reused, even after its key is revoked
         name: String,
+        /// Create an unrestricted key, whose scopes apply to the sites and vaults of every tenant
+        #[arg(long, conflicts_with_all = ["vaults", "sites", "owners", "member_only"])]
+        all_tenants: bool,
         #[command(flatten)]
         settings: SettingsArgs,
     },

@@ -32,7 +32,7 @@ const EXAMPLES: [&str; 9] = [
     "wcdn upload cat.jpg --vault photos",
     "wcdn files list --vault photos --expires-within 30d",
     "wcdn links create photos/cat.jpg --expires 7d",
-    "wcdn keys create ci --scope files:write",
+    "wcdn keys create ci --scope files:write --member-only",
     "wcdn vaults members create ci --vault photos",
     "wcdn edges regions drain eu-west",
 ];

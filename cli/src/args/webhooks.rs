@@ -17,8 +17,11 @@ pub(crate) enum WebhooksCommand {
     #[command(after_long_help = examples(&["wcdn webhooks list"]))]
     List,
     /// Create a webhook, and print its signing secret, which is shown only once
+    ///
+    /// Select the event types with --event or --any-event, and the vaults with --vault, --site or --any-vault.
     #[command(after_long_help = examples(&[
         "wcdn webhooks create cms https://cms.example.com/wcdn --event 'file.*' --vault photos",
+        "wcdn webhooks create log https://log.example.com/wcdn --any-event --any-vault",
     ]))]
     Create {
         /// Unique name for the webhook
@@ -50,12 +53,6 @@ pub(crate) enum WebhooksCommand {
         url: Option<String>,
         #[command(flatten)]
         wanted: EventFilterArgs,
-        /// Remove the --event filter, so that all event types are sent
-        #[arg(long, conflicts_with = "events")]
-        any_event: bool,
-        /// Remove the --vault filter, so that events from all vaults are sent
-        #[arg(long, conflicts_with_all = ["vaults", "sites"])]
-        any_vault: bool,
         /// Enable the webhook, and resume its pending deliveries. If its API key is revoked or expired, your key takes
         /// it over
         #[arg(long)]
@@ -125,16 +122,21 @@ pub(crate) enum WebhooksCommand {
 /// Event filters of a webhook.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct EventFilterArgs {
-    /// Send only this event type, such as file.certified, or a group, such as "file.*"; can be repeated [default: all
-    /// events]
+    /// Send only this event type, such as file.certified, or a group, such as "file.*"; can be repeated
     #[arg(long = "event", value_name = "EVENT")]
     pub(crate) events: Vec<String>,
-    /// Send only events from this vault (name or ID); can be repeated [default: all vaults]
+    /// Send all event types, like --event "*"
+    #[arg(long, conflicts_with = "events")]
+    pub(crate) any_event: bool,
+    /// Send only events from this vault (name or ID); can be repeated
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
     /// Send only events from this site's vault; can be repeated, and combined with --vault
     #[arg(long = "site", value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) sites: Vec<String>,
+    /// Send events from every vault that the webhook's API key can read, and events that belong to no vault
+    #[arg(long, conflicts_with_all = ["vaults", "sites"])]
+    pub(crate) any_vault: bool,
 }
 
 /// State of a webhook delivery.

@@ -5,6 +5,7 @@ mod rules;
 mod save_mode;
 
 use serde::Serialize;
+use tonic_types::FieldViolation;
 use wcdn_json::{alerts as json, time};
 use wcdn_proto::pb::admin::v1::{
     AcknowledgeExpiryRequest, Alert, CreateSilenceRequest, DeleteSilenceRequest, ListAlertsRequest,
@@ -63,13 +64,13 @@ async fn run_silences(
 ) -> Result<CommandOutcome, Failure> {
     use SilencesCommand as C;
     match command.unwrap_or(C::List) {
-        C::Create { rule, subject, time, reason } => {
+        C::Create { rule, all_rules, subject, time, reason } => {
             let until_ms = Moment::now().unix_ms().saturating_add(text::millis(time.duration()));
-            let all_rules = rule.is_none();
             let (rule, subject) = (rule.unwrap_or_default(), subject.unwrap_or_default());
             let request = CreateSilenceRequest { rule, subject, until_ms, reason, all_rules };
             let rpc = async |admin: &mut Admin, request| admin.alerts.create_silence(request).await;
-            let response = client.call(SILENCE_LABEL, request, rpc).await?;
+            let response = client.call(SILENCE_LABEL, request, rpc).await;
+            let response = response.map_err(|it| it.reword_violations(name_rule_argument))?;
             print_silences(
                 output,
                 vec![client.present(SILENCE_LABEL, response.silence, "no silence")?],
@@ -87,6 +88,12 @@ async fn run_silences(
             Ok(CommandOutcome::Done)
         }
     }
+}
+
+/// Restates the error for a silence without a rule. An unknown rule has its own error code.
+fn name_rule_argument(violation: &FieldViolation) -> Option<FieldViolation> {
+    let problem = "is required; to silence every rule, pass --all-rules";
+    (violation.field == "rule").then(|| FieldViolation::new("a rule name", problem))
 }
 
 async fn list(

@@ -48,8 +48,8 @@ pub(super) async fn run(
     match args.command {
         None => list(client, output, args.list.ended).await,
         Some(KeysCommand::List(args)) => list(client, output, args.ended).await,
-        Some(KeysCommand::Create { name, settings }) => {
-            create(client, output, name, settings).await
+        Some(KeysCommand::Create { name, all_tenants, settings }) => {
+            create(client, output, name, all_tenants, settings).await
         }
         Some(KeysCommand::Show { key }) => {
             let key = get(client, key).await?;
@@ -171,20 +171,9 @@ fn note_combined_access(key: &ApiKey) {
     }
 }
 
-/// Prints that a new key can access all tenants, if nothing restricts it.
-fn note_unrestricted_access(key: &ApiKey) {
-    let key = key_document(key.clone());
-    if key.owners.is_empty() && key.vaults.is_empty() && !key.member_only {
-        complain(
-            "note: this key applies to every tenant; to restrict it, pass --tenant, --site or --vault to \
-             `wcdn keys update`",
-        );
-    }
-}
-
 /// Replaces the request field `owners` with the flag that sets it.
 fn name_tenant_flag(violation: &FieldViolation) -> Option<FieldViolation> {
-    let problem = violation.description.replace("specify the owner", "specify the tenant");
+    let problem = violation.description.as_str();
     violation.field.starts_with("owners").then(|| FieldViolation::new("--tenant", problem))
 }
 
@@ -218,25 +207,31 @@ async fn create(
     client: &mut Client,
     output: &Output,
     name: String,
+    all_tenants: bool,
     args: SettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
     warn_about_ci_role(&args);
     let args = expand_shorthands(client, args).await?;
     let has_no_scopes = args.scopes.is_empty();
-    let all_tenants = args.vaults.is_empty() && args.owners.is_empty();
+    let has_no_vaults = args.vaults.is_empty();
+    let all_tenants = all_tenants || args.any_vault || args.any_owner;
     let settings = Some(applied(args, KeySettings::default()));
     let question = CreateKeyRequest { name, settings, all_tenants };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;
     let made = client.call(KEY, question, rpc).await.map_err(|failure| {
-        failure.reword_violations(|it| {
-            let problem = "is required, such as --role developer or --scope cache:purge";
-            (has_no_scopes && it.field == "scopes")
-                .then(|| FieldViolation::new("--role or --scope", problem))
-                .or_else(|| name_tenant_flag(it))
+        failure.reword_violations(|it| match it.field.as_str() {
+            "scopes" if has_no_scopes => Some(FieldViolation::new(
+                "--role or --scope",
+                "is required, such as --role developer or --scope cache:purge",
+            )),
+            "vaults" if has_no_vaults => Some(FieldViolation::new(
+                "--tenant, --site, --vault or --member-only",
+                "is required; to let the key access the vaults of every tenant, pass --all-tenants",
+            )),
+            _ => name_tenant_flag(it),
         })
     })?;
     let key = client.present(KEY, made.key, "no key")?;
-    note_unrestricted_access(&key);
     note_combined_access(&key);
     secret::print(output, &made.text, key)
 }

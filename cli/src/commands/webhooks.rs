@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use serde_json::{Value, value::to_raw_value};
+use tonic_types::FieldViolation;
 use wcdn_json::webhooks as json;
 use wcdn_proto::pb::admin::v1::{
     CreateWebhookRequest, DeleteWebhookRequest, Delivery, DeliveryState, GetWebhookRequest,
@@ -11,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::site_option;
 use crate::{
-    args::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
+    args::{DeliveryStateArg, EventFilterArgs, WebhooksArgs, WebhooksCommand},
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
@@ -33,10 +34,6 @@ struct DeliveryListJson {
     deliveries: Vec<json::Delivery>,
 }
 
-fn all_events() -> Vec<String> {
-    vec!["*".to_owned()]
-}
-
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
@@ -48,13 +45,14 @@ pub(super) async fn run(
             let vault = site_option::vault_of(client, Some(site)).await?;
             wanted.vaults.extend(vault);
         }
+        if wanted.any_event {
+            wanted.events.push("*".to_owned());
+        }
     }
     match args.command {
         None | Some(C::List) => list(client, output).await,
         Some(C::Create { name, url, wanted: filters }) => {
-            let events = if filters.events.is_empty() { all_events() } else { filters.events };
-            let vaults = filters.vaults;
-            let all_vaults = vaults.is_empty();
+            let EventFilterArgs { events, vaults, any_vault: all_vaults, .. } = filters;
             let request = CreateWebhookRequest { name, url, events, vaults, all_vaults };
             create(client, output, request).await
         }
@@ -63,16 +61,7 @@ pub(super) async fn run(
             let response = client.call(WEBHOOK_LABEL, GetWebhookRequest { webhook }, rpc).await?;
             print_webhook(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
         }
-        Some(C::Set {
-            webhook,
-            name,
-            url,
-            wanted: filters,
-            any_event,
-            any_vault,
-            enable,
-            disable,
-        }) => {
+        Some(C::Set { webhook, name, url, wanted: filters, enable, disable }) => {
             let list = |items: Vec<String>, is_any: bool| {
                 (is_any || !items.is_empty()).then_some(WebhookEvents { items })
             };
@@ -80,10 +69,10 @@ pub(super) async fn run(
                 webhook,
                 name,
                 url,
-                events: list(if any_event { all_events() } else { filters.events }, false),
-                vaults: list(filters.vaults, any_vault),
+                events: list(filters.events, false),
+                vaults: list(filters.vaults, filters.any_vault),
                 enabled: (enable || disable).then_some(enable),
-                all_vaults: any_vault,
+                all_vaults: filters.any_vault,
                 revisions: Vec::new(),
             };
             let rpc =
@@ -192,7 +181,21 @@ async fn create(
     req: CreateWebhookRequest,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.create_webhook(request).await;
-    let response = client.call(WEBHOOK_LABEL, req, rpc).await?;
+    let has_no_events = req.events.is_empty();
+    let has_no_vaults = req.vaults.is_empty();
+    let response = client.call(WEBHOOK_LABEL, req, rpc).await.map_err(|failure| {
+        failure.reword_violations(|it| match it.field.as_str() {
+            "events" if has_no_events => Some(FieldViolation::new(
+                "--event",
+                "is required, such as --event 'file.*'; to send all event types, pass --any-event",
+            )),
+            "vaults" if has_no_vaults => Some(FieldViolation::new(
+                "--vault or --site",
+                "is required; to send the events of every vault, pass --any-vault",
+            )),
+            _ => None,
+        })
+    })?;
     if output.is_json() {
         output.document(&json::CreatedWebhook::from(response))?;
         return Ok(CommandOutcome::Done);

@@ -59,16 +59,6 @@ async fn an_owners_key_shows_that_it_covers_all_their_vaults() {
 }
 
 #[tokio::test]
-async fn a_new_key_for_every_tenant_has_a_notice() {
-    let control_plane = ControlPlane::start().await;
-    let shell = Shell::of(&control_plane);
-    let ran = shell.run("keys create all --scope files:write -q").await;
-    assert_eq!((ran.code, ran.stdout.as_str()), (Some(0), "wcdn_4f8k2m9q1r_text\n"));
-    assert!(ran.stderr.contains("every tenant; to restrict it, pass --tenant"), "{ran:?}");
-    shell.run("keys create guest --scope files:write --member-only").await.done();
-}
-
-#[tokio::test]
 async fn an_older_control_plane_revokes_a_key_but_never_for_a_dry_run_or_transfer() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);

@@ -128,9 +128,11 @@ async fn offboarding_revokes_what_a_key_leaves_behind_only_on_request() {
     let issuer = Issuer::start().await.unwrap();
     let operator = User::of(&fleet);
     let grpc = fleet.cluster.control_plane().unwrap().grpc;
-    let leaver = User::at(grpc, operator.succeed("keys create leaver --scope * -q").await.0.trim());
+    let (key, _) = operator.succeed("keys create leaver --scope * --all-tenants -q").await;
+    let leaver = User::at(grpc, key.trim());
     trust(&leaver, &issuer).await;
-    let child = User::at(grpc, leaver.succeed("keys create child --role viewer -q").await.0.trim());
+    let (key, _) = leaver.succeed("keys create child --role viewer --all-tenants -q").await;
+    let child = User::at(grpc, key.trim());
     leaver.succeed("domains create leaver.example.com --site blog").await;
     let job = Job::new(&fleet, &issuer, "main");
     job.log_in("blog", 0).await;

@@ -74,6 +74,7 @@ function isSettingPassedAsFile(kind: string, name: string): boolean {
 
 export function silenceCliCommand(values: NewSilence): string {
   return wcdnCommand("alerts silences create", values.allRules ? [] : [values.rule || "RULE"], {
+    "all-rules": values.allRules,
     subject: values.subject,
     for: values.for,
     reason: values.reason || "TEXT",

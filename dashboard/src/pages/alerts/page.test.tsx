@@ -50,6 +50,7 @@ describe("the page of alerts", () => {
     await userEvent.type(await screen.findByLabelText("Reason"), "move{Enter}");
     expect(createSilence).not.toHaveBeenCalled();
     await userEvent.selectOptions(screen.getByLabelText("Rule"), "All rules");
+    screen.getByText("wcdn alerts silences create --all-rules --for 2h --reason move");
     await userEvent.click(screen.getByRole("button", { name: "Create silence" }));
     await screen.findByText("Silence created");
     expect(createSilence.mock.lastCall?.[0].body).toEqual({

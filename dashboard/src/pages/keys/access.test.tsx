@@ -33,6 +33,7 @@ it("opens every tenant only when that is chosen", async () => {
   const createKey = await startKey();
   await press("All tenants");
   screen.getByText("The key can access every vault and site of every tenant.");
+  screen.getByText("wcdn keys create bob --scope files:read --all-tenants");
   await press("Create key");
   await screen.findByRole("dialog", { name: "Secret for API key bob" });
   expect(createKey.mock.lastCall?.[0].body).toMatchObject({ allTenants: true, owners: [] });

@@ -12,6 +12,7 @@ export function createKeyCommand(draft: KeyDraft): string {
     tenant: key.owners,
     vault: hasAccess(draft) ? key.vaults : "VAULT",
     "member-only": key.memberOnly,
+    "all-tenants": key.allTenants,
     network: key.networks,
     "rotate-every": days(draft.rotationDays) || undefined,
     "expire-if-not-rotated": key.endsIfNotRotated,

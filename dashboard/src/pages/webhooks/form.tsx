@@ -72,15 +72,15 @@ export function WebhookForm({ webhook, close, onCreated }: Props) {
   const eventOption = events.length > 0 ? patch.events : "EVENT";
   const filterOptions = {
     event: isAll ? undefined : eventOption,
+    "any-event": isAll && patch.events !== undefined,
     vault: hasVaults ? patch.vaults : "VAULT",
+    "any-vault": Boolean(confirmation),
   };
   const command = existing
     ? wcdnCommand("webhooks update", [existing.id], {
         name: patch.name,
         url: patch.url,
         ...filterOptions,
-        "any-event": isAll && patch.events !== undefined,
-        "any-vault": Boolean(confirmation),
       })
     : wcdnCommand("webhooks create", [values.name || "NAME", values.url || "URL"], filterOptions);
   const hasFilters = (isAll || events.length > 0) && hasVaults;

@@ -60,6 +60,7 @@ describe("the page of webhooks", () => {
     await press("Create webhook");
     expect(createWebhook).not.toHaveBeenCalled();
     await press("All events");
+    screen.getByText("wcdn webhooks create shop https://shop.example/ --any-event --any-vault");
     await press("Create webhook");
     await screen.findByRole("dialog", { name: "Signing secret for webhook shop" });
     expect(createWebhook.mock.lastCall?.[0].body).toMatchObject({

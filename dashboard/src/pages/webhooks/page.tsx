@@ -66,7 +66,7 @@ export function WebhooksPage() {
                 <EmptyState
                   icon={WebhookIcon}
                   title={words.none}
-                  command="wcdn webhooks create cms https://cms.example.com/wcdn"
+                  command="wcdn webhooks create cms https://cms.example.com/wcdn --event 'file.*' --vault photos"
                 >
                   {words.noneDetail}
                 </EmptyState>

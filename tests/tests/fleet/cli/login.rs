@@ -51,7 +51,7 @@ async fn scopes_and_networks_of_a_key_apply_on_the_http_port() {
     };
     run(&operator, &login(&plane.key), 0).await;
 
-    let create = "keys create -q --scope files:read --network";
+    let create = "keys create -q --scope files:read --all-tenants --network";
     let remote = run(&operator, &format!("{create} 192.0.2.0/24 remote"), 0).await;
     run(&user, &login(&remote), 3).await;
     let local = run(&operator, &format!("{create} 127.0.0.0/8 local"), 0).await;

@@ -43,8 +43,8 @@ async fn turning_off_a_sites_renewal_is_reported() {
 #[tokio::test]
 async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
     let (fleet, _) = fleet(|it| it.regions = 1).await;
-    let user =
-        user_with_key(&fleet, "--scope files:read --scope files:write --max-file 1KiB").await;
+    let options = "--scope files:read --scope files:write --all-tenants --max-file 1KiB";
+    let user = user_with_key(&fleet, options).await;
     user.succeed("vaults create media --access public --batch=false").await;
     user.write("dist/index.html", "<h1>Hello</h1>");
     user.write("dist/large.bin", bytes(1, 1_025));

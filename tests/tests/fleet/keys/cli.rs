@@ -44,10 +44,10 @@ async fn surprising_or_invalid_flags_are_explained() {
     assert!(notes.contains("all vaults of acme, plus photos"), "{notes}");
     assert!(notes.contains("--scope files:upload"), "{notes}");
 
-    let (key, _) = user.succeed("keys create ann --role developer -q").await;
+    let (key, _) = user.succeed("keys create ann --role developer --all-tenants -q").await;
     let ann = User::at(fleet.cluster.control_plane().unwrap().grpc, key.trim());
     ann.succeed("cache hooks create cms").await;
-    user.succeed("keys create bob --role developer").await;
+    user.succeed("keys create bob --role developer --all-tenants").await;
     let (preview, _) = user.succeed("keys delete ann --transfer-to bob --dry-run").await;
     assert!(preview.contains("hooks delete cms\n    wcdn cache hooks create cms\n"), "{preview}");
 
@@ -70,7 +70,8 @@ async fn surprising_or_invalid_flags_are_explained() {
 async fn rotating_your_own_key_keeps_the_login_and_never_loses_the_secret() {
     let fleet = Fleet::single(|topology| topology.control_plane = true).await;
     let grpc = fleet.cluster.control_plane().unwrap().grpc;
-    let (first, _) = User::of(&fleet).succeed("keys create ann --scope keys:admin -q").await;
+    let (first, _) =
+        User::of(&fleet).succeed("keys create ann --scope keys:admin --all-tenants -q").await;
     let ann = User::at(grpc, first.trim());
     ann.succeed(&format!("login http://{grpc}")).await;
     let run_logged_in = async |line: &str, stdout: Stdio| {

@@ -43,7 +43,7 @@ pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, R
     Ok(Settings {
         scopes,
         vaults: parse_vault_or_owner_names("vaults", "vault", requested.vaults)?,
-        owners: parse_vault_or_owner_names("owners", "owner", requested.owners)?,
+        owners: parse_vault_or_owner_names("owners", "tenant", requested.owners)?,
         networks: parse_networks(&requested.networks)?,
         per_minute: requested.per_minute,
         expires_at_ms: requested.expires_at_ms,

@@ -152,7 +152,7 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
 
     operator.succeed("vaults create open --access public").await;
     operator.succeed("vaults create safe --server-side-encryption").await;
-    let uploader = user_with_key(&fleet, "uploads --scope files:upload").await;
+    let uploader = user_with_key(&fleet, "uploads --scope files:upload --all-tenants").await;
     uploader.write("a.txt", "private");
     assert_stops(&uploader, "upload a.txt --vault open --require-encryption", "not encrypted")
         .await;
