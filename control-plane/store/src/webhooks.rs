@@ -23,6 +23,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{row::from_row, states::with_states},
+    keys::succession::TransferRefused,
     number, sql,
 };
 
@@ -33,7 +34,7 @@ const MAX_WEBHOOKS_PER_API_KEY: i64 = 50;
 const CORRUPT_WEBHOOK_ERROR: StoreError = StoreError::Damaged { what: "webhook" };
 
 /// The reason why creating or updating a webhook is rejected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WebhookRefused {
     /// The webhook does not exist.
     NotFound,
@@ -43,6 +44,8 @@ pub enum WebhookRefused {
     LimitReached { resource: &'static str, limit: i64 },
     /// The API key that created the webhook has expired or was revoked.
     CreatorKeyInvalid,
+    /// The creator's key, which has this ID, is no longer valid, and the caller's key cannot take over.
+    NotTransferable { key_id: String, refused: TransferRefused },
     /// The revision is not one of the expected ones.
     Changed,
 }

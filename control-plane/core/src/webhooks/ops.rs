@@ -9,7 +9,6 @@ use tokio::time::Instant;
 use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::{AuditCategory, AuditDraft},
-    keys::transfer::Transfer,
     now_ms,
     revision::RevisionPrecondition,
     vaults::model::VaultId,
@@ -120,16 +119,19 @@ pub async fn update(
     if !before.vaults.is_empty() && change.vaults.as_ref().is_some_and(Vec::is_empty) {
         WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
     }
-    if change.enabled == Some(true) {
-        // The transfer has its own transaction, so a request that is already outdated must not reach it.
-        if !change.replaces.allows_revision(before.revision()) {
-            return Err(to_refusal(WebhookRefused::Changed, &before));
-        }
-        adopt_if_orphaned(records, caller, &before).await?;
-    }
+    let store = &records.store;
+    let creator = match change.enabled {
+        Some(true) => store.in_time(store.key(&before.created_by)).await?,
+        _ => None,
+    };
+    // A webhook receives no events without a valid key, so the caller takes over one whose key is revoked or expired.
+    let succession = match &creator {
+        Some(key) if key.has_ended(now_ms()) => Some(store.succession(key, &caller.key).await?),
+        _ => None,
+    };
     let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
     let author = caller.author();
-    let updated = records.store.update_webhook(&requested.id, change, &author).await?;
+    let updated = store.update_webhook(&requested.id, change, succession.as_ref(), &author).await?;
     let webhook = updated.map_err(|error| to_refusal(error, &requested))?;
     Ok(admin::UpdateWebhookResponse { webhook: Some(webhook.to_wire()) })
 }
@@ -219,31 +221,6 @@ pub async fn send_event(
     Ok(admin::SendEventResponse { webhooks })
 }
 
-/// Transfers a webhook to the caller if its own key is revoked or expired, because it receives no events without a valid key.
-async fn adopt_if_orphaned(
-    records: &Records,
-    caller: &Caller,
-    webhook: &Webhook,
-) -> Result<(), Refusal> {
-    let store = &records.store;
-    let owner = store.in_time(store.key(&webhook.created_by)).await?;
-    let Some(from) = owner.filter(|key| key.has_ended(now_ms())) else { return Ok(()) };
-    let transfer =
-        Transfer { from: &from, to: &caller.key, only: Some(&webhook.id), dry_run: false };
-    match store.transfer_key(transfer, &caller.author()).await? {
-        // The webhook of an expired key is still enabled, and enabling it again is not an error.
-        Err(refused) if !webhook.enabled => {
-            let problem = format!(
-                "cannot be true, because the API key {:?} expired or was revoked, and your key {refused}; \
-                 choose another key with `wcdn keys transfer {} --to KEY`",
-                from.name, from.id
-            );
-            Err(Refusal::invalid("enabled", problem))
-        }
-        _ => Ok(()),
-    }
-}
-
 /// Finds a webhook that the caller can access. A key restricted to vaults or owners sees only its own.
 async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Webhook, Refusal> {
     // Stored text never contains NUL.
@@ -272,6 +249,14 @@ fn to_refusal(error: WebhookRefused, webhook: &Webhook) -> Refusal {
             let problem = format!(
                 "cannot be true, because the API key {:?} that created the webhook expired or was revoked; \
                  move it to another key with `wcdn keys transfer`",
+                webhook.created_by
+            );
+            Refusal::invalid("enabled", problem)
+        }
+        WebhookRefused::NotTransferable { key_id, refused } => {
+            let problem = format!(
+                "cannot be true, because the API key {:?} expired or was revoked, and your key {refused}; \
+                 choose another key with `wcdn keys transfer {key_id} --to KEY`",
                 webhook.created_by
             );
             Refusal::invalid("enabled", problem)

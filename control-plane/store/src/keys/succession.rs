@@ -5,10 +5,15 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::json;
 use wcdn_proto::{Scope, Scopes};
 
 use super::model::Key;
 use crate::{
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
     vaults::model::{VaultId, VaultScope},
     webhooks::model::events::{EventPattern, builtin_types},
 };
@@ -40,11 +45,29 @@ pub struct TransferRefused {
 }
 
 /// The two keys of a transfer. Their vault scopes are sorted, and include shared vaults.
-pub(crate) struct Succession<'a> {
+#[derive(Debug)]
+pub struct Succession<'a> {
     pub(crate) from: &'a Key,
     pub(crate) from_vaults: VaultScope,
     pub(crate) to: &'a Key,
     pub(crate) to_vaults: VaultScope,
+}
+
+impl Succession<'_> {
+    /// Returns the audit entry for a transfer of the webhooks and purge hooks with these names.
+    pub(crate) fn audit_entry(
+        &self,
+        webhooks: &[&str],
+        hooks: &[String],
+        author: &Author,
+    ) -> AuditDraft {
+        let action = AuditAction::KEY_TRANSFER;
+        AuditDraft {
+            target: self.from.id.to_string(),
+            detail: json!({"name": self.from.name, "to": self.to.name, "webhooks": webhooks, "hooks": hooks}),
+            ..AuditDraft::new_successful(AuditCategory::Operation, action, author.clone())
+        }
+    }
 }
 
 /// Returns the event filter with which a webhook receives the same event types after a transfer.

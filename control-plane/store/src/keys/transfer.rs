@@ -1,23 +1,15 @@
 //! The transaction in which one API key takes over the webhooks and purge hooks of another.
 
-use serde_json::json;
-
 use super::{
     model::Key,
     succession::{Succession, TransferRefused},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
-    audit::{
-        author::Author,
-        model::{AuditAction, AuditCategory, AuditDraft},
-    },
+    audit::author::Author,
     purge::hooks::transfer::transfer_hooks,
     vaults::model::VaultScope,
-    webhooks::{
-        model::{Webhook, WebhookId},
-        transfer::transfer_webhooks,
-    },
+    webhooks::{model::Webhook, transfer::transfer_webhooks},
 };
 
 /// A request to move resources between API keys.
@@ -25,8 +17,6 @@ use crate::{
 pub struct Transfer<'a> {
     pub from: &'a Key,
     pub to: &'a Key,
-    /// If set, only this webhook moves.
-    pub only: Option<&'a WebhookId>,
     pub dry_run: bool,
 }
 
@@ -45,15 +35,24 @@ impl Store {
         transfer: Transfer<'_>,
         author: &Author,
     ) -> Result<Result<Transferred, TransferRefused>, StoreError> {
-        let Transfer { from, to, only, dry_run } = transfer;
-        let from_vaults = self.vault_scope_of_key(from).await?;
-        let to_vaults = self.vault_scope_of_key(to).await?;
-        let keys = Succession { from, from_vaults, to, to_vaults };
+        let Transfer { from, to, dry_run } = transfer;
+        let keys = self.succession(from, to).await?;
         self.transaction(None, |mut tx| async {
-            let result = move_resources(&mut tx, &keys, only, author).await?;
+            let result = move_resources(&mut tx, &keys, author).await?;
             Ok(if dry_run || result.is_err() { Rollback(result) } else { Commit(tx, result) })
         })
         .await
+    }
+
+    /// Reads the vaults that each key of a transfer can access.
+    pub async fn succession<'a>(
+        &self,
+        from: &'a Key,
+        to: &'a Key,
+    ) -> Result<Succession<'a>, StoreError> {
+        let from_vaults = self.vault_scope_of_key(from).await?;
+        let to_vaults = self.vault_scope_of_key(to).await?;
+        Ok(Succession { from, from_vaults, to, to_vaults })
     }
 
     async fn vault_scope_of_key(&self, key: &Key) -> Result<VaultScope, StoreError> {
@@ -72,25 +71,15 @@ impl Store {
 async fn move_resources(
     tx: &mut Tx,
     keys: &Succession<'_>,
-    only: Option<&WebhookId>,
     author: &Author,
 ) -> Result<Result<Transferred, TransferRefused>, StoreError> {
-    let webhooks = transfer_webhooks(tx, keys, only, author).await?;
-    let hooks = match only {
-        Some(_) => Ok(Vec::new()),
-        None => transfer_hooks(tx, keys.from, keys.to).await?,
-    };
+    let webhooks = transfer_webhooks(tx, keys, None, author).await?;
+    let hooks = transfer_hooks(tx, keys.from, keys.to).await?;
     let moved = match (webhooks, hooks) {
         (Ok(webhooks), Ok(hooks)) => Transferred { webhooks, hooks },
         (Err(refused), _) | (_, Err(refused)) => return Ok(Err(refused)),
     };
     let names: Vec<&str> = moved.webhooks.iter().map(|webhook| webhook.name.as_str()).collect();
-    let action = AuditAction::KEY_TRANSFER;
-    let entry = AuditDraft {
-        target: keys.from.id.to_string(),
-        detail: json!({"name": keys.from.name, "to": keys.to.name, "webhooks": names, "hooks": moved.hooks}),
-        ..AuditDraft::new_successful(AuditCategory::Operation, action, author.clone())
-    };
-    audit::append(tx, &[entry]).await?;
+    audit::append(tx, &[keys.audit_entry(&names, &moved.hooks, author)]).await?;
     Ok(Ok(moved))
 }

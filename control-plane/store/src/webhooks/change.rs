@@ -6,6 +6,7 @@ use super::{
     CORRUPT_WEBHOOK_ERROR, WebhookRefused, audit_detail, audit_entry, find_by_id_or_name,
     join_with_newlines,
     model::{Url, Webhook, WebhookId, events::EventPattern},
+    transfer::transfer_webhooks,
     update_subscriptions,
 };
 use crate::{
@@ -14,6 +15,7 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditDraft},
     },
+    keys::succession::Succession,
     now_ms,
     revision::RevisionPrecondition,
     sql,
@@ -78,11 +80,12 @@ fn webhook_disabled_audit_entry(id: &str, name: &str, creator: &str, reason: &st
 }
 
 impl Store {
-    /// Updates a webhook.
+    /// Updates a webhook. If it still belongs to the old key of `succession`, the new key takes it over first.
     pub async fn update_webhook(
         &self,
         id: &WebhookId,
         change: WebhookChange,
+        succession: Option<&Succession<'_>>,
         author: &Author,
     ) -> Result<Result<Webhook, WebhookRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
@@ -90,11 +93,29 @@ impl Store {
                 .bind(id.as_str())
                 .execute(&mut *tx)
                 .await?;
-            let Some(before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
+            let Some(mut before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
                 return Ok(Rollback(Err(WebhookRefused::NotFound)));
             };
             if !change.replaces.allows_revision(before.revision()) {
                 return Ok(Rollback(Err(WebhookRefused::Changed)));
+            }
+            if let Some(keys) = succession.filter(|keys| keys.from.name == before.created_by) {
+                match transfer_webhooks(&mut tx, keys, Some(id), author).await? {
+                    Ok(mut moved) => {
+                        before = moved.pop().ok_or(CORRUPT_WEBHOOK_ERROR)?;
+                        let entry = keys.audit_entry(&[before.name.as_str()], &[], author);
+                        audit::append(&mut tx, &[entry]).await?;
+                    }
+                    // The webhook of an expired key is still enabled, and enabling it again is not an error.
+                    Err(_) if before.enabled => {}
+                    Err(refused) => {
+                        let key_id = keys.from.id.to_string();
+                        return Ok(Rollback(Err(WebhookRefused::NotTransferable {
+                            key_id,
+                            refused,
+                        })));
+                    }
+                }
             }
             let is_reenabled = change.enabled == Some(true) && !before.enabled;
             if is_reenabled && !is_api_key_active(&mut tx, &before.created_by).await? {

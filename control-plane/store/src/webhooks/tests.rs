@@ -190,7 +190,7 @@ async fn always_failing_webhook_is_disabled_and_others_are_notified(on: Backend)
     assert!(told.iter().any(|it| it.kind == "webhook.disabled"), "{told:?}");
     let enabled = WebhookChange { enabled: Some(true), ..WebhookChange::default() };
     let by = Author::internal("test");
-    let again = store.update_webhook(&dead.id, enabled, &by).await.unwrap().unwrap();
+    let again = store.update_webhook(&dead.id, enabled, None, &by).await.unwrap().unwrap();
     assert_eq!((again.enabled, again.disabled_reason.as_str()), (true, ""));
     assert!(store.disable_backlogged_webhooks(fence, 1_000).await.unwrap().is_empty());
 }

@@ -16,23 +16,26 @@ use crate::{
     },
 };
 
-/// Moves all webhooks of a key, or `only` one, and returns them. The caller must roll back after a refusal.
+/// Moves all webhooks of a key, or `only` one, and returns them. After a refusal, the caller must roll back unless
+/// `only` is set.
 pub(crate) async fn transfer_webhooks(
     tx: &mut Tx,
     keys: &Succession<'_>,
     only: Option<&WebhookId>,
     author: &Author,
 ) -> Result<Result<Vec<Webhook>, TransferRefused>, StoreError> {
+    let only = only.map_or("", WebhookId::as_str);
     // Locks the rows, so that the new filters are derived from the latest ones.
-    sqlx::query("UPDATE webhooks SET name = name WHERE created_by = $1")
+    sqlx::query("UPDATE webhooks SET name = name WHERE created_by = $1 AND ($2 = '' OR id = $2)")
         .bind(&keys.from.name)
+        .bind(only)
         .execute(&mut **tx)
         .await?;
     let rows: Vec<Row> = sqlx::query_as(select!(
         "WHERE w.created_by = $1 AND ($2 = '' OR w.id = $2) ORDER BY w.name"
     ))
     .bind(&keys.from.name)
-    .bind(only.map_or("", WebhookId::as_str))
+    .bind(only)
     .fetch_all(&mut **tx)
     .await?;
     let owned: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM webhooks WHERE created_by = $1")

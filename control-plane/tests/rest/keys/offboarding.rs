@@ -93,8 +93,18 @@ async fn enabling_an_orphaned_webhook_adopts_it_without_widening_it() {
     let webhook =
         json!({"name": "cms", "url": receiver.url, "events": ["custom.*"], "allVaults": true});
     post(&stage, &ann, "/webhooks", webhook).await;
+    let other = json!({"name": "other", "url": receiver.url, "events": ["custom.other"], "allVaults": true});
+    post(&stage, &stage.key, "/webhooks", other).await;
     stage.ask("DELETE", "/keys/ann").send().await;
-    assert_eq!(enable(&stage).await.json()["enabled"], true);
+    let clash = json!({"enabled": true, "name": "other"});
+    let rejected = stage.ask("PATCH", "/webhooks/cms").json(&clash).send().await;
+    assert_eq!(rejected.status, 409, "{rejected:?}");
+    let shown = stage.ask("GET", "/webhooks/cms").send().await;
+    assert_eq!(shown.json()["createdBy"], "ann", "a rejected update transfers nothing");
+    // The transfer narrows the vault filter, which changes the revision.
+    let request = stage.ask("PATCH", "/webhooks/cms").header("if-match", shown.header("etag"));
+    let enabled = request.json(&json!({"enabled": true})).send().await;
+    assert_eq!(enabled.json()["enabled"], true, "{enabled:?}");
     for (vault, expected) in [("private", 0), ("photos", 1)] {
         let event = json!({"name": vault, "vault": vault});
         let sent = post(&stage, &stage.key, "/custom-events", event).await;

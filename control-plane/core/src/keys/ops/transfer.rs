@@ -33,7 +33,7 @@ pub async fn transfer_resources(
     }
     // Otherwise a caller could attach its own webhook to a key that outlives it or may do more.
     within(records, access, caller, &to.settings)?;
-    let transfer = Transfer { from: &from, to: &to, only: None, dry_run: request.dry_run };
+    let transfer = Transfer { from: &from, to: &to, dry_run: request.dry_run };
     let moved = records.store.transfer_key(transfer, &caller.author()).await?;
     let moved = moved
         .map_err(|refused| Refusal::invalid("to", format!("is {:?}, which {refused}", to.name)))?;

@@ -96,7 +96,7 @@ async fn a_revoked_keys_hook_is_restored_without_regaining_permissions(on: Backe
     for dry_run in [true, false] {
         assert_eq!(store.hook(token).await.unwrap(), None);
         assert_eq!(impact(&store, &from).await, [(ImpactKind::Hook, 0)]);
-        let transfer = Transfer { from: &from, to: &to, only: None, dry_run };
+        let transfer = Transfer { from: &from, to: &to, dry_run };
         assert_eq!(store.transfer_key(transfer, &author).await.unwrap().unwrap().hooks, ["cms"]);
     }
     let expected = Hook { all: false, created_by: to.name, ..hook };
