@@ -34,7 +34,7 @@ fn to_key((id, master_key_id, bytes): KeyRow) -> WrappedKey {
 pub struct PlaintextHistory {
     /// The result of [`Store::master_key_ids`].
     pub master_key_ids: Vec<String>,
-    /// The result of [`Store::is_plaintext_blocked`].
+    /// Whether a block covers the plaintext, whose ciphertext has other IDs.
     pub is_blocked: bool,
     /// The key with which the vault has encrypted the same plaintext.
     pub key: Option<WrappedKey>,
@@ -53,7 +53,7 @@ impl Store {
         Ok(select.bind(id).bind(vault.as_str()).fetch_optional(&self.readers).await?.map(to_key))
     }
 
-    /// Looks up a plaintext that is about to be encrypted. It is one statement, because most small uploads need it.
+    /// Looks up a plaintext that is about to be stored as ciphertext. It is one statement, because most small uploads need it.
     pub async fn plaintext_history(
         &self,
         vault: &VaultId,

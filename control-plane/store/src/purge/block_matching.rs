@@ -69,14 +69,6 @@ impl Store {
         Ok(false)
     }
 
-    /// Returns whether a block covers the bytes with this CID, which are about to be stored under other IDs.
-    pub async fn is_plaintext_blocked(&self, cid: &Cid) -> Result<bool, StoreError> {
-        let select = sqlx::query("SELECT cid FROM blocks WHERE content = $1")
-            .bind(RemovalTarget::Ipfs(cid.clone()).id().to_vec());
-        Ok(select.fetch_optional(&self.readers).await?.is_some()
-            || self.matches_blocked_blob(cid).await?)
-    }
-
     /// Returns whether a blocked blob has the bytes with this CID.
     pub async fn matches_blocked_blob(&self, cid: &Cid) -> Result<bool, StoreError> {
         let select =

@@ -256,10 +256,11 @@ impl CatalogImport<'_> {
             return Err(Refusal::NotEncrypted { vault: self.vault.name.clone() });
         }
         let store = &self.records.store;
-        if let Some(cid) = &claimed.cid
-            && store.in_time(store.is_plaintext_blocked(cid)).await?
-        {
-            return Err(Refusal::ContentBlocked);
+        if let Some(cid) = &claimed.cid {
+            let history = store.plaintext_history(&self.vault.id, cid, &claimed.digest);
+            if store.in_time(history).await?.is_blocked {
+                return Err(Refusal::ContentBlocked);
+            }
         }
         self.importer.verify_key(first.content, &claimed.key, first.bytes).await?;
         // Edges cache keys by ID for all vaults together.
