@@ -34,10 +34,7 @@ mod worker;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, AtomicU64},
-    },
+    sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
 
@@ -161,8 +158,6 @@ struct PublishingLeader {
     tusky_state: TuskyEndpointState,
     /// The budget that uploads leave to urgent renewals.
     reserves: Mutex<Arc<RenewalReserves>>,
-    /// Whether the keys of encrypted files were safe when the latest renewal round began.
-    round_began_backed_up: AtomicBool,
     /// Counters by which one job notices the work of another.
     finished_rounds: AtomicU64,
     expiries: AtomicU64,
@@ -299,7 +294,6 @@ impl PublishingLeader {
             preloads: PreloadQueues::default(),
             tusky_state: TuskyEndpointState::default(),
             reserves: Mutex::default(),
-            round_began_backed_up: AtomicBool::new(false),
             finished_rounds: AtomicU64::new(0),
             expiries: AtomicU64::new(0),
         }

@@ -7,7 +7,7 @@ use wcdn_store::{Store, StoreError};
 use super::{BackupMonitor, Progress};
 
 /// The reason why the key of a newly encrypted file could be lost, with the operator's next step.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum KeysNotBackedUp {
     #[error(
         "backup.destination is not set; set it to a directory or a bucket, or to \"none\" to accept the risk"

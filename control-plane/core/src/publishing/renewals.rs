@@ -100,7 +100,6 @@ impl Renewer {
         let started_ms = now_ms();
         let outlook = leader.plan_renewals().await;
         let key_risk = leader.key_risk().await;
-        leader.round_began_backed_up.store(key_risk.is_none(), Relaxed);
         if key_risk == Some(KeysNotBackedUp::Behind)
             && outlook.as_ref().is_some_and(|it| it.census.plain_files().files > 0)
             && self.awaits_backup_since.get_or_insert_with(Instant::now).elapsed() < MAX_BACKUP_WAIT
@@ -111,10 +110,7 @@ impl Renewer {
         let pass_started_ms = self.unfinished_since_ms.take().unwrap_or(started_ms);
         let retries = RetryGate { improved_at_ms: self.improved_at_ms, pass_started_ms };
         let has_failed = match &outlook {
-            Some(outlook) => {
-                let encrypts = KeysNotBackedUp::allows_encryption(key_risk);
-                Box::pin(Round::new(leader, outlook, retries, encrypts).run()).await
-            }
+            Some(outlook) => Box::pin(Round::new(leader, outlook, retries, key_risk).run()).await,
             None => false,
         };
         leader.shared.metrics.renewal.record_round(started_ms);

@@ -2,8 +2,6 @@
 //!
 //! The plain text stays in use until the ciphertext is certified, so a failure at any step loses nothing.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_crypto::content::ContentKey;
@@ -46,8 +44,9 @@ impl PublishingLeader {
         task: &Task,
         row: BlobKey,
         payer: &Holder,
+        key_risk: Option<KeysNotBackedUp>,
     ) -> Result<(), RenewalError> {
-        let planned = self.plan_encryption(&[row]).await?.pop();
+        let planned = self.plan_encryption(&[row], key_risk).await?.pop();
         let PlannedRow { row, key, plan } = planned.ok_or(RenewalError::Obsolete)?;
         let wrapped = plan.key.clone();
         let mut writer = CiphertextWriter::new(self, task, payer, &row, plan);
@@ -71,18 +70,20 @@ impl PublishingLeader {
         Box::pin(writer.finish(ciphertext, encryption)).await
     }
 
-    /// Replaces the content of the private plain files among `files` with their ciphertext. An error leaves all of them unchanged.
+    /// Replaces the content of the private plain files among `files` with their ciphertext, unless `key_risk` rules that out.
+    /// An error leaves all of them unchanged.
     pub(super) async fn encrypt_patches(
         &self,
         files: &mut [(QuiltFile, QuiltPart)],
+        key_risk: Option<KeysNotBackedUp>,
     ) -> Result<Vec<EncryptedRow>, RenewalError> {
         let mut private =
             Vec::from_iter(files.iter_mut().filter(|(file, _)| file.is_private_plain));
-        if private.is_empty() {
+        if private.is_empty() || !KeysNotBackedUp::allows_encryption(key_risk) {
             return Ok(Vec::new());
         }
         let keys = Vec::from_iter(private.iter().map(|(file, _)| file.key));
-        let planned = self.plan_encryption(&keys).await?;
+        let planned = self.plan_encryption(&keys, key_risk).await?;
         let contents = Vec::from_iter(private.iter().map(|(_, part)| part.content.clone()));
         let encrypt_all = move || -> Result<Vec<_>, String> {
             planned.into_iter().zip(contents).map(|(row, plain)| row.encrypt(&plain)).collect()
@@ -106,12 +107,13 @@ impl PublishingLeader {
     }
 
     /// Reads these rows in order, and gives each a durable key unless an earlier attempt has.
-    async fn plan_encryption(&self, rows: &[BlobKey]) -> Result<Vec<PlannedRow>, RenewalError> {
-        match self.key_risk().await {
-            None => {}
-            // Only the start of a round waits for a late backup. Failing here would renew urgent plain text for a whole term.
-            Some(KeysNotBackedUp::Behind) if self.round_began_backed_up.load(Relaxed) => {}
-            Some(risk) => return Err(unencryptable(risk)),
+    async fn plan_encryption(
+        &self,
+        rows: &[BlobKey],
+        key_risk: Option<KeysNotBackedUp>,
+    ) -> Result<Vec<PlannedRow>, RenewalError> {
+        if let Some(risk) = key_risk {
+            return Err(unencryptable(risk));
         }
         let store = self.store();
         let master_key = &self.shared.records.master_key;

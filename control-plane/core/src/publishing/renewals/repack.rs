@@ -43,13 +43,13 @@ use crate::{
 type Extractor = fn(SpooledQuilt, Vec<QuiltFile>) -> Result<Vec<(QuiltFile, QuiltPart)>, String>;
 
 impl PublishingLeader {
-    /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`. If it `encrypts`, the new quilt has
-    /// the ciphertext of the private plain files.
+    /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`. The new quilt has the ciphertext of
+    /// the private plain files, unless `key_risk` rules that out.
     pub(super) async fn repack(
         &self,
         task: &Task,
         payer: &Holder,
-        encrypts: bool,
+        key_risk: Option<KeysNotBackedUp>,
     ) -> Result<(), RenewalError> {
         let store = self.store();
         let first = task.first();
@@ -60,17 +60,14 @@ impl PublishingLeader {
         } else {
             Box::pin(self.collect_from_quilts(&quilts, &payer.vault)).await?
         };
-        let mut encrypted = Vec::new();
-        if encrypts {
-            match Box::pin(self.encrypt_patches(&mut files)).await {
-                Ok(rows) => encrypted = rows,
-                // The files have expired, and there is no old quilt to renew instead.
-                Err(error @ RenewalError::Unencryptable(_)) if matches!(task, Task::Salvage(_)) => {
-                    self.report_unencrypted(&first.blob.id, &error.to_string()).await;
-                }
-                Err(error) => return Err(error),
+        let encrypted = match Box::pin(self.encrypt_patches(&mut files, key_risk)).await {
+            // The files have expired, and there is no old quilt to renew instead.
+            Err(error @ RenewalError::Unencryptable(_)) if matches!(task, Task::Salvage(_)) => {
+                self.report_unencrypted(&first.blob.id, &error.to_string()).await;
+                Vec::new()
             }
-        }
+            result => result?,
+        };
         let RebuiltQuilt { blob, parts, moves } = self.build_repacked(files, &payer.vault).await?;
         let keys = Vec::from_iter(moves.iter().map(|it| it.key));
         self.charge_abandoned_orders(ordered, &blob.id, &payer.vault, &keys).await;
@@ -119,7 +116,9 @@ impl PublishingLeader {
             return false;
         }
         let cohort = Cohort::Certified(end_epoch);
-        let encrypts = KeysNotBackedUp::allows_encryption(self.key_risk().await);
+        // Unlike a round, an upload does not wait for a late backup, and would otherwise buy plain text for a whole term.
+        let key_risk = self.key_risk().await.filter(|risk| *risk != KeysNotBackedUp::Behind);
+        let encrypts = KeysNotBackedUp::allows_encryption(key_risk);
         let is_forced = self.must_repack(&quilt, encrypts).await;
         if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort, &upload.vault)).await {
             return false;
@@ -138,15 +137,15 @@ impl PublishingLeader {
             }
             Err(_) => return false,
         };
-        let mut encrypted = Vec::new();
-        if encrypts {
-            match Box::pin(self.encrypt_patches(&mut kept.files)).await {
-                Ok(rows) => encrypted = rows,
-                // The upload is still queued, and its next attempt reads the quilt's files again.
-                Err(RenewalError::Obsolete) => return true,
-                Err(error) => self.report_unencrypted(&quilt, &error.to_string()).await,
+        let encrypted = match Box::pin(self.encrypt_patches(&mut kept.files, key_risk)).await {
+            Ok(rows) => rows,
+            // The upload is still queued, and its next attempt reads the quilt's files again.
+            Err(RenewalError::Obsolete) => return true,
+            Err(error) => {
+                self.report_unencrypted(&quilt, &error.to_string()).await;
+                Vec::new()
             }
-        }
+        };
         let Ok(rebuilt) = self.build_repacked(kept.files, &upload.vault).await else {
             return false;
         };

@@ -26,6 +26,7 @@ use super::{
     task::{DueBlob, Task},
 };
 use crate::{
+    backups::KeysNotBackedUp,
     jobs::{RetryForever as _, expect_within},
     publishing::{BLOB_TIME_LIMIT, PublishingLeader},
     renewal::{Outlook, Urgency, renewal_epochs},
@@ -37,8 +38,8 @@ pub(super) struct Round<'a> {
     outlook: &'a Outlook,
     started_ms: u64,
     retries: RetryGate,
-    /// Whether private plain text is stored as ciphertext.
-    encrypts: bool,
+    /// The risk to new keys when the round began. A backup that is late for a moment must not cause a plain renewal later on.
+    key_risk: Option<KeysNotBackedUp>,
     /// Admits blobs one at a time, in order of arrival.
     gate: AsyncMutex<()>,
     progress: Mutex<Progress<Task>>,
@@ -74,14 +75,14 @@ impl<'a> Round<'a> {
         leader: &'a PublishingLeader,
         outlook: &'a Outlook,
         retries: RetryGate,
-        encrypts: bool,
+        key_risk: Option<KeysNotBackedUp>,
     ) -> Self {
         Self {
             leader,
             outlook,
             started_ms: now_ms(),
             retries,
-            encrypts,
+            key_risk,
             gate: AsyncMutex::new(()),
             progress: Mutex::new(Progress::new()),
             problems: Mutex::default(),
@@ -114,7 +115,7 @@ impl<'a> Round<'a> {
     async fn sweep(&self, cohort: Cohort, tier: Tier) {
         let store = self.leader.store();
         let config = &self.leader.shared.config;
-        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan, self.encrypts);
+        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan, self.encrypts());
         let mut last = None;
         let mut visited_parts = BTreeSet::new();
         while self.is_plan_current() {
@@ -253,9 +254,9 @@ impl<'a> Round<'a> {
         let renewal = match &task {
             Task::Renew(due) => leader.renew_blob(&due.blob, due.cohort, payer).boxed(),
             Task::Repack(_) | Task::Salvage(_) => {
-                leader.repack(&task, payer, self.encrypts).boxed()
+                leader.repack(&task, payer, self.key_risk).boxed()
             }
-            Task::Encrypt(row, _) => leader.encrypt_file(&task, *row, payer).boxed(),
+            Task::Encrypt(row, _) => leader.encrypt_file(&task, *row, payer, self.key_risk).boxed(),
         };
         let result = expect_within(BLOB_TIME_LIMIT, "a renewal", renewal).await;
         let Err(error) = result else {

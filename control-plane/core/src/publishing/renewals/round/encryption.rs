@@ -1,14 +1,19 @@
 //! The steps of a round that follow an attempt to encrypt private plain text.
 
 use super::Round;
-use crate::publishing::renewals::task::Task;
+use crate::{backups::KeysNotBackedUp, publishing::renewals::task::Task};
 
 impl Round<'_> {
+    /// Returns whether the round aims to store private plain text as ciphertext.
+    pub(super) fn encrypts(&self) -> bool {
+        KeysNotBackedUp::allows_encryption(self.key_risk)
+    }
+
     /// Plans the blobs of an encryption for the other vaults with the same bytes, which its ciphertext does not help.
     pub(super) fn plan_other_vaults(&self, task: &Task) -> Vec<Task> {
         let blobs = task.remaining_blobs().into_iter();
         let due = blobs.filter_map(|due| self.if_due(due.cohort, due.blob));
-        Task::for_blobs(due.collect(), self.encrypts)
+        Task::for_blobs(due.collect(), self.encrypts())
     }
 
     /// Records the cause for the alert, if the alternatives to a failed task renew private plain text.
@@ -18,7 +23,7 @@ impl Round<'_> {
         alternatives: &[Task],
         cause: &str,
     ) {
-        if !self.encrypts || matches!(task, Task::Renew(_)) {
+        if !self.encrypts() || matches!(task, Task::Renew(_)) {
             return;
         }
         for alternative in alternatives {
