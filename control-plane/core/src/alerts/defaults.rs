@@ -261,8 +261,8 @@ fn data_loss_rules() -> Vec<Rule> {
                 0.0,
                 15 * MINUTE_SECS,
             ),
-            "Anyone can read these files from Walrus. Fix the cause, and their next renewal encrypts them. To stop \
-             renewing a file's plain text sooner, upload the file again. `wcdn files exposed` lists the files.",
+            "Anyone can read these files from Walrus. `wcdn files exposed` lists them. Upload imported files again, \
+             because renewal does not encrypt them. For the others, fix the cause, and their next renewal encrypts them.",
         ),
         build_rule(
             "renewals-overdue",

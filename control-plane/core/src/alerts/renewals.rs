@@ -62,10 +62,16 @@ pub(super) async fn read_unencrypted(
         0 => None,
         _ => backups.find_key_risk(store, master_key.ids().first()).await?,
     };
-    let (files, cause) = match risk {
+    let (uploaded, cause) = match risk {
         Some(risk) => (plain.files, format!("their keys would have no backup: {risk}")),
         None => (plain.failed, format!("they could not be encrypted: {}", plain.problem)),
     };
+    let cause = match (uploaded, plain.imported) {
+        (_, 0) => cause,
+        (0, _) => "they were imported".to_owned(),
+        (_, imported) => format!("they were imported ({imported}), or because {cause}"),
+    };
+    let files = uploaded + plain.imported;
     let summary = format!("private files are renewed in plain text ({files}), because {cause}");
     readings.set_count(AlertMetric::FilesRenewingUnencrypted, files, Some(summary));
     Ok(())

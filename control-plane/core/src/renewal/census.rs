@@ -41,7 +41,7 @@ pub struct Group {
     pub repack_saving_units: u64,
     /// The renewal problem of one of the blobs; empty if they have none.
     pub problem: String,
-    /// The private files in plain text, which their renewal should encrypt.
+    /// The private files in plain text.
     #[serde(default)]
     pub plain: PlainFiles,
 }
@@ -49,10 +49,14 @@ pub struct Group {
 /// A count of private files that are on Walrus in plain text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlainFiles {
+    /// The uploaded files, which their renewal should encrypt.
     pub files: u64,
     /// Those that were renewed in plain text because their encryption failed, and the error of one of them.
     pub failed: u64,
     pub problem: String,
+    /// The imported files, which are renewed as they are.
+    #[serde(default)]
+    pub imported: u64,
 }
 
 /// The properties that all blobs of a group share.
@@ -141,6 +145,7 @@ impl Census {
         let mut total = PlainFiles::default();
         for Group { plain, .. } in self.groups.iter().filter(|group| group.renews()) {
             total.add(plain.files, plain.failed, &plain.problem);
+            total.imported += plain.imported;
         }
         total
     }
@@ -236,6 +241,7 @@ impl CensusBuilder {
             let group =
                 self.groups.entry(key).or_insert_with_key(|key| new_group(key, holder, blob));
             group.files += holder.files;
+            group.plain.imported += holder.plain_imports;
             if let Some(plain) = &holder.plain {
                 let failed = if plain.problem.is_empty() { 0 } else { plain.files };
                 group.plain.add(plain.files, failed, &plain.problem);

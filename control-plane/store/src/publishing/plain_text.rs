@@ -29,6 +29,8 @@ pub(crate) use is_secret_vault;
 
 /// SQL that is true if a renewal must encrypt the row `b`, or the file that it is a part of: it was uploaded in plain text, and only
 /// secret vaults use it. Tusky renews its own files. Use it inside `with_states!`.
+///
+/// An import, which has no digest, keeps its ID: others may depend on it, and its renewal was requested. An alert reports it instead.
 macro_rules! is_private_plain {
     () => {
         concat!(

@@ -27,6 +27,7 @@ on_both_databases!(
     blobs_and_split_files_are_encrypted_and_listed_until_their_plain_text_expires,
     a_mixed_quilt_is_renewed_without_the_private_plain_text,
     an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_renewed,
+    private_plain_imports_that_renew_fire_an_alert,
     a_protected_site_is_encrypted,
 );
 
@@ -112,12 +113,11 @@ impl Deployment {
         }
     }
 
-    /// Waits for an alert about plain renewals that mentions `cause`. The built-in rule would fire after 15 minutes.
-    async fn wait_for_alert(&self, cause: &str) {
+    /// Waits for an alert about this many plain renewals that mentions `cause`. The built-in rule would fire after 15 minutes.
+    async fn wait_for_alert(&self, files: u32, cause: &str) {
         let operator = &self.network.operator;
-        operator
-            .run("alerts rules create plain --metric files_renewing_unencrypted --above 0 --for 0s")
-            .await;
+        let condition = format!("--metric files_renewing_unencrypted --above {}", files - 1);
+        operator.run(&format!("alerts rules create plain {condition} --for 0s")).await;
         eventually(&format!("an alert mentions {cause}"), async || {
             let alerts = operator.get("/alerts").await;
             let mut alerts = alerts["items"].as_array().unwrap().iter();
@@ -258,6 +258,29 @@ async fn an_import_of_a_private_patch_keeps_its_plain_text_only_while_it_is_rene
     assert_eq!(ann.get("/exposed-files").await["items"][0]["blobId"], copy["blobId"]);
 }
 
+async fn private_plain_imports_that_renew_fire_an_alert(database: Database) {
+    let deployment = Box::pin(Deployment::start(database)).await;
+    let ann = &deployment.ann;
+    deployment.create_vault("source", "public", false).await;
+    deployment.store("source", "split", &bytes(1, 2_200_000)).await;
+    ann.run("vaults update source --batch --batch-delay 1s").await;
+    let patch = deployment.store("source", "patch", &bytes(2, 3_000)).await;
+    for (vault, access, renew) in
+        [("listed", "private", true), ("expiring", "private", false), ("open", "public", true)]
+    {
+        deployment.create_vault(vault, access, false).await;
+        let list = [json!({"name": "copy", "blobId": patch["blobId"]})];
+        ann.post("/imports/files", json!({"vault": vault, "renew": renew, "files": list})).await;
+    }
+    deployment.make_private("source").await;
+    deployment.store("source", "encrypted", &bytes(3, 3_000)).await;
+    ann.run("vaults identity").await;
+    ann.run("vaults export source --catalog source.age").await;
+    ann.run("vaults import catalog source.age --vault restored --renew").await;
+    // The file in `listed`, and the catalog's two plain files.
+    deployment.wait_for_alert(3, "(3), because they were imported").await;
+}
+
 async fn a_protected_site_is_encrypted(database: Database) {
     let deployment = Box::pin(Deployment::start(database)).await;
     let Deployment { network, ann } = &*deployment;
@@ -333,7 +356,7 @@ async fn without_backed_up_keys_the_plain_text_is_renewed_and_an_alert_says_why(
         let renewed = deployment.wait_for_renewal(&file).await;
         assert_eq!(renewed["blobId"], file["blobId"]);
         assert_eq!(deployment.exposed().await, json!([["file", "renewing", renewed["endEpoch"]]]));
-        deployment.wait_for_alert(cause).await;
+        deployment.wait_for_alert(1, cause).await;
     }
 }
 
@@ -344,5 +367,5 @@ async fn a_file_whose_ciphertext_is_rejected_is_renewed_in_plain_text_with_an_al
     deployment.simulator().change_publisher_faults(|faults| faults.max_body = Some(5_000));
     deployment.skip_epochs(TERM - 1);
     assert_eq!(deployment.wait_for_renewal(&file).await["blobId"], file["blobId"]);
-    deployment.wait_for_alert("could not be encrypted").await;
+    deployment.wait_for_alert(1, "could not be encrypted").await;
 }

@@ -61,6 +61,8 @@ pub struct Holder {
     pub files: u64,
     /// The files whose renewal should store them as ciphertext, if there are any.
     pub plain: Option<PrivatePlainFiles>,
+    /// The number of private plain files that were imported, and that are renewed as they are.
+    pub plain_imports: u64,
 }
 
 /// The files of one vault that are private, and that a blob holds in plain text.

@@ -78,6 +78,8 @@ from_row! {
         is_later_part: i64,
         /// The key of the whole file's row, if a renewal must encrypt it.
         plain_row: Option<Vec<u8>>,
+        /// Whether the vault is secret, and its versions with this row have no key.
+        is_exposed: i64,
         encryption_problem: String,
     }
 }
@@ -299,12 +301,16 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
             epochs: 0,
             files: 0,
             plain: None,
+            plain_imports: 0,
         });
         let epochs = renewal_term(row.own_epochs, row.epochs, row.vault_epochs, default_epochs);
         holder.epochs = holder.epochs.max(epochs);
         holder.renews |= row.renews != 0;
         let files = if row.is_later_part == 0 { number(row.files) } else { 0 };
         holder.files += files;
+        if row.is_exposed != 0 && row.is_uploaded == 0 && row.renews != 0 {
+            holder.plain_imports += files;
+        }
         if let Some(key) = row.plain_row.as_deref().and_then(BlobKey::parse) {
             let problem = row.encryption_problem.clone();
             holder.plain.get_or_insert(PrivatePlainFiles { row: key, files: 0, problem }).files +=
@@ -400,7 +406,9 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
     select.push(with_states!(concat!(
         "CAST(CASE WHEN ",
         vault_renews_row!(),
-        " THEN 1 ELSE 0 END AS BIGINT) AS renews, CASE WHEN ",
+        " THEN 1 ELSE 0 END AS BIGINT) AS renews, CAST(CASE WHEN ",
+        is_secret_vault!("v"),
+        " AND COUNT(r.key_id) = 0 AND b.length > 0 THEN 1 ELSE 0 END AS BIGINT) AS is_exposed, CASE WHEN ",
         // The first test spares most rows the subquery.
         is_secret_vault!("v"),
         " AND COUNT(r.key_id) = 0 AND ",

@@ -42,6 +42,7 @@ fn holder(plain_row: Option<u8>) -> Holder {
         epochs: 5,
         files: 1,
         plain: plain_row.map(to_files),
+        plain_imports: 0,
     }
 }
 
