@@ -9,7 +9,11 @@ use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tonic::Code;
 use wcdn_proto::{ContentId, Position, Region, Scope, audit::BrokenChain};
-use wcdn_store::{fleet::pins::Spared, sites::model::Exposure, tenants::state::TenantState};
+use wcdn_store::{
+    fleet::pins::Spared,
+    sites::model::{Exposure, Overtaker},
+    tenants::state::TenantState,
+};
 
 use crate::limits::Decision;
 
@@ -275,8 +279,8 @@ refusals! {
     DeployNotReady { deploy: String, missing: u32, storing: u32, failed: u32 } => FailedPrecondition, "DEPLOY_NOT_READY",
     /// Files of the deploy have expired or were deleted.
     DeployExpired { deploy: String } => FailedPrecondition, "DEPLOY_EXPIRED",
-    /// Another deploy went live first.
-    DeployConflict { live: String } => Aborted, "DEPLOY_CONFLICT",
+    /// A newer deploy, a rollback or a promotion has overtaken the deploy.
+    DeployConflict { deploy: String, by: Overtaker } => Aborted, "DEPLOY_CONFLICT",
     /// The live deploy cannot be deleted.
     DeployLive { deploy: String } => FailedPrecondition, "DEPLOY_LIVE",
     /// Making the deploy live would make password-protected content public.

@@ -6,6 +6,7 @@
 //! - `history`: comparisons between deploys
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
+//! - `order`: which of several overlapping deploys goes live
 //! - `settings`, `protection`: settings, and the effects of a password
 //! - `routes`, `manifests`: what edges load
 //! - `stored_manifests`: encoded copies of the live manifests
@@ -24,6 +25,7 @@ pub(crate) mod invalidate;
 pub(crate) mod last_modified;
 pub mod manifests;
 pub mod model;
+mod order;
 pub(crate) mod protection;
 mod publish;
 mod removal;

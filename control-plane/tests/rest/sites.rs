@@ -150,19 +150,47 @@ async fn an_invalid_manifest_is_rejected_with_its_field_and_line() {
 }
 
 #[tokio::test]
-async fn only_one_of_two_concurrent_deploys_goes_live() {
+async fn the_newest_of_several_concurrent_deploys_ends_up_live() {
     let hosting = Hosting::start().await;
     let ann = hosting.tenant("ann").await;
     // The first round has no live deploy to replace.
-    for pages in [["a", "b"], ["c", "d"]] {
+    for pages in [["a", "b", "c"], ["d", "e", "f"]] {
         let first = ann.prepare(&[("index.html", pages[0])]).await;
         let second = ann.prepare(&[("index.html", pages[1])]).await;
-        let mut responses =
-            <[Answer; 2]>::from(tokio::join!(ann.publish(&first), ann.publish(&second)));
-        responses.sort_by_key(|response| response.status);
-        assert_eq!(success(&responses[0])["id"], ann.live_deploy().await);
-        assert_error(&responses[1], 409, "DEPLOY_CONFLICT");
+        let newest = ann.prepare(&[("index.html", pages[2])]).await;
+        let responses =
+            tokio::join!(ann.publish(&first), ann.publish(&second), ann.publish(&newest));
+        assert_eq!(success(&responses.2)["state"], "live");
+        assert_eq!(ann.live_deploy().await, newest["id"]);
+        for older in [responses.0, responses.1].iter().filter(|it| !it.status.is_success()) {
+            assert_error(older, 409, "DEPLOY_CONFLICT");
+        }
     }
+}
+
+#[tokio::test]
+async fn an_overtaken_deploy_names_the_reason_before_its_files_are_stored() {
+    let hosting = Hosting::start().await;
+    let ann = hosting.tenant("ann").await;
+    let assert_overtaken = async |deploy: &Value, reason: String| {
+        let current = ann.get(&ann.deploy_path(deploy)).await;
+        assert_eq!(current["state"], "overtaken");
+        assert!(text(&current["problem"]).contains(&reason), "{current}");
+        let response = ann.publish(deploy).await;
+        assert_error(&response, 409, "DEPLOY_CONFLICT");
+        assert!(text(&response.json()["error"]["message"]).contains(&reason), "{response:?}");
+    };
+    let one = ann.deploy_page("one").await;
+    let slow = success(&ann.create(manifest(HOME_PAGE)).await);
+    let two = ann.deploy_page("two").await;
+    assert_overtaken(&slow, format!("the newer deploy {}", text(&two["id"]))).await;
+
+    let slow = success(&ann.create(manifest(HOME_PAGE)).await);
+    success(&ann.roll_back(&Value::Null).await);
+    assert_overtaken(&slow, format!("rollback or promotion made deploy {}", text(&one["id"])))
+        .await;
+    assert_eq!(success(&ann.publish(&two).await)["state"], "superseded");
+    assert_eq!(ann.live_deploy().await, one["id"]);
 }
 
 #[tokio::test]

@@ -144,6 +144,8 @@ pub struct Deploy {
     /// - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
     /// - `preview`: the deploy is served only at its own URL.
     /// - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+    /// - `overtaken`: the deploy cannot be published, because a newer deploy went live first, or a rollback or a promotion
+    ///   followed its creation. `problem` says which.
     #[schema(example = "live")]
     pub state: String,
     /// URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
@@ -181,7 +183,7 @@ pub struct Deploy {
     pub missing_files: u32,
     /// Number of files that are being stored on Walrus or fetched into the regions.
     pub storing_files: u32,
-    /// Reason why storing or renewing a file is delayed or has failed.
+    /// Reason why storing or renewing a file is delayed or has failed, or why the deploy is overtaken.
     pub problem: Option<String>,
 }
 

@@ -40,6 +40,7 @@ JSON output:
     failed      A file could not be stored
     live        The site serves this deploy
     superseded  The deploy was live earlier, and you can roll back to it
+    overtaken   A newer deploy, a rollback or a promotion came first, so the deploy cannot be published
     preview     The deploy is served only at its own URL
     expired     Some of the deploy's files have expired or were deleted";
 

@@ -179,6 +179,7 @@ pub(super) fn state_label(state: DeployState) -> (&'static str, Tone) {
         DeployState::Superseded => ("superseded", Tone::Plain),
         DeployState::Preview => ("preview", Tone::Plain),
         DeployState::Expired => ("expired", Tone::Bad),
+        DeployState::Overtaken => ("overtaken", Tone::Plain),
     }
 }
 

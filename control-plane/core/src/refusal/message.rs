@@ -1,7 +1,10 @@
 //! User-facing error messages.
 
 use wcdn_proto::{ByteSize, Region, Scope};
-use wcdn_store::{sites::model::Exposure, tenants::state::TenantState};
+use wcdn_store::{
+    sites::model::{Exposure, Overtaker},
+    tenants::state::TenantState,
+};
 
 use super::{
     Refusal,
@@ -287,8 +290,12 @@ impl Refusal {
                 "files of deploy {deploy} have expired on Walrus or were deleted; choose another deploy, or deploy \
                  that build again"
             ),
-            Self::DeployConflict { live } => format!(
-                "deploy {live} went live in the meantime, so the site was not switched; repeat the command to replace it"
+            Self::DeployConflict { deploy, by: by @ Overtaker::Unknown } => format!(
+                "deploy {deploy} did not go live, because {by}; to replace the live deploy, repeat the command"
+            ),
+            Self::DeployConflict { deploy, by } => format!(
+                "deploy {deploy} was overtaken: {by}; no action is needed, but to make these files live anyway, \
+                 deploy them again"
             ),
             Self::DeployProtected { deploy, exposure: Exposure::Published } => format!(
                 "deploy {deploy} was password-protected and the live site is public, so the site was not switched; \

@@ -7,7 +7,7 @@ use wcdn_store::{
     files::FileRefused,
     keys::KeyRefused,
     log::LogRequestRefused,
-    sites::model::SiteRefused,
+    sites::model::{Overtaker, SiteRefused},
     validate::InvalidField,
     vaults::{VaultRefused, model::TUSKY_SETTINGS_CONFLICT},
 };
@@ -105,7 +105,10 @@ impl From<SiteRefused> for Refusal {
             SiteRefused::NoSite(site) => Self::NoSite { site },
             SiteRefused::Changed => Self::SettingsChanged { resource: "the site's settings" },
             SiteRefused::NoDeploy(deploy) => Self::NoDeploy { deploy },
-            SiteRefused::Conflict { live } => Self::DeployConflict { live },
+            SiteRefused::Overtaken { deploy, by } => Self::DeployConflict { deploy, by },
+            SiteRefused::LiveChanged(deploy) => {
+                Self::DeployConflict { deploy, by: Overtaker::Unknown }
+            }
             SiteRefused::Live(deploy) => Self::DeployLive { deploy },
             SiteRefused::Protected { deploy, exposure } => {
                 Self::DeployProtected { deploy, exposure }

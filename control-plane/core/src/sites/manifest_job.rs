@@ -50,7 +50,7 @@ async fn build(store: &Store, id: &str) -> Result<Option<StoredManifest>, JobErr
 #[cfg(test)]
 mod tests {
     use wcdn_store::{
-        sites::model::{NewDeploy, Switch},
+        sites::model::{NewDeploy, Switch, SwitchKind},
         vaults::model::{Vault, VaultId},
     };
 
@@ -81,7 +81,7 @@ mod tests {
             branch: String::new(),
         };
         let deploy = store.add_deploy(&site, &new, &author).await.unwrap().unwrap();
-        let switch = Some(Switch { replaces: "", make_public: false });
+        let switch = Some(Switch { replaces: "", kind: SwitchKind::Publish });
         let published = store.publish_deploy(&site, &deploy, switch, 2, &author).await;
         published.unwrap().unwrap().0.live_route().unwrap().manifest
     }

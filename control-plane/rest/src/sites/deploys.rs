@@ -115,8 +115,9 @@ struct PublishOptions {
 
 /// Publish a deploy
 ///
-/// Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
-/// has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+/// Makes a ready deploy live, or serves a preview at its own URL. Of two deploys, the one that was created later ends up
+/// live, whichever is published first. Fails with `DEPLOY_CONFLICT` if a newer deploy went live first, or if a rollback or
+/// a promotion followed this deploy's creation. Repeating the request has no further effect. To wait until every edge
 /// serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 #[utoipa::path(post, path = "/sites/{site}/deploys/{deploy}/publish", tag = "sites", operation_id = "publishDeploy",
     params(PublishOptions,
@@ -135,7 +136,8 @@ pub(crate) async fn publish(
 
 /// Roll back a site
 ///
-/// Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+/// Makes an earlier deploy or a preview live, without uploading anything. Unpublished deploys other than previews become
+/// `overtaken`, so that they cannot undo the change. To wait until every edge serves the deploy,
 /// pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 #[utoipa::path(post, path = "/sites/{site}/rollback", tag = "sites", operation_id = "rollBackSite",
     params(("site" = String, Path, description = "Site name.")),

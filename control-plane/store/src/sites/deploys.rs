@@ -8,7 +8,7 @@ use super::{
     DELETED, SiteResult,
     branches::branch_label,
     invalidate, lock,
-    model::{DEPLOY_ID_LENGTH, Deploy, NewDeploy, NewDeployFile, Site, SiteRefused},
+    model::{DEPLOY_ID_LENGTH, Deploy, NewDeploy, NewDeployFile, Overtaker, Site, SiteRefused},
     protection, record, retention,
 };
 use crate::{
@@ -43,6 +43,10 @@ from_row! {
         cost_pending: i64,
         encrypted: i64,
         protected: i64,
+        follows: String,
+        overtaken_by: String,
+        overtaken_by_rollback: i64,
+        live: String,
     }
 }
 
@@ -52,15 +56,33 @@ macro_rules! select {
         concat!(
             "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
              created_by, published_at_ms, summary, cost_pending, encrypted, protected, branch, \
-             branch_label FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
+             branch_label, follows, overtaken_by, overtaken_by_rollback, \
+             COALESCE((SELECT s.live FROM sites s WHERE s.vault = $1), '') AS live \
+             FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
             $rest
         )
     };
 }
 
+impl Row {
+    fn overtaker(&self) -> Option<Overtaker> {
+        if self.published_at_ms > 0 || self.preview != 0 {
+            return None;
+        }
+        let expected_live = if self.follows.is_empty() { &self.base } else { &self.follows };
+        match self.overtaken_by.as_str() {
+            // A switch without a record may have been a rollback, so it takes precedence too.
+            "" => (self.live != *expected_live).then_some(Overtaker::Unknown),
+            id if self.overtaken_by_rollback != 0 => Some(Overtaker::Rollback(id.to_owned())),
+            id => Some(Overtaker::NewerDeploy(id.to_owned())),
+        }
+    }
+}
+
 impl From<Row> for Deploy {
     fn from(row: Row) -> Self {
         Self {
+            overtaken_by: row.overtaker(),
             id: row.id,
             number: number(row.number),
             base: row.base,

@@ -1,5 +1,7 @@
 //! Sites and their deploys.
 
+use std::fmt;
+
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::SiteProtection;
 
@@ -88,8 +90,10 @@ pub struct Deploy {
     pub id: String,
     /// Position among the site's deploys, from 1.
     pub number: u64,
-    /// ID of the deploy that it replaces when it first goes live.
+    /// ID of the deploy that it replaced when it first went live. Until then, of the one that was live when it was created.
     pub base: String,
+    /// The switch that keeps it from ever going live. `None` for a preview and for a published deploy.
+    pub overtaken_by: Option<Overtaker>,
     /// Whether it was created as a preview and has never been live.
     pub is_preview: bool,
     pub is_published: bool,
@@ -114,13 +118,51 @@ pub struct Deploy {
     pub(super) summary: String,
 }
 
+/// A switch that took precedence over an unpublished deploy. It is displayed as a clause about that deploy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Overtaker {
+    /// The deploy with this ID was created later, and went live.
+    NewerDeploy(String),
+    /// A rollback or a promotion made the deploy with this ID live.
+    Rollback(String),
+    /// The live deploy changed without a record of the order, as in a recovery or through an older control plane.
+    Unknown,
+}
+
+impl fmt::Display for Overtaker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NewerDeploy(id) => write!(f, "the newer deploy {id} went live first"),
+            Self::Rollback(id) => {
+                write!(f, "a rollback or promotion made deploy {id} live after this one started")
+            }
+            Self::Unknown => f.write_str("the live deploy changed in the meantime"),
+        }
+    }
+}
+
 /// The conditions under which a deploy goes live.
 #[derive(Debug, Clone, Copy)]
 pub struct Switch<'a> {
-    /// ID of the deploy that must still be live; empty before the first one.
+    /// ID of the live deploy against which the caller has made its checks; empty before the first one.
     pub replaces: &'a str,
-    /// Whether the caller accepts that protected content becomes public.
-    pub make_public: bool,
+    pub kind: SwitchKind,
+}
+
+/// The operation that makes a deploy live.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SwitchKind {
+    /// The publication of a new deploy.
+    Publish,
+    /// A rollback, or the promotion of a preview.
+    Rollback { make_public: bool },
+}
+
+impl SwitchKind {
+    /// Returns whether the caller accepts that protected content becomes public.
+    pub(super) fn makes_public(self) -> bool {
+        self == Self::Rollback { make_public: true }
+    }
 }
 
 /// The protected content that a switch would make public.
@@ -200,8 +242,10 @@ pub enum SiteRefused {
     Changed,
     /// The deploy with this ID was deleted.
     NoDeploy(String),
-    /// The live deploy is not the expected one.
-    Conflict { live: String },
+    /// The deploy can no longer go live.
+    Overtaken { deploy: String, by: Overtaker },
+    /// The deploy with this ID would replace another one than the caller has checked. The caller may check again and retry.
+    LiveChanged(String),
     /// The deploy with this ID is live.
     Live(String),
     /// Making the deploy live would make protected content public.

@@ -3,7 +3,7 @@
 //! Edges switch at slightly different times, and browsers keep old pages open. A site therefore also serves the assets of the deploy
 //! that is about to go live, and of those that were live recently.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use wcdn_proto::site::lookup_name;
 
 use super::{
@@ -11,8 +11,8 @@ use super::{
     deploys::lock_with_deploy,
     invalidate, last_modified,
     manifests::MAX_FALLBACK_DEPLOYS,
-    model::{Deploy, Site, SiteRefused, Switch},
-    record, retention,
+    model::{Deploy, Site, Switch, SwitchKind},
+    order, record, retention,
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx,
@@ -28,21 +28,24 @@ const ANNOUNCEMENT_MS: u64 = 60_000;
 const REPLACED_ASSETS_MS: u64 = 7 * 86_400_000;
 
 impl Store {
-    /// Makes the site serve the assets of a deploy that is about to replace `expected_live`.
+    /// Makes the site serve the assets of a deploy that is about to go live. Rejects a switch that would fail now.
     pub async fn announce_deploy(
         &self,
         site: &Site,
         id: &str,
-        expected_live: &str,
+        switch: Switch<'_>,
     ) -> SiteResult<()> {
         self.transaction(None, |mut tx| async {
-            let site = match lock_with_deploy(&mut tx, site, id).await? {
-                Ok((site, _)) if site.live == expected_live || site.live == id => site,
-                Ok((site, _)) => {
-                    return Ok(Rollback(Err(SiteRefused::Conflict { live: site.live })));
-                }
+            let (site, deploy) = match lock_with_deploy(&mut tx, site, id).await? {
+                Ok(locked) => locked,
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
+            if switch.is_done(&site, &deploy) {
+                return Ok(Rollback(Ok(())));
+            }
+            if let Err(refused) = switch.check(&site, &deploy) {
+                return Ok(Rollback(Err(refused)));
+            }
             serve_assets_for(&mut tx, id, ANNOUNCEMENT_MS).await?;
             invalidate::replace_fallback_tag(&mut tx, site.vault.id.as_str()).await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
@@ -63,7 +66,7 @@ impl Store {
         author: &Author,
     ) -> SiteResult<(Site, Deploy)> {
         let replaces = switch.map(|it| it.replaces);
-        let make_public = switch.is_some_and(|it| it.make_public);
+        let make_public = switch.is_some_and(|it| it.kind.makes_public());
         let (cost_frost, is_cost_pending) = match deploy.is_published {
             true => (deploy.cost_frost, deploy.is_cost_pending),
             false => self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?,
@@ -73,26 +76,27 @@ impl Store {
                 Ok(locked) => locked,
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
-            let action = match replaces {
-                // A concurrent call did the same.
-                _ if site.live == deploy.id => return Ok(Rollback(Ok((site, deploy)))),
+            let action = match switch {
                 None if deploy.is_published => return Ok(Rollback(Ok((site, deploy)))),
                 None => AuditAction::SITE_PREVIEW,
-                Some(live) if live != site.live => {
-                    withdraw_announcement(&mut tx, &site, &deploy.id).await?;
-                    return Ok(Commit(tx, Err(SiteRefused::Conflict { live: site.live })));
+                Some(switch) if switch.is_done(&site, &deploy) => {
+                    if switch.kind != SwitchKind::Publish {
+                        keep_live(&mut tx, &site, &deploy, switch.kind, author).await?;
+                    }
+                    return Ok(Commit(tx, Ok((site, deploy))));
                 }
-                Some(_) if deploy.is_published && !deploy.is_preview => AuditAction::SITE_ROLLBACK,
-                Some(_) => AuditAction::SITE_DEPLOY,
+                Some(switch) => {
+                    if let Err(refused) = switch.check(&site, &deploy) {
+                        withdraw_announcement(&mut tx, &site, &deploy.id).await?;
+                        return Ok(Commit(tx, Err(refused)));
+                    }
+                    order::record_switch(&mut tx, &site, &deploy, switch.kind).await?;
+                    match deploy.is_published && !deploy.is_preview {
+                        true => AuditAction::SITE_ROLLBACK,
+                        false => AuditAction::SITE_DEPLOY,
+                    }
+                }
             };
-            // The password may have been removed since the caller's own check.
-            if switch.is_some()
-                && !make_public
-                && let Err(refused) = site.check_stays_protected(&deploy)
-            {
-                withdraw_announcement(&mut tx, &site, &deploy.id).await?;
-                return Ok(Commit(tx, Err(refused)));
-            }
             let (now, previous) = (now_ms(), site.live.clone());
             if action == AuditAction::SITE_DEPLOY {
                 (deploy.base, deploy.is_preview) = (previous.clone(), false);
@@ -148,15 +152,7 @@ impl Store {
             let hosts: Vec<String> = hosts.iter().map(|host| lookup_name(host)).collect();
             let changed = hosts.iter().map(String::as_str).chain([site.vault.id.as_str()]);
             names::enqueue_vault(&mut tx, &changed.collect::<Vec<_>>()).await?;
-            let mut detail = json!({
-                "deploy": deploy.id,
-                "previous": previous,
-                "message": deploy.message,
-                "files": deploy.files,
-            });
-            if !deploy.branch.is_empty() {
-                detail["branch"] = json!(deploy.branch);
-            }
+            let mut detail = audit_detail(&deploy, &previous);
             if make_public {
                 detail["makePublic"] = json!(true);
             }
@@ -165,6 +161,33 @@ impl Store {
         })
         .await
     }
+}
+
+/// Applies a rollback to the live deploy, whose only effect is that no unpublished deploy replaces it.
+async fn keep_live(
+    tx: &mut Tx,
+    site: &Site,
+    live: &Deploy,
+    kind: SwitchKind,
+    author: &Author,
+) -> Result<(), StoreError> {
+    if order::record_switch(tx, site, live, kind).await? > 0 {
+        record(tx, AuditAction::SITE_ROLLBACK, site, audit_detail(live, &live.id), author).await?;
+    }
+    Ok(())
+}
+
+fn audit_detail(deploy: &Deploy, previous: &str) -> Value {
+    let mut detail = json!({
+        "deploy": deploy.id,
+        "previous": previous,
+        "message": deploy.message,
+        "files": deploy.files,
+    });
+    if !deploy.branch.is_empty() {
+        detail["branch"] = json!(deploy.branch);
+    }
+    detail
 }
 
 /// Extends the time for which a site serves the assets of a deploy.

@@ -1,5 +1,7 @@
 mod history;
 mod keep_warm;
+mod order;
+mod overwrites;
 mod stored_manifests;
 
 use std::{sync::Arc, time::Duration};
@@ -7,7 +9,7 @@ use std::{sync::Arc, time::Duration};
 use wcdn_gossip::frame::SigningKey;
 
 use super::{
-    model::{Deploy, Exposure, NewDeploy, NewDeployFile, Switch},
+    model::{Deploy, Exposure, NewDeploy, NewDeployFile, Switch, SwitchKind},
     *,
 };
 use crate::{
@@ -28,8 +30,6 @@ use crate::{
 
 on_both!(
     the_home_page_is_index_html_or_else_the_first_file,
-    the_version_that_a_deploy_uses_is_renewed_after_an_overwrite,
-    a_deployed_version_that_expires_with_its_overwrite_is_recoverable,
     edges_get_the_assets_of_the_next_and_previous_deploy,
     retention_trashes_only_content_that_no_deploy_uses,
     an_unchanged_deploy_after_an_instant_one_has_the_same_manifest,
@@ -112,11 +112,24 @@ impl Scene {
         self.switch_to(deploy, false).await.unwrap()
     }
 
+    /// Publishes a new deploy, or else rolls back to it.
     async fn switch_to(&self, deploy: &Deploy, make_public: bool) -> Result<Deploy, SiteRefused> {
         let site = self.site().await;
-        let switch = Switch { replaces: &site.live, make_public };
+        let stored = self.store.deploy(&site, &deploy.id).await.unwrap().unwrap();
+        let kind = match stored.is_published {
+            true => SwitchKind::Rollback { make_public },
+            false => SwitchKind::Publish,
+        };
+        let switch = Switch { replaces: &site.live, kind };
         let published = self.store.publish_deploy(&site, deploy, Some(switch), 2, &author()).await;
         published.unwrap().map(|(_, deploy)| deploy)
+    }
+
+    /// Announces that a deploy replaces the live one.
+    async fn announce(&self, deploy: &Deploy, kind: SwitchKind) {
+        let site = self.site().await;
+        let switch = Switch { replaces: &site.live, kind };
+        self.store.announce_deploy(&site, &deploy.id, switch).await.unwrap().unwrap();
     }
 
     async fn set_protection(&self, protection: SiteProtection) -> Site {
@@ -182,7 +195,7 @@ async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
     assert_eq!(scene.served().await, [old.clone(), vec![]]);
 
     let site = scene.site().await;
-    scene.store.announce_deploy(&site, &second.id, &first.id).await.unwrap().unwrap();
+    scene.announce(&second, SwitchKind::Publish).await;
     assert_eq!(scene.served().await, [old, vec!["b.js"]]);
     scene.publish(&second).await;
     assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
@@ -194,10 +207,10 @@ async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
     assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.js");
 
     let (loser, _) = scene.upload(&[("index.html", 1), ("c.js", 5)]).await;
-    scene.store.announce_deploy(&site, &loser.id, &second.id).await.unwrap().unwrap();
-    let outdated = Switch { replaces: &first.id, make_public: false };
+    scene.announce(&loser, SwitchKind::Publish).await;
+    let outdated = Switch { replaces: &first.id, kind: SwitchKind::Publish };
     let refused = scene.store.publish_deploy(&site, &loser, Some(outdated), 2, &author()).await;
-    assert_eq!(refused.unwrap().unwrap_err(), SiteRefused::Conflict { live: second.id });
+    assert_eq!(refused.unwrap().unwrap_err(), SiteRefused::LiveChanged(loser.id));
     assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
 
     let before = scene.site().await.live_route();
@@ -234,12 +247,11 @@ async fn deploys_rollbacks_and_new_domains_get_later_dates(on: Backend) {
     let date = async || scene.site().await.live_route().unwrap().last_modified_s;
     let first = scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
     scene.store.run("UPDATE sites SET min_modified_s = 9000000000").await;
-    let second = scene.publish(&scene.upload(&[("index.html", 2)]).await.0).await;
+    scene.publish(&scene.upload(&[("index.html", 2)]).await.0).await;
     assert_eq!(date().await, FUTURE + 1);
 
     let site = scene.site().await;
-    let rollback = Some(Switch { replaces: &second.id, make_public: false });
-    scene.store.publish_deploy(&site, &first, rollback, 2, &author()).await.unwrap().unwrap();
+    scene.publish(&first).await;
     assert_eq!(date().await, FUTURE + 2);
 
     let vault = site.vault.id.as_str();
@@ -301,7 +313,7 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
 
 async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) {
     let (scene, author) = (Scene::new(on).await, author());
-    let live = scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
+    scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
     let (next, _) = scene.upload_as(&[("index.html", 1), ("draft.js", 2)], true).await;
     let site = scene.set_protection(SiteProtection::Previews).await;
     let routes = scene.store.live_routes(None).await.unwrap();
@@ -310,7 +322,7 @@ async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) 
     assert_eq!(site.deploy_route(&next.id).password_hash, "hash");
 
     scene.store.publish_deploy(&site, &next, None, 2, &author).await.unwrap().unwrap();
-    scene.store.announce_deploy(&site, &next.id, &live.id).await.unwrap().unwrap();
+    scene.announce(&next, SwitchKind::Rollback { make_public: false }).await;
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
     assert!(!scene.publish(&next).await.is_protected);
 }
@@ -354,46 +366,4 @@ async fn search_matches_the_name_and_verified_domains_within_the_scope(on: Backe
         assert_eq!(found.len(), count, "{text}");
         assert!(scene.store.list_sites(&other, text, "", 9).await.unwrap().is_empty(), "{text}");
     }
-}
-
-/// Returns a site whose only file ends in epoch 9, and has a newer version that ends in epoch 20.
-async fn overwritten_deploy(on: Backend) -> Scene {
-    let scene = Scene::new(on).await;
-    let (deploy, _) = scene.upload(&[("index.html", 1)]).await;
-    scene.publish(&deploy).await;
-    let store = &scene.store;
-    // A second version, with the bytes of another file, becomes the current one.
-    crate::testing::add_file(store, &scene.template.vault, "other", 2).await;
-    store
-        .run(
-            "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
-        SELECT f.id, 2, b.id, '', 1, '' FROM files f, blobs b WHERE b.state = 1",
-        )
-        .await;
-    store
-        .run("UPDATE blobs SET state = 3, content = id, spool = '', end_epoch = 20 WHERE state = 1")
-        .await;
-    store.run("UPDATE files SET current = 2, latest = 2").await;
-    store.run("UPDATE vaults SET renews = 1").await;
-    scene
-}
-
-async fn a_deployed_version_that_expires_with_its_overwrite_is_recoverable(on: Backend) {
-    let scene = overwritten_deploy(on).await;
-    let store = &scene.store;
-    let fence = store.take_job("expire", "test", Duration::ZERO).await.unwrap().unwrap();
-    assert_eq!(store.expire_blobs(fence, 20).await.unwrap(), 2);
-    let select = sqlx::query_scalar::<_, i64>("SELECT COUNT(*) FROM blobs WHERE recoverable = 1");
-    assert_eq!(select.fetch_one(&store.readers).await.unwrap(), 2);
-    assert_eq!(store.expiry_losses().await.unwrap()[0].files, 2);
-}
-
-async fn the_version_that_a_deploy_uses_is_renewed_after_an_overwrite(on: Backend) {
-    let scene = overwritten_deploy(on).await;
-    let store = &scene.store;
-    let cohort = crate::publishing::expiry::Cohort::Certified(9);
-    let due = async || store.expiry_page(cohort, None, 10).await.unwrap().renewals(5).len();
-    assert_eq!(due().await, 1);
-    store.run("DELETE FROM deploy_files").await;
-    assert_eq!(due().await, 0);
 }

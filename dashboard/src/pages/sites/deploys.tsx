@@ -27,6 +27,7 @@ const STATE_ICONS: Record<string, LucideIcon> = {
   uploading: CircleDashed,
   ready: CircleDashed,
   superseded: History,
+  overtaken: CircleDashed,
   preview: Eye,
 };
 

@@ -118,6 +118,7 @@ export const words = selectTranslation({
         failed: "Failed",
         live: "Live",
         superseded: "Superseded",
+        overtaken: "Overtaken",
         preview: "Preview",
         expired: "Expired",
       } as Record<string, string>,

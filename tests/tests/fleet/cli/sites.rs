@@ -130,7 +130,7 @@ async fn a_deploy_that_fails_changes_nothing() {
     assert!(fail(&user, "deploy dist --site blog", 2).await.contains("sensitive: dist/slides.key"));
     assert_eq!(run_json(&user, "sites").await, json!({"sites": []}));
 
-    // Both deploys create the site. The one that publishes second may lose.
+    // Both deploys create the site. The older one is overtaken if it publishes second.
     let line = "deploy dist --site blog --yes";
     let outputs: [_; 2] = tokio::join!(user.run(line), user.run(line)).into();
     assert!(outputs.iter().any(|output| output.status.success()), "{outputs:?}");

@@ -191,6 +191,9 @@ pub(super) async fn to_wire(
     if deploy.is_published && progress.problem.is_empty() {
         progress.problem = deploy_problem(&progress);
     }
+    if let Some(overtaker) = &deploy.overtaken_by {
+        progress.problem = overtaker.to_string();
+    }
 
     let is_warming = !deploy.is_published && progress.warming > 0 && sites.has_live_edges();
     let storing = progress.storing + if is_warming { progress.warming } else { 0 };
@@ -199,6 +202,7 @@ pub(super) async fn to_wire(
         true if !is_stored(&progress) && !is_servable(sites, &progress) => DeployState::Expired,
         true if deploy.is_preview => DeployState::Preview,
         true => DeployState::Superseded,
+        false if deploy.overtaken_by.is_some() => DeployState::Overtaken,
         false if progress.failed > 0 => DeployState::Failed,
         false if progress.missing + storing > 0 => DeployState::Uploading,
         false => DeployState::Ready,

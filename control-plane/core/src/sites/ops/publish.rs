@@ -1,7 +1,7 @@
 //! Operations that change the live deploy: publish and roll back.
 
 use wcdn_proto::{Scope, pb::admin::v1 as admin};
-use wcdn_store::sites::model::{Deploy, DeployProgress, Site, Switch};
+use wcdn_store::sites::model::{Deploy, DeployProgress, Site, SiteRefused, Switch, SwitchKind};
 
 use super::{
     deploys::{find, to_wire},
@@ -12,6 +12,9 @@ use crate::{
     auth::Caller, files::ops::names::notify_edges, records::Records, refusal::Refusal,
     sites::SiteHosting, vaults::ops::try_notify_edges,
 };
+
+/// Maximum number of times that one call tries a switch. A site has fewer unpublished deploys that can go live before the newest.
+const MAX_SWITCH_ATTEMPTS: u32 = 20;
 
 pub async fn publish(
     records: &Records,
@@ -24,18 +27,22 @@ pub async fn publish(
     if !deploy.is_preview {
         caller.needs(Scope::SitesDeploy)?;
     }
+    // A client stops waiting for storage once its deploy is overtaken, and publishes it to get this error.
+    deploy.check_not_overtaken()?;
     let progress = progress(records, sites, &site, &mut deploy).await?;
     if !deploy.is_published {
         if !(is_stored(&progress) || (request.instant && is_servable(sites, &progress))) {
             let DeployProgress { missing, storing, failed, .. } = progress;
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
-        Box::pin(immutable::revise_rules(records, &site, &deploy)).await?;
-        let switch = Switch { replaces: &deploy.base, make_public: false };
-        let switch = (!deploy.is_preview).then_some(switch);
         let counted = site;
-        (site, deploy) =
-            announce_and_publish(records, sites, caller, &counted, &deploy, switch).await?;
+        (site, deploy) = match deploy.is_preview {
+            true => publish_preview(records, sites, caller, &counted, &deploy).await?,
+            false => {
+                let kind = SwitchKind::Publish;
+                Box::pin(make_live(records, sites, caller, &counted, &deploy, kind)).await?
+            }
+        };
         save_progress(records, sites, &counted, &deploy, &progress).await;
     }
     let change = try_notify_edges(records, caller).await;
@@ -72,14 +79,8 @@ pub async fn roll_back(
     if may_have_expired || (!is_stored(&progress) && !is_servable(sites, &progress)) {
         return Err(Refusal::DeployExpired { deploy: deploy.id });
     }
-    if !request.make_public {
-        site.check_stays_protected(&deploy)?;
-        passwords::check_keeps_rules(records, sites, &site, &deploy).await?;
-    }
-    Box::pin(immutable::revise_rules(records, &site, &deploy)).await?;
-    let switch = Switch { replaces: &site.live, make_public: request.make_public };
-    let (site, deploy) =
-        announce_and_publish(records, sites, caller, &site, &deploy, Some(switch)).await?;
+    let kind = SwitchKind::Rollback { make_public: request.make_public };
+    let (site, deploy) = Box::pin(make_live(records, sites, caller, &site, &deploy, kind)).await?;
     let change = try_notify_edges(records, caller).await;
     Ok(admin::RollBackSiteResponse {
         deploy: Some(to_wire(records, sites, &site, deploy, progress).await),
@@ -87,22 +88,81 @@ pub async fn roll_back(
     })
 }
 
-/// Makes a deploy live, or publishes it as a preview if `switch` is `None`. The caller notifies the edges.
-///
-/// Every edge first loads the deploy's manifests and confirms that it serves its assets, so that a new page from one edge finds
-/// them at any other.
-async fn announce_and_publish(
+/// Serves a deploy at its own host name only. The caller notifies the edges.
+async fn publish_preview(
     records: &Records,
     sites: &SiteHosting,
     caller: &Caller,
     site: &Site,
     deploy: &Deploy,
-    switch: Option<Switch<'_>>,
 ) -> Result<(Site, Deploy), Refusal> {
-    let (store, author) = (&records.store, caller.author());
-    if let Some(live) = switch.map(|it| it.replaces).filter(|live| *live != deploy.id) {
-        store.announce_deploy(site, &deploy.id, live).await??;
-        let announcement = match live {
+    Box::pin(immutable::revise_rules(records, site, deploy)).await?;
+    let store = &records.store;
+    let author = caller.author();
+    let publish = store.publish_deploy(site, deploy, None, sites.config.retained_deploys, &author);
+    Ok(store.in_time(publish).await??)
+}
+
+/// Makes a deploy live. If another one goes live meanwhile, starts again with the checks. The caller notifies the edges.
+async fn make_live(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    site: &Site,
+    deploy: &Deploy,
+    kind: SwitchKind,
+) -> Result<(Site, Deploy), Refusal> {
+    let mut site = site.clone();
+    let mut attempts = 1;
+    loop {
+        check_replacement(records, sites, &site, deploy, kind).await?;
+        Box::pin(immutable::revise_rules(records, &site, deploy)).await?;
+        let switch = Switch { replaces: &site.live, kind };
+        let result = announce_and_switch(records, sites, caller, &site, deploy, switch).await?;
+        match result {
+            Err(SiteRefused::LiveChanged(_)) if attempts < MAX_SWITCH_ATTEMPTS => attempts += 1,
+            result => return Ok(result?),
+        }
+        site = find_site(records, caller, &site.name).await?;
+    }
+}
+
+/// Checks that `deploy` may replace `site.live`. The store rejects the switch if another deploy is live by then.
+async fn check_replacement(
+    records: &Records,
+    sites: &SiteHosting,
+    site: &Site,
+    deploy: &Deploy,
+    kind: SwitchKind,
+) -> Result<(), Refusal> {
+    match kind {
+        SwitchKind::Publish => Ok(()),
+        SwitchKind::Rollback { make_public: true } => Ok(()),
+        SwitchKind::Rollback { make_public: false } => {
+            site.check_stays_protected(deploy)?;
+            passwords::check_keeps_rules(records, sites, site, deploy).await
+        }
+    }
+}
+
+/// Tries a switch once. The inner error is the store's reason to reject it.
+///
+/// Every edge first loads the deploy's manifests and confirms that it serves its assets, so that a new page from one edge finds
+/// them at any other.
+async fn announce_and_switch(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    site: &Site,
+    deploy: &Deploy,
+    switch: Switch<'_>,
+) -> Result<Result<(Site, Deploy), SiteRefused>, Refusal> {
+    let store = &records.store;
+    if switch.replaces != deploy.id {
+        if let Err(refused) = store.announce_deploy(site, &deploy.id, switch).await? {
+            return Ok(Err(refused));
+        }
+        let announcement = match switch.replaces {
             "" => None,
             _ => Some(notify_edges(records, caller).await?.id),
         };
@@ -120,8 +180,15 @@ async fn announce_and_publish(
         };
         tokio::join!(confirmed, sites.load_on_edges(manifests));
     }
+    let author = caller.author();
     let retained = sites.config.retained_deploys;
-    Ok(store.in_time(store.publish_deploy(site, deploy, switch, retained, &author)).await??)
+    let publish = store.publish_deploy(site, deploy, Some(switch), retained, &author);
+    let result = store.in_time(publish).await?;
+    if result.as_ref().is_err_and(|refused| !matches!(refused, SiteRefused::LiveChanged(_))) {
+        // The store has withdrawn the announcement, and no retry follows.
+        try_notify_edges(records, caller).await;
+    }
+    Ok(result)
 }
 
 /// Finds the deploy to make live. A branch's label is rejected, because a key for previews can move it after a review.
