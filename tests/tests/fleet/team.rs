@@ -72,6 +72,8 @@ async fn a_job_deploys_without_a_secret_and_only_the_main_branch_goes_live() {
     let commands: Vec<&str> =
         workflow.lines().filter_map(|it| it.trim().strip_prefix("wcdn ")).collect();
     assert_eq!(commands.len(), 4, "{workflow}");
+    let one_run_per_branch = "\nconcurrency:\n  group: ${{ github.workflow }}-${{ github.ref }}\n  cancel-in-progress: false\n";
+    assert!(workflow.contains(one_run_per_branch), "{workflow}");
     for (job, commands) in [&main, &feature].into_iter().zip(commands.chunks(2)) {
         for command in commands {
             let line = command.replace("\"$GITHUB_REF_NAME\"", "feature").replace('\'', "");

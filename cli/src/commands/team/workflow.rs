@@ -8,6 +8,10 @@ name: Deploy
 on:
   push:
     branches: ['**']
+# One run at a time for each branch, so that a slow build of an older commit cannot deploy last.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: false
 permissions:
   contents: read
   id-token: write
