@@ -6,6 +6,8 @@ mod immutable_deploys;
 mod manifest_transfer;
 #[path = "sites/migration.rs"]
 mod migration;
+#[path = "sites/order_model.rs"]
+mod order_model;
 #[path = "sites/passwords.rs"]
 mod passwords;
 #[path = "sites/protection_model.rs"]
