@@ -19,12 +19,23 @@ pub fn etag(id: &impl Display) -> HeaderValue {
 pub const NONE: HeaderValue = HeaderValue::from_static("");
 
 /// Appends `mark` to an `ETag`, so that viewers revalidate when mutable metadata of the same bytes changes.
+///
+/// The result stays within base64url. Some clients, such as `huggingface_hub`, use it as a file name and reject other characters.
 pub fn with_metadata_suffix(etag: &HeaderValue, mark: u32) -> HeaderValue {
+    with_suffix(etag, '_', mark)
+}
+
+/// Like [`with_metadata_suffix`], for a Sui object. An edge that uses this one as its aggregator reads the blob ID up to the dot.
+pub(crate) fn with_attributes_suffix(etag: &HeaderValue, mark: u32) -> HeaderValue {
+    with_suffix(etag, '.', mark)
+}
+
+fn with_suffix(etag: &HeaderValue, separator: char, mark: u32) -> HeaderValue {
     if etag.is_empty() {
         return NONE;
     }
     let text = etag.to_str().unwrap_or_default().trim_matches('"');
-    self::etag(&format_args!("{text}.{mark:08x}"))
+    self::etag(&format_args!("{text}{separator}{mark:08x}"))
 }
 
 /// Returns the `ETag` of a compressed variant, such as `W/"id.br"`, given that of the uncompressed body.

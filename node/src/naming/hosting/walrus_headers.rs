@@ -163,7 +163,7 @@ fn to_lines(headers: &HeaderMap) -> Vec<u8> {
 fn build_etag(sha256: &[u8; 32], lines: &[u8]) -> HeaderValue {
     let (body, headers) =
         (blake3::Hash::from_bytes(*sha256).to_hex(), blake3::hash(lines).to_hex());
-    etag::etag(&format_args!("{:.32}.{:.8}", body.as_str(), headers.as_str()))
+    etag::etag(&format_args!("{:.32}_{:.8}", body.as_str(), headers.as_str()))
 }
 
 #[cfg(test)]
@@ -214,7 +214,7 @@ mod tests {
     #[test]
     fn the_etag_changes_with_the_digest_and_the_headers() {
         let (plain, framed) = (parse(&[]).0, parse(&[("x-frame-options", "DENY")]).0);
-        let expected = format!("{}.af1349b9", "ab".repeat(16));
+        let expected = format!("{}_af1349b9", "ab".repeat(16));
         assert_eq!(plain.etag(None), &format!("\"{expected}\""));
         assert_eq!(plain.etag(Some(Coding::Gzip)), &format!("W/\"{expected}.gzip\""));
         assert_ne!(plain.etag(None), framed.etag(None));

@@ -142,7 +142,7 @@ impl About {
         let packed = said.owner_headers.is_compressed().then_some(MediaType::OCTET_STREAM);
         let media = said.media.clone().or(packed).or_else(|| self.media().cloned());
         let etag = match said.mark {
-            Some(mark) => etag::with_metadata_suffix(self.etag(), mark),
+            Some(mark) => etag::with_attributes_suffix(self.etag(), mark),
             None => self.etag().clone(),
         };
         let owner_headers = Arc::clone(&said.owner_headers);

@@ -28,7 +28,7 @@ fn validators_survive_the_encoding_for_peers_and_checkpoints() {
     let etag_id = content(1).to_vec().into();
     let sent = event::FileDetails { etag_id, etag_suffix: 0xab, last_modified_s: 7, ..details(1) };
     let version = FileVersion::with_details(Some(&named_file(9)), &sent).unwrap();
-    assert_eq!(version.etag().to_str().unwrap(), format!("\"{}.000000ab\"", content(1)));
+    assert_eq!(version.etag().to_str().unwrap(), format!("\"{}_000000ab\"", content(1)));
     assert_eq!(version.last_modified().unwrap().seconds(), 7);
     assert_eq!(version.last_modified().unwrap().header(), "Thu, 01 Jan 1970 00:00:07 GMT");
     let decoded = Name::from_wire(&version.to_wire(key("a"))).unwrap();
