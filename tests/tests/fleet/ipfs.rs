@@ -191,8 +191,8 @@ async fn filename_sets_content_disposition_and_root_service_worker_is_rejected()
     let cid = fleet.ipfs().add_file(b"%PDF-1.7 and so on");
     let named =
         fleet.get(&format!("/ipfs/{cid}?filename=r%C3%A9sum%C3%A9.pdf&download=true")).await;
-    let name = "attachment; filename=\"r_sum_.pdf\"; filename*=UTF-8''r%C3%A9sum%C3%A9%2Epdf";
-    assert_eq!(named.header("content-disposition"), name);
+    let name = "attachment; filename=\"résumé.pdf\"; filename*=UTF-8''r%C3%A9sum%C3%A9%2Epdf";
+    assert_eq!(named.headers["content-disposition"].as_bytes(), name.as_bytes());
     assert_eq!(named.header("content-type"), "application/pdf");
     let worker = asked(&fleet, &format!("/ipfs/{cid}"), ("service-worker", "script")).await;
     assert_eq!(worker.status, StatusCode::BAD_REQUEST);

@@ -61,6 +61,11 @@ impl OwnerHeaders {
         Self::from_attributes(attributes)
     }
 
+    /// Builds the headers from a `Content-Disposition` that the edge has formatted itself.
+    pub(crate) fn of_disposition(disposition: Option<HeaderValue>) -> Self {
+        Self { disposition, ..Self::default() }
+    }
+
     /// Sets the file's name within its quilt.
     pub fn with_identifier(self, identifier: Option<HeaderValue>) -> Self {
         Self { identifier, ..self }

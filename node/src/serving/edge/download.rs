@@ -1,5 +1,7 @@
 //! The query parameters `download=true` and `filename=`, which set `Content-Disposition`.
 
+use std::borrow::Cow;
+
 use http::HeaderValue;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
@@ -14,8 +16,11 @@ pub(super) struct DownloadOptions {
     pub(super) is_attachment: bool,
 }
 
-/// Maximum length of a sent file name in bytes. For a longer one, the browser chooses a name.
-const MAX_FILENAME_LEN: usize = 180;
+/// Maximum length of a sent file name in bytes, which is also the limit of Linux file systems.
+const MAX_FILENAME_LEN: usize = 255;
+
+/// Maximum length of an extension that a shortened name keeps, in bytes with its dot.
+const MAX_EXTENSION_LEN: usize = 16;
 
 impl DownloadOptions {
     /// Reads both parameters from a query, and ignores all others.
@@ -36,7 +41,7 @@ impl DownloadOptions {
     }
 
     /// Returns the `Content-Disposition` (RFC 6266) for a file called `name`, if the query asks for one.
-    pub(super) fn disposition(&self, name: &str) -> Option<String> {
+    pub(super) fn disposition(&self, name: &str) -> Option<HeaderValue> {
         let kind = match (self.is_attachment, &self.filename) {
             (true, _) => "attachment",
             (false, Some(_)) => "inline",
@@ -46,20 +51,33 @@ impl DownloadOptions {
     }
 }
 
-/// Formats `Content-Disposition` with an ASCII `filename` and, if needed, a UTF-8 `filename*`.
-pub(super) fn format_disposition(kind: &str, name: &str) -> String {
-    if name.is_empty() || name.len() > MAX_FILENAME_LEN {
-        return kind.to_owned();
+/// Formats `Content-Disposition` with `filename` and, if the name needs it, `filename*`.
+///
+/// `filename` holds raw UTF-8, although RFC 6266 advises ASCII: curl ignores `filename*`, and saves these bytes without decoding them.
+pub(super) fn format_disposition(kind: &'static str, name: &str) -> HeaderValue {
+    if name.is_empty() {
+        return HeaderValue::from_static(kind);
     }
-    let is_safe = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);
-    let ascii_name: String = name.chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
-    match ascii_name == name {
-        true => format!("{kind}; filename=\"{ascii_name}\""),
-        false => {
-            let name = utf8_percent_encode(name, NON_ALPHANUMERIC);
-            format!("{kind}; filename=\"{ascii_name}\"; filename*=UTF-8''{name}")
-        }
+    let name = shorten(name);
+    let quotable = name.replace(|c: char| c.is_control() || matches!(c, '"' | '\\' | '%'), "_");
+    let text = if name.is_ascii() && quotable == name {
+        format!("{kind}; filename=\"{quotable}\"")
+    } else {
+        let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);
+        format!("{kind}; filename=\"{quotable}\"; filename*=UTF-8''{encoded}")
+    };
+    HeaderValue::from_bytes(text.as_bytes()).expect("control characters are replaced or encoded")
+}
+
+/// Cuts a name to [`MAX_FILENAME_LEN`], and keeps its extension.
+fn shorten(name: &str) -> Cow<'_, str> {
+    if name.len() <= MAX_FILENAME_LEN {
+        return name.into();
     }
+    let extension = name.rfind('.').and_then(|dot| name.get(dot..));
+    let extension = extension.filter(|it| it.len() <= MAX_EXTENSION_LEN).unwrap_or_default();
+    let (stem, _) = name.split_at(name.floor_char_boundary(MAX_FILENAME_LEN - extension.len()));
+    format!("{stem}{extension}").into()
 }
 
 /// Returns a `Content-Disposition` whose file names end as an image of type `media` does, or `None` if they already do.
@@ -98,7 +116,45 @@ fn replace_extension(parameter: &str, media: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    /// Returns the values of `filename` and of the decoded `filename*`.
+    fn sent_names(name: &str) -> (String, Option<String>) {
+        let header = format_disposition("attachment", name);
+        let text = str::from_utf8(header.as_bytes()).unwrap();
+        let rest = text.strip_prefix("attachment; filename=\"").unwrap();
+        let (quoted, rest) = rest.split_once('"').unwrap();
+        let decode = |encoded| percent_decode_str(encoded).decode_utf8().unwrap().into_owned();
+        (quoted.to_owned(), rest.strip_prefix("; filename*=UTF-8''").map(decode))
+    }
+
+    #[test]
+    fn both_parameters_have_the_name_in_any_script() {
+        let long = format!("{}.pdf", "語".repeat(70));
+        for name in ["請求書.pdf", "見積書.pdf", "счёт.pdf", "résumé.pdf", &long] {
+            assert_eq!(sent_names(name), (name.to_owned(), Some(name.to_owned())));
+        }
+        assert_eq!(sent_names("a b.pdf"), ("a b.pdf".to_owned(), None));
+    }
+
+    #[test]
+    fn a_long_name_is_shortened_and_keeps_its_extension() {
+        let (name, _) = sent_names(&format!("{}.pdf", "語".repeat(100)));
+        assert_eq!(name, format!("{}.pdf", "語".repeat(83)));
+        let (name, _) = sent_names(&format!("a.{}", "b".repeat(300)));
+        assert_eq!(name, format!("a.{}", "b".repeat(253)));
+    }
+
+    proptest! {
+        #[test]
+        fn any_name_fits_the_limit_and_stays_within_its_quotes(name in "(?s).{1,200}") {
+            let (quoted, encoded) = sent_names(&name);
+            prop_assert!(quoted.len() <= MAX_FILENAME_LEN && !quoted.contains('\\'));
+            prop_assert_eq!(encoded.unwrap_or(quoted), shorten(&name).into_owned());
+        }
+    }
 
     #[test]
     fn a_converted_image_is_saved_with_its_own_extension() {

@@ -37,7 +37,7 @@ pub(in crate::edge) struct IpfsFile {
     /// The file name that determines the media type.
     pub(in crate::edge) name: String,
     pub(in crate::edge) is_raw_block: bool,
-    pub(in crate::edge) disposition: Option<String>,
+    pub(in crate::edge) disposition: Option<HeaderValue>,
     pub(in crate::edge) sources: IpfsSources,
     pub(in crate::edge) path_headers: IpfsPathHeaders,
 }
@@ -100,11 +100,10 @@ impl IpfsFile {
             true => MediaType::declared(RAW_BLOCK_MEDIA_TYPE),
             false => detect_media_type(&self.name, &facts.about),
         };
-        let attributes = self.disposition.iter().map(|text| ("content-disposition", text.as_str()));
         OwnerMetadata {
             etag: if facts.result.level().is_verified() { self.etag() } else { etag::NONE },
             media,
-            owner_headers: Arc::new(OwnerHeaders::from_attributes(attributes)),
+            owner_headers: Arc::new(OwnerHeaders::of_disposition(self.disposition.clone())),
             age: Duration::from_secs(facts.about.age()),
         }
     }

@@ -81,8 +81,7 @@ pub(in crate::edge) fn with_content_disposition(
         return overrides;
     }
     let download = DownloadOptions::from_query(query);
-    let value = download.disposition(path.rsplit('/').next().unwrap_or_default());
-    let Some(value) = value.and_then(|value| HeaderValue::try_from(value).ok()) else {
+    let Some(value) = download.disposition(path.rsplit('/').next().unwrap_or_default()) else {
         return overrides;
     };
     let mut overrides = overrides.unwrap_or_default();
