@@ -88,7 +88,7 @@ pub struct SiteUpdate {
     /// After it is removed, the protected deploys that are not live are no longer served at their own URLs.
     #[serde(default)]
     pub protection: Option<SiteProtection>,
-    /// New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned.
+    /// New password, of 1 to 256 bytes, without spaces at either end. Required to protect a site that has none. It is never returned.
     #[serde(default, deserialize_with = "deserialize_password")]
     pub password: Option<String>,
 }

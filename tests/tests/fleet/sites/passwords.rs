@@ -44,6 +44,8 @@ async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() 
         r#"{"protection": "all"}"#,
         r#"{"password": "a"}"#,
         r#"{"protection": "all", "password": ""}"#,
+        r#"{"protection": "all", "password": "open sesame "}"#,
+        r#"{"protection": "all", "password": "\u00a0open sesame"}"#,
     ] {
         assert_eq!(
             api.ask(Method::PATCH, "/sites/blog", "application/json", body).await.status,

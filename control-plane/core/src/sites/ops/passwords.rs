@@ -38,6 +38,9 @@ pub(super) async fn parse_change(
                 "must have 1 to {MAX_PASSWORD_BYTES} bytes, without line breaks or control characters"
             ));
         }
+        Some(text) if text.starts_with(is_blank) || text.ends_with(is_blank) => {
+            return invalid("starts or ends with a space, which viewers would not type; remove it");
+        }
         _ => {}
     }
     if is_protected && (protection.is_some() || password.is_some()) {
@@ -50,6 +53,11 @@ pub(super) async fn parse_change(
         None => None,
     };
     Ok(SiteChange { protection, password_hash, ..SiteChange::default() })
+}
+
+/// Returns whether a character is a space of any width, including zero.
+fn is_blank(character: char) -> bool {
+    character.is_whitespace() || matches!(character, '\u{200b}' | '\u{2060}' | '\u{feff}')
 }
 
 /// Replaces the passwords in a validated `_headers` file by their hashes.
