@@ -336,8 +336,8 @@ pub(crate) struct UploadArgs {
     pub(crate) max_cost: Option<u64>,
     /// Response header for every uploaded file, such as "Cache-Control: max-age=3600"; can be repeated
     ///
-    /// The supported headers are Cache-Control, Content-Disposition, Content-Encoding, Content-Language, Content-Type and
-    /// Expires. Edges send them for named and signed URLs.
+    /// The supported headers are Cache-Control, Content-Disposition, Content-Encoding, Content-Language, Content-Type,
+    /// Cross-Origin-Resource-Policy and Expires. Edges send them for named and signed URLs.
     #[arg(long = "header", value_name = "HEADER", value_parser = parse_header)]
     pub(crate) headers: Vec<(String, String)>,
     /// Stop if there is a risk, such as a sensitive file or a link that leaves the folder

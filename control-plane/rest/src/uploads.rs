@@ -45,7 +45,7 @@ struct FileForm {
     #[schema(required = false, example = 5)]
     epochs: u32,
     /// Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
-    /// `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+    /// `Content-Disposition`, `Content-Encoding`, `Content-Language`, `Cross-Origin-Resource-Policy` and `Expires`.
     #[schema(required = false, example = "Cache-Control: public, max-age=3600")]
     header: String,
     /// Number of files that the client sends after the first one in this request. Batches stay open until they have arrived.

@@ -74,10 +74,11 @@ const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
 ];
 
 /// The edge's default headers that a site on its own host can remove. Its rules then return an empty value.
-pub const REMOVABLE_HEADERS: [HeaderName; 4] = [
+pub const REMOVABLE_HEADERS: [HeaderName; 5] = [
     ACCESS_CONTROL_ALLOW_ORIGIN,
     ACCESS_CONTROL_ALLOW_CREDENTIALS,
     ACCESS_CONTROL_EXPOSE_HEADERS,
+    HeaderName::from_static("cross-origin-resource-policy"),
     X_CONTENT_TYPE_OPTIONS,
 ];
 

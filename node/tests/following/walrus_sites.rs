@@ -183,6 +183,7 @@ async fn on_chain_headers_replace_quilt_tags_and_the_cors_defaults() {
     let file = |path, headers| with_headers(resource(path, patch, text.as_bytes()), headers);
     scene.publish(vec![
         file("/a.css", &[("x-frame-options", "DENY"), ("strict-transport-security", "max-age=9")]),
+        file("/c", &[("cross-origin-resource-policy", "same-site")]),
         file(
             "/b",
             &[("content-type", "text/html;x=1"), ("access-control-allow-origin", "https://a.test")],
@@ -196,6 +197,7 @@ async fn on_chain_headers_replace_quilt_tags_and_the_cors_defaults() {
             ("content-type", "text/css; charset=utf-8"),
             ("cache-control", "public, max-age=0, must-revalidate"),
             ("x-frame-options", "DENY"),
+            ("cross-origin-resource-policy", "cross-origin"),
             ("content-disposition", ""),
             ("x-quilt-patch-identifier", ""),
             ("strict-transport-security", ""),
@@ -214,6 +216,7 @@ async fn on_chain_headers_replace_quilt_tags_and_the_cors_defaults() {
     assert_eq!(gzip.header("content-encoding"), "gzip");
     assert!(gzip.header("etag").ends_with(".gzip\""));
 
+    assert_eq!(get(&node, "/c").await.header("cross-origin-resource-policy"), "same-site");
     let page = get(&node, "/b").await;
     assert_eq!(
         (page.header("content-type"), page.header("content-security-policy")),

@@ -57,10 +57,12 @@ def test_cli_upload_is_served_with_its_headers(network, alice, public, tmp_path)
     file.write_text("hallo")
     with network.publisher_down():
         options = ["--vault", public, "--header", "Content-Language: de", "--yes"]
+        options += ["--header", "Cross-Origin-Resource-Policy: same-site"]
         network.cli("upload", file, *options, key=alice.key)
         for url in urls(public, "a.txt"):
             status, headers, body = network.fetch(url)
             assert (status, headers["content-language"], body) == (200, "de", b"hallo")
+            assert headers.get_all("cross-origin-resource-policy") == ["same-site"]
 
 
 def test_cli_downloads_the_uploaded_bytes_of_an_encoded_file(network, alice, bucket, tmp_path):

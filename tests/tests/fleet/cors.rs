@@ -15,6 +15,7 @@ fn listed(topology: &mut Topology) {
 fn named(headers: &HeaderMap) -> Option<&str> {
     let vary: Vec<_> = headers.get_all("vary").iter().collect();
     assert_eq!(vary, ["origin"], "{headers:?}");
+    assert!(!headers.contains_key("cross-origin-resource-policy"), "{headers:?}");
     let named = headers.get("access-control-allow-origin")?.to_str().unwrap();
     assert!(headers.contains_key("access-control-expose-headers"), "{headers:?}");
     Some(named)

@@ -220,6 +220,17 @@ async fn every_page_may_read_responses_and_errors_alike() {
         assert!(reply.header("access-control-expose-headers").contains("etag"), "{path}");
     }
     let url = fleet.edge(0, &format!("/cdn/{id}"));
+    for (name, value, status) in [
+        ("accept", "*/*", 200),
+        ("range", "bytes=1-2", 206),
+        ("range", "bytes=99-", 416),
+        ("if-none-match", "*", 304),
+    ] {
+        let reply = fleet.client.request(Method::GET, &url).header(name, value).send().await;
+        let policies = Vec::from_iter(reply.headers.get_all("cross-origin-resource-policy"));
+        assert_eq!(reply.status, status);
+        assert_eq!(policies, ["cross-origin"], "{status}");
+    }
     let preflight = fleet.client.request(Method::OPTIONS, &url).send().await;
     assert_eq!(preflight.status, StatusCode::NO_CONTENT);
     assert!(preflight.header("access-control-allow-headers").contains("range"));

@@ -43,8 +43,11 @@ impl WalrusHeaders {
         let cache_control = headers.remove(CACHE_CONTROL).filter(|value| !value.is_empty());
         let directives = cache_control.as_ref().map_or(&[][..], HeaderValue::as_bytes);
         let hsts = headers.remove(STRICT_TRANSPORT_SECURITY).map(Box::new);
-        let is_set_by_edge =
-            |name: &HeaderName| [CONTENT_TYPE, VARY].contains(name) || is_cors_header(name);
+        let is_set_by_edge = |name: &HeaderName| {
+            [CONTENT_TYPE, VARY].contains(name)
+                || is_cors_header(name)
+                || name.as_str() == "cross-origin-resource-policy"
+        };
         let parsed = Self {
             lines: to_lines(&headers).into_boxed_slice().into(),
             names: headers

@@ -5,7 +5,7 @@ use http::{
     header::{
         ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS,
         ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS,
-        ACCESS_CONTROL_MAX_AGE, ORIGIN, VARY,
+        ACCESS_CONTROL_MAX_AGE, AUTHORIZATION, ORIGIN, VARY,
     },
 };
 
@@ -91,6 +91,16 @@ impl Cors {
             headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
             headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);
         }
+    }
+
+    /// Returns whether pages with `Cross-Origin-Embedder-Policy` may embed a response that has these headers so far. Such a page can
+    /// read what it embeds through side channels, so this holds only if CORS lets every origin read the same bytes.
+    pub(super) fn allows_embedding(&self, headers: &HeaderMap, of_request: &HeaderMap) -> bool {
+        // Browsers add a site's password to other pages' requests, and the origin `*` does not cover those. They never add a token.
+        let is_token = |value: &HeaderValue| value.as_bytes().starts_with(b"Bearer ");
+        !self.depends_on_origin()
+            && of_request.get(AUTHORIZATION).is_none_or(is_token)
+            && headers.get(ACCESS_CONTROL_ALLOW_ORIGIN).is_none_or(|origin| origin == "*")
     }
 
     /// Whether what an answer says depends on the request.
@@ -211,6 +221,22 @@ mod tests {
                 assert_eq!((to, answer.len()), (None, 1), "{origins:?}");
                 assert_eq!(answer[VARY], "origin");
             }
+        }
+    }
+
+    #[test]
+    fn embedding_is_allowed_only_where_every_origin_may_read() {
+        let with = |name, value| HeaderMap::from_iter([(name, HeaderValue::from_static(value))]);
+        let none = HeaderMap::new();
+        assert!(Cors::Everybody.allows_embedding(&none, &none));
+        assert!(!listed(false).allows_embedding(&none, &none));
+        for (origin, expected) in [("*", true), ("https://app.example", false), ("", false)] {
+            let response = with(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+            assert_eq!(Cors::Everybody.allows_embedding(&response, &none), expected, "{origin}");
+        }
+        for (login, expected) in [("Bearer key", true), ("Basic YTpi", false)] {
+            let request = with(AUTHORIZATION, login);
+            assert_eq!(Cors::Everybody.allows_embedding(&none, &request), expected, "{login}");
         }
     }
 

@@ -15,7 +15,7 @@ use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
-    header_lines::{SERVER_TIMING, Vary, X_REQUEST_ID},
+    header_lines::{CROSS_ORIGIN, RESOURCE_POLICY, SERVER_TIMING, Vary, X_REQUEST_ID},
     named_headers::NamedHeaders,
     response::{About, CacheResult, Facts, validators},
 };
@@ -58,6 +58,8 @@ pub(super) struct Hit {
     log: LogFreshness,
     terms: Option<NamedHeaders>,
     pub(super) vary: Option<Vary>,
+    /// Whether to send the default `Cross-Origin-Resource-Policy`.
+    pub(super) is_embeddable: bool,
 }
 
 impl ResponseHeaders {
@@ -109,6 +111,7 @@ impl ResponseHeaders {
             let before_last = lines.len();
             last.iter().for_each(|(name, value)| write_header(&mut lines, name, value.as_bytes()));
             fields.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
+            fields.insert(RESOURCE_POLICY, HeaderValue::from_static(CROSS_ORIGIN));
             for name in [ETAG, CONTENT_TYPE, AGE, SERVER_TIMING, X_REQUEST_ID, CONTENT_LENGTH] {
                 fields.insert(name, HeaderValue::from_static(""));
             }
@@ -134,7 +137,8 @@ impl ResponseHeaders {
                 name_is_immutable: true,
                 terms,
             } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => {
-                (Some(Hit { entry, level, log, terms, vary: None }), HeaderMap::new())
+                let hit = Hit { entry, level, log, terms, vary: None, is_embeddable: false };
+                (Some(hit), HeaderMap::new())
             }
             facts => (None, self.fields(&facts, log)),
         }
@@ -177,6 +181,9 @@ impl ResponseHeaders {
         if !sends_nosniff(hit.terms.as_ref()) {
             headers.remove(X_CONTENT_TYPE_OPTIONS);
         }
+        if !hit.is_embeddable {
+            headers.remove(RESOURCE_POLICY);
+        }
         let about = About::Entry(Arc::clone(&hit.entry));
         individual(&mut headers, &about, hit.terms.as_ref());
         hit.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
@@ -215,6 +222,9 @@ impl ResponseHeaders {
         write_header(to, "content-type", media.as_bytes());
         if sends_nosniff(hit.terms.as_ref()) {
             write_header(to, "x-content-type-options", NOSNIFF.as_bytes());
+        }
+        if hit.is_embeddable {
+            to.extend_from_slice(b"cross-origin-resource-policy: cross-origin\r\n");
         }
         if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
             write_header(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());

@@ -22,6 +22,7 @@ async fn assert_requires(fleet: &Fleet, host: &str, path: &str, login: &str, con
             "{host}{path}"
         );
         assert!(!reply.headers.contains_key("basic-auth"));
+        assert!(!reply.headers.contains_key("cross-origin-resource-policy"));
     }
 }
 

@@ -87,6 +87,11 @@ fn parse_headers(headers: HashMap<String, String>) -> Result<BTreeMap<String, St
             "content-encoding" if content_coding(value).is_none() => {
                 "whose value must be gzip, br, zstd or deflate".to_owned()
             }
+            "cross-origin-resource-policy"
+                if !matches!(value, "same-origin" | "same-site" | "cross-origin") =>
+            {
+                "whose value must be same-origin, same-site or cross-origin".to_owned()
+            }
             _ if parsed.insert(name.clone(), value.to_owned()).is_some() => {
                 "which appears twice".to_owned()
             }

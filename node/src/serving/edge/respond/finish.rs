@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use http::{StatusCode, header::STRICT_TRANSPORT_SECURITY};
+use http::{HeaderValue, StatusCode, header::STRICT_TRANSPORT_SECURITY};
 
 use super::{
     attribution::{response_details, vault_of},
@@ -16,7 +16,7 @@ use crate::{
         body::{Body, End, Sent},
         context::Edge,
         error::ServeError,
-        header_lines::Vary,
+        header_lines::{CROSS_ORIGIN, RESOURCE_POLICY, Vary},
         outgoing::Outgoing,
         reply::Reply,
         request::Request,
@@ -99,6 +99,14 @@ pub(in crate::edge) fn finish_uncounted(
 
 fn add_common_headers(edge: &Edge, request: &Request, reply: &mut Reply) {
     let headers = reply.response.headers_mut();
+    if edge.cors.allows_embedding(headers, &request.headers) {
+        if let Some(hit) = &mut reply.hit {
+            hit.is_embeddable = true;
+        } else {
+            // A site's rule or a stored header takes precedence.
+            headers.entry(RESOURCE_POLICY).or_insert(HeaderValue::from_static(CROSS_ORIGIN));
+        }
+    }
     // The prebuilt headers of a hit contain the CORS headers that are the same for every origin.
     if reply.hit.is_none() || edge.cors.depends_on_origin() {
         match request.site {

@@ -36,9 +36,13 @@ fn prebuilt_hit_headers_match_the_general_path() {
             let facts = Facts::of_id(about, CacheResult::Hit(level), Source::Memory);
             let mut built = response_headers.fields(&facts, log);
             Cors::Everybody.allow_everybody(&mut built);
-            let (Some(hit), beyond) = response_headers.head(facts, log) else {
+            let (Some(mut hit), beyond) = response_headers.head(facts, log) else {
                 panic!("it is a hit")
             };
+            if log == LogFreshness::Confirmed {
+                hit.is_embeddable = true;
+                built.insert(RESOURCE_POLICY, HeaderValue::from_static(CROSS_ORIGIN));
+            }
             assert!(beyond.is_empty());
             let mut fields = response_headers.fields_of(&hit);
             let places =
