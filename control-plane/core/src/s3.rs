@@ -12,3 +12,4 @@ pub mod expiry;
 pub mod multipart;
 pub mod objects;
 pub mod payload;
+pub mod relay;

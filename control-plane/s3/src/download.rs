@@ -79,19 +79,39 @@ async fn respond(
     query: &Query,
     request_id: &str,
 ) -> S3Result<Response> {
+    let (mut response, range) = response_head(object, parts, query, request_id)?;
+    let Some(range) = range else { return Ok(response) };
+    set_metadata(&mut response, object);
+    let rules = ActiveRules::load(s3, vault).await?;
+    rules.set_header(&mut response, &object.key, object.modified_at_ms);
+    if parts.method == Method::GET {
+        let bytes = objects::serve(s3, vault, object, range).await?;
+        *response.body_mut() = Body::from_stream(bytes);
+    }
+    Ok(response)
+}
+
+/// Evaluates the conditions and the range of a signed or unsigned read. Returns the response, and for 200 and 206 the bytes that it
+/// describes.
+pub(crate) fn response_head(
+    object: &Object,
+    parts: &Parts,
+    query: &Query,
+    request_id: &str,
+) -> S3Result<(Response, Option<Range<u64>>)> {
     let mut response = response::empty(StatusCode::OK);
     response::set_etag(&mut response, &object.details.etag);
     set_header(&mut response, LAST_MODIFIED, &conditions::format_time(object.modified_at_ms));
     if !conditions::is_modified(&parts.headers, "", object)? {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         set_stored_headers(&mut response, &CACHE_HEADERS, object, query);
-        return Ok(response);
+        return Ok((response, None));
     }
     let selection = select(&parts.headers, query, object)?;
     let range = match &selection {
         Selection::Whole => 0..object.size,
         Selection::Range(range) | Selection::Part(_, range) => range.clone(),
-        Selection::Unsatisfiable => return Ok(unsatisfiable(object.size, request_id)),
+        Selection::Unsatisfiable => return Ok((unsatisfiable(object.size, request_id), None)),
     };
     if selection != Selection::Whole && !range.is_empty() {
         *response.status_mut() = StatusCode::PARTIAL_CONTENT;
@@ -107,13 +127,7 @@ async fn respond(
         set_checksum(&mut response, object, &selection);
     }
     describe(&mut response, object, query);
-    let rules = ActiveRules::load(s3, vault).await?;
-    rules.set_header(&mut response, &object.key, object.modified_at_ms);
-    if parts.method == Method::GET {
-        let bytes = objects::serve(s3, vault, object, range).await?;
-        *response.body_mut() = Body::from_stream(bytes);
-    }
-    Ok(response)
+    Ok((response, Some(range)))
 }
 
 fn select(headers: &HeaderMap, query: &Query, object: &Object) -> S3Result<Selection> {
@@ -194,6 +208,13 @@ fn describe(response: &mut Response, object: &Object, query: &Query) {
     if response.headers()[CONTENT_TYPE] != "application/pdf" {
         set_header(response, CONTENT_SECURITY_POLICY, "sandbox");
     }
+    if query.has("versionId") {
+        set_header(response, "x-amz-version-id", "null");
+    }
+}
+
+/// Sets the headers that only signed requests get, because edges do not publish them either.
+fn set_metadata(response: &mut Response, object: &Object) {
     // Other APIs allow metadata names that a header cannot have.
     let mut missing = 0_usize;
     for (name, value) in &object.details.attributes.metadata {
@@ -208,9 +229,6 @@ fn describe(response: &mut Response, object: &Object, query: &Query) {
     let tags = TagSet::from_file_tags(&object.details.attributes.tags).count();
     if tags > 0 {
         response.headers_mut().insert("x-amz-tagging-count", tags.into());
-    }
-    if query.has("versionId") {
-        set_header(response, "x-amz-version-id", "null");
     }
     response::set_storage(response, object);
 }
@@ -310,6 +328,7 @@ mod tests {
         let query = Query::parse("response-content-type=application/pdf,text/html").unwrap();
         let mut response = response::empty(StatusCode::OK);
         describe(&mut response, &object, &query);
+        set_metadata(&mut response, &object);
         let headers = response.headers();
         assert_eq!(headers["x-amz-meta-a"].as_bytes(), "é".as_bytes());
         assert_eq!(headers["x-amz-meta-b"], "=?UTF-8?B?eA0KeQ==?=");

@@ -26,7 +26,7 @@ use wcdn_core::{
 };
 
 use crate::{
-    anonymous::{self, Redirector},
+    anonymous::{self, PublicReads, UnsignedRead},
     auth,
     cors::{self, CrossOrigin},
     form, headers,
@@ -47,7 +47,7 @@ struct Server {
     /// Bytes of XML bodies that may be in memory together.
     document_budget: Semaphore,
     cors_lookups: LookupLimiter,
-    redirector: Redirector,
+    public_reads: PublicReads,
 }
 
 /// Request details for the steps that run after its handler.
@@ -65,7 +65,7 @@ pub fn router(services: Arc<Services>) -> Router {
         public_host: services.s3.config.public_host(),
         document_budget: Semaphore::new(budget.clamp(MAX_DOCUMENT, Semaphore::MAX_PERMITS)),
         cors_lookups: LookupLimiter::new(cors::MAX_QUEUED),
-        redirector: Redirector::new(&services),
+        public_reads: PublicReads::new(&services),
         services,
     };
     Router::new().fallback(handle).with_state(Arc::new(server))
@@ -143,21 +143,21 @@ impl Server {
         if anonymous::is_read(&parts, &target, &query) {
             exchange.operation =
                 if parts.method == Method::GET { "GetObject" } else { "HeadObject" };
-            let redirect = self.redirector.redirect(
-                &services,
-                &target,
-                parts.uri.query(),
+            let read = UnsignedRead {
+                services: &services,
+                parts: &parts,
+                target: &target,
+                query: &query,
                 address,
-                &exchange.request_id,
-            );
-            if let Some(response) = Box::pin(redirect).await? {
+                request_id: &exchange.request_id,
+            };
+            if let Some(response) = Box::pin(self.public_reads.respond(&read)).await? {
                 return Ok(response);
             }
         }
         auth::promote_query_headers(&mut parts.headers, &query)?;
         let route = Route::select(&parts, &target, &query)?;
         exchange.operation = route.name;
-        anonymous::reject_old_version(&parts, &target, &query)?;
         let (caller, payload) =
             auth::authenticate(&services, &parts, &query, body, address, route.operation).await?;
         headers::reject_unsupported(&parts.headers)?;

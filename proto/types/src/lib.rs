@@ -53,6 +53,7 @@ mod object;
 mod patch;
 pub mod pb;
 mod position;
+pub mod relay;
 mod removable;
 mod retry_after;
 mod scope;

@@ -10,7 +10,10 @@ from datetime import timedelta
 from email.utils import parsedate_to_datetime
 from urllib.parse import quote, urlsplit
 
+import boto3
 import pytest
+from botocore import UNSIGNED
+from botocore.config import Config
 from support import MIB, Upload, eventually, fails, form, listing, run
 
 
@@ -25,7 +28,7 @@ def access(network, bucket):
 
 
 def unsigned(tenant, path, method="GET"):
-    """Returns the status and headers of a request, without following a redirect."""
+    """Returns the status and headers of a browser's request, without following a redirect."""
     connection = http.client.HTTPConnection(urlsplit(tenant.endpoint).netloc, timeout=60)
     connection.request(method, path, headers={"origin": "https://app.test"})
     response = connection.getresponse()
@@ -51,7 +54,27 @@ def set_rules(s3, bucket, *rules):
     s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": rules})
 
 
-def test_unsigned_reads_of_a_public_bucket_redirect_to_an_edge(network, alice, s3):
+def test_clients_without_credentials_read_public_objects(alice, s3, tmp_path):
+    bucket = alice.new_bucket(access="public")
+    config = Config(signature_version=UNSIGNED, retries={"total_max_attempts": 1})
+    anonymous = boto3.client("s3", alice.region, endpoint_url=alice.endpoint, config=config)
+    target = {"Bucket": bucket, "Key": "a b/ü?.txt"}
+    for body in [b"", b"first", b"overwritten"]:
+        etag = s3.put_object(**target, Body=body, Metadata={"owner": "alice"})["ETag"]
+        got = anonymous.get_object(**target)
+        assert (got["Body"].read(), got["ETag"], got["Metadata"]) == (body, etag, {})
+        assert anonymous.head_object(**target)["ContentLength"] == len(body)
+    part = anonymous.get_object(**target, Range="bytes=-7", IfMatch=etag)
+    assert (part["Body"].read(), part["ContentRange"]) == (b"written", "bytes 4-10/11")
+
+    # aws-cli downloads an object above 8 MiB in ranges.
+    large, copy = os.urandom(9 * MIB), tmp_path / "large"
+    s3.put_object(Bucket=bucket, Key="large", Body=large)
+    run("aws", "s3", "cp", "--no-sign-request", f"s3://{bucket}/large", copy, env=alice.env())
+    assert copy.read_bytes() == large
+
+
+def test_browsers_that_read_a_public_bucket_are_redirected_to_an_edge(network, alice, s3):
     s3.create_bucket(Bucket="assets", ACL="public-read")
     s3.put_object(Bucket="assets", Key="a b/ü?.txt", Body=b"public", ACL="public-read")
     path = quote("/assets/a b/ü?.txt")
@@ -60,6 +83,7 @@ def test_unsigned_reads_of_a_public_bucket_redirect_to_an_edge(network, alice, s
         status, headers = unsigned(alice, f"{path}?v=2", method)
         assert (status, urlsplit(headers["location"]).path) == (307, f"/cdn/n{path}")
         assert headers["access-control-allow-origin"] == "*"
+        assert headers["cross-origin-resource-policy"] == "cross-origin"
     assert network.fetch(alice.endpoint + path)[2] == b"public"
     assert b"NoSuchKey" in network.fetch(f"{alice.endpoint}/assets/missing")[2]
     status, _, body = network.fetch(f"{alice.endpoint}{path}?versionId=1")

@@ -10,3 +10,5 @@ mod shared_bytes;
 mod shares;
 #[path = "tenants/takedowns.rs"]
 mod takedowns;
+#[path = "tenants/unsigned_reads.rs"]
+mod unsigned_reads;

@@ -13,7 +13,7 @@ use wcdn_store::{
     keep_warm::model::KeepWarm,
     origins::model::target::{Kind, Target},
 };
-use wcdn_walrus::{Aggregator, HttpClient};
+use wcdn_walrus::{Aggregator, BaseUrl, HttpClient};
 
 use crate::{
     fleet::{
@@ -50,24 +50,27 @@ pub(super) fn pick_warm_edges(
     http: &HttpClient,
     warm: &[KeepWarm],
 ) -> Vec<Aggregator> {
+    pick_edge_urls(nodes, warm).into_iter().map(|url| edge_client(url, nodes, http)).collect()
+}
+
+/// Returns the URLs of the edges that a download tries, starting with the regions in `warm`.
+pub(crate) fn pick_edge_urls(nodes: &Nodes, warm: &[KeepWarm]) -> Vec<BaseUrl> {
     let mut edges = edges_local_first(nodes);
     edges
         .sort_by_key(|edge| !warm.iter().any(|setting| setting.includes(edge.who.region.as_str())));
     let mut regions = BTreeSet::new();
-    let clients = edges
-        .iter()
-        .filter_map(|edge| Some((&edge.who.region, client_if_live(edge, nodes, http)?)));
-    clients
-        .filter(|(region, _)| regions.insert(*region))
+    let urls = edges.iter().filter_map(|edge| Some((&edge.who.region, url_if_live(edge)?)));
+    urls.filter(|(region, _)| regions.insert(*region))
         .take(MAX_EDGE_SOURCES)
-        .map(|(_, client)| client)
+        .map(|(_, url)| url)
         .collect()
 }
 
 /// Like [`pick_edges`], but lists every edge.
 pub(crate) fn all_edges(nodes: &Nodes, http: &HttpClient) -> AllEdges {
     let edges = edges_local_first(nodes);
-    let live = Vec::from_iter(edges.iter().filter_map(|edge| client_if_live(edge, nodes, http)));
+    let urls = edges.iter().filter_map(url_if_live);
+    let live = Vec::from_iter(urls.map(|url| edge_client(url, nodes, http)));
     let has_unreachable = live.len() < edges.len();
     AllEdges { live, has_unreachable }
 }
@@ -89,11 +92,11 @@ fn edges_local_first(nodes: &Nodes) -> Vec<NodeStatus> {
     edges
 }
 
-fn client_if_live(edge: &NodeStatus, nodes: &Nodes, http: &HttpClient) -> Option<Aggregator> {
-    if edge.state != State::Live {
-        return None;
-    }
-    let client = Aggregator::new(http.clone(), edge.who.edge_url.parse().ok()?);
+fn url_if_live(edge: &NodeStatus) -> Option<BaseUrl> {
+    edge.who.edge_url.parse().ok().filter(|_| edge.state == State::Live)
+}
+
+fn edge_client(url: BaseUrl, nodes: &Nodes, http: &HttpClient) -> Aggregator {
     let header = HeaderName::from_static(INTERNAL_READ_HEADER);
-    Some(client.with_secret_header(header, nodes.internal_read_token.clone()))
+    Aggregator::new(http.clone(), url).with_secret_header(header, nodes.internal_read_token.clone())
 }

@@ -1,9 +1,13 @@
-//! Unsigned reads of public objects: their rate limit, and the edge URL that serves them.
+//! Unsigned reads of public objects: their rate limit, their lookup and their URL on an edge.
 
 use std::net::IpAddr;
 
 use wcdn_config::Limits;
-use wcdn_store::vaults::model::VaultAccessPolicy;
+use wcdn_proto::{image::ImageQuery, relay::version_etag};
+use wcdn_store::{
+    s3::model::Object,
+    vaults::model::{Vault, VaultAccessPolicy},
+};
 
 use super::{
     api::S3Api,
@@ -38,31 +42,62 @@ impl ReadLimiter {
     }
 }
 
-/// Returns an object's named URL, or `None` if its bucket is not public. The edge enforces blocks, suspensions and caps.
+/// An object in a public bucket.
+pub struct PublicObject {
+    pub object: Object,
+    pub(super) vault: Vault,
+    /// The `ETag` by which an edge confirms that it serves the same version.
+    pub(super) version_etag: String,
+}
+
+impl PublicObject {
+    /// Returns the path of the object's named URL. `vault` is the name or the ID of its vault.
+    pub(super) fn path(&self, vault: &str) -> String {
+        let key = &self.object.key;
+        let slash = if key.ends_with('/') { "/" } else { "" };
+        format!("/cdn/n{}{slash}", encode_path(vault, key))
+    }
+}
+
+/// Looks up an object, or returns `None` if its bucket is not public. The edge enforces blocks, suspensions and caps.
+#[wcdn_boxed::boxed]
+pub async fn find_public(s3: &S3Api, bucket: &str, key: &str) -> S3Result<Option<PublicObject>> {
+    let vault = buckets::lookup(s3, bucket).await?.ok_or_else(|| buckets::not_found(bucket))?;
+    if vault.settings.access != VaultAccessPolicy::Public {
+        return Ok(None);
+    }
+    let object = objects::find_for_read(s3, &vault, key).await?;
+    let Some(content) = &object.content else {
+        return Err(S3Code::NoSuchKey.error("only signed requests can read a folder marker"));
+    };
+    let version_etag = version_etag(content.file.as_str(), content.version.number);
+    Ok(Some(PublicObject { object, vault, version_etag }))
+}
+
+/// Returns the URL at which viewers get an object that was requested as a key of `bucket`.
 #[wcdn_boxed::boxed]
 pub async fn edge_url(
     s3: &S3Api,
     view: &FileView,
     bucket: &str,
-    key: &str,
-) -> S3Result<Option<String>> {
-    let vault = buckets::lookup(s3, bucket).await?.ok_or_else(|| buckets::not_found(bucket))?;
-    if vault.settings.access != VaultAccessPolicy::Public {
-        return Ok(None);
-    }
-    if objects::find_for_read(s3, &vault, key).await?.content.is_none() {
-        return Err(S3Code::NoSuchKey.error("only signed requests can read a folder marker"));
-    }
+    public: &PublicObject,
+) -> S3Result<String> {
+    let PublicObject { object, vault, .. } = public;
     let store = &s3.records.store;
     let host = store.in_time(store.url_host(&vault.id)).await?;
-    if let Some(url) = view.file_url_on_domain(&host, key) {
-        return Ok(Some(url));
+    if let Some(url) = view.file_url_on_domain(&host, &object.key) {
+        return Ok(url);
     }
     let no_edge = || S3Code::ServiceUnavailable.error("no edge is available; retry later");
     let name = if vault.name == bucket { bucket } else { vault.id.as_str() };
-    let slash = if key.ends_with('/') { "/" } else { "" };
-    let path = format!("/cdn/n{}{slash}", encode_path(name, key));
-    Ok(Some(view.base_urls().preferred(&path).ok_or_else(no_edge)?))
+    view.base_urls().preferred(&public.path(name)).ok_or_else(no_edge)
+}
+
+/// Returns whether a query has a parameter that only edges implement, such as `width` or `download`.
+pub fn has_edge_options(query: &str) -> bool {
+    let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
+    pairs.any(|(name, _)| matches!(name, "download" | "filename" | "version"))
+        || ImageQuery::parse(query).is_some()
 }
 
 #[cfg(test)]

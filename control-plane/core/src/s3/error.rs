@@ -43,8 +43,8 @@ codes! {
     LENGTH_REQUIRED: MissingContentLength;
     PRECONDITION_FAILED: PreconditionFailed;
     RANGE_NOT_SATISFIABLE: InvalidRange;
-    TOO_MANY_REQUESTS: OwnerTrafficCap, SiteTrafficCap, VaultTrafficCap;
-    UNAVAILABLE_FOR_LEGAL_REASONS: Suspended;
+    TOO_MANY_REQUESTS: OwnerTrafficCap, RequestLimitExceeded, SiteTrafficCap, VaultTrafficCap;
+    UNAVAILABLE_FOR_LEGAL_REASONS: Blocked, Suspended;
     INTERNAL_SERVER_ERROR: InternalError;
     NOT_IMPLEMENTED: NotImplemented;
     SERVICE_UNAVAILABLE: ServiceUnavailable, SlowDown;

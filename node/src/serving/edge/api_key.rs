@@ -4,11 +4,14 @@
 //! Whoever reads needs no key: one that is unknown, or has ended, is as good as none, and an answer says of
 //! neither that it was looked at. The text goes no further than this.
 
+use std::net::IpAddr;
+
 use http::{HeaderMap, header::AUTHORIZATION};
 use wcdn_daemon::api_key::{HEADER, shown};
 use wcdn_types::{
     KeyId,
     billing::{INTERNAL_READ_HEADER, internal_read_token},
+    relay::VIEWER_HEADER,
 };
 
 use super::Edge;
@@ -36,6 +39,14 @@ pub(super) fn may_be_told(edge: &Edge, headers: &HeaderMap) -> bool {
 /// The key that a request shows, if it is a good one by the control plane's clock.
 pub(super) fn known(edge: &Edge, headers: &HeaderMap) -> Option<KnownKey> {
     edge.log.keys.find(shown(headers)?.as_bytes(), edge.names.clock().now_ms())
+}
+
+/// Returns the address of the unsigned S3 client, if a control plane sent the request on behalf of one.
+pub(super) fn relayed_viewer(edge: &Edge, headers: &HeaderMap) -> Option<IpAddr> {
+    if !is_internal_read(edge, headers) {
+        return None;
+    }
+    headers.get(VIEWER_HEADER)?.to_str().ok()?.parse().ok()
 }
 
 /// Returns whether a control plane sent the request for its own use, such as an S3 read that it bills itself.

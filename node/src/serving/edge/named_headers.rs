@@ -13,6 +13,7 @@ use http::{
     },
 };
 use wcdn_daemon::fair::OwnerKey;
+use wcdn_types::relay::version_etag;
 
 use super::images::variant::{Variant, is_derived_etag};
 use crate::{
@@ -248,6 +249,16 @@ impl NamedHeaders {
             self.is_trusted = false;
         } else {
             self.opaque_etag = Some(Box::new(variant.etag(source_etag)));
+        }
+    }
+
+    /// Replaces the `ETag` by the one that a control plane expects for the version's own bytes.
+    pub(super) fn use_version_etag(&mut self) {
+        if let ServedFile::Vault(file, _) = &self.file
+            && !self.is_resized
+        {
+            let etag = HeaderValue::try_from(version_etag(&file.id, file.version));
+            self.opaque_etag = etag.ok().map(Box::new);
         }
     }
 

@@ -53,7 +53,9 @@ pub(super) struct Request {
     pub(super) is_preflight: bool,
     /// Whether the request only explains a URL, and must not fetch content.
     pub(super) is_dry_run: bool,
-    /// The client's address, from the connection or from a trusted proxy.
+    /// Whether a control plane sent the request for an unsigned S3 client. See [`wcdn_types::relay`].
+    pub(super) is_relayed: bool,
+    /// The client's address, from the connection, a trusted proxy or a control plane.
     pub(super) client: IpAddr,
     pub(super) family: Family,
     pub(super) id: RequestId,
@@ -78,13 +80,17 @@ impl Request {
         let began = Instant::now();
         let id = connection.ids.of(&head.headers);
         let (key, mut own_account) = api_key::of_request(edge, &head.headers);
+        let has_conditions = head.headers.keys().any(|name| CONDITIONS.contains(name));
+        // A relayed request has `If-Match`, so most others skip this check.
+        let viewer = has_conditions.then(|| api_key::relayed_viewer(edge, &head.headers)).flatten();
         let mut client = connection.peer;
-        if connection.is_proxy {
-            client = edge.viewers.proxies.client(connection.peer, &head.headers);
+        if viewer.is_some() || connection.is_proxy {
+            client = viewer
+                .unwrap_or_else(|| edge.viewers.proxies.client(connection.peer, &head.headers));
             own_account.get_or_insert_with(|| edge.viewers.clients.account(client));
         }
         Self {
-            has_conditions: head.headers.keys().any(|name| CONDITIONS.contains(name)),
+            has_conditions,
             headers: HeaderMap::new(),
             is_head: head.method == Method::HEAD,
             byte_range: None,
@@ -94,6 +100,7 @@ impl Request {
             authority: None,
             is_preflight: false,
             is_dry_run: false,
+            is_relayed: viewer.is_some(),
             client,
             family: Family::of(head.uri.path()),
             id,

@@ -129,6 +129,11 @@ pub(super) fn with_content(
 ) -> Result<Reply, NoReply> {
     let guard = Some(resource.guard(&edge.log, &content.id)?);
     resource.describe(edge, &mut content.facts);
+    if request.is_relayed
+        && let Some(terms) = &mut content.facts.terms
+    {
+        terms.use_version_etag();
+    }
     let status = resource.status();
     let varies_by_encoding = encoding::is_eligible(edge, request, &content);
     if request.has_conditions

@@ -120,9 +120,8 @@ async fn returned_urls_use_a_domain_only_while_it_works() {
     assert!(text(&signed["url"]).starts_with(&format!("http://{HOST}:")), "{signed}");
     let secret = ann.get("/vaults/ann/link-secret").await;
     assert_eq!(signed["url"], text(&secret["domainUrl"]) + &text(&signed["path"]));
-    let s3 = network.fleet.cluster.control_plane().unwrap().s3_addr().unwrap();
-    let redirect = network.visit(&format!("http://{s3}/ann/a%20b/%C3%BC.txt")).await;
-    assert_eq!(redirect.header("location"), url, "{redirect:?}");
+    let redirect = network.visit(&network.s3_url("/ann/a%20b/%C3%BC.txt?download=true")).await;
+    assert_eq!(redirect.header("location"), format!("{url}?download=true"), "{redirect:?}");
 
     let impact = network.operator.run("keys delete ann --dry-run").await;
     assert!(impact.contains(&format!("domains delete {HOST} --vault vlt_")), "{impact}");

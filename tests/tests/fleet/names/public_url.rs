@@ -55,8 +55,10 @@ async fn files_signed_urls_and_s3_redirects_use_the_public_url() {
     assert_eq!(sites::get(&fleet, 0, HOST, signed_path).await.body, "text");
     assert_eq!(json_of(&user, "links secret docs").await["publicUrl"], public);
     let s3 = fleet.cluster.control_plane().unwrap().s3_addr().unwrap();
-    let redirect = fleet.client.get(&format!("http://{s3}/docs/a.txt")).await;
-    assert_eq!(redirect.header("location"), url);
+    let unsigned = format!("http://{s3}/docs/a.txt");
+    assert_eq!(fleet.client.get(&unsigned).await.body, "text");
+    let browser = fleet.client.request(http::Method::GET, &unsigned);
+    assert_eq!(browser.header("sec-fetch-dest", "image").send().await.header("location"), url);
     let query = "?width=64&height=64&fit=cover&format=webp&download=a%20b";
     let redirect = fleet.client.get(&format!("http://{s3}/docs/a.txt{query}")).await;
     assert_eq!(redirect.header("location"), format!("{url}{query}"));

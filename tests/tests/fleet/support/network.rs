@@ -89,6 +89,11 @@ impl Network {
         .await;
     }
 
+    /// Returns the unsigned URL of a path on the S3 port.
+    pub(crate) fn s3_url(&self, path: &str) -> String {
+        format!("http://{}{path}", self.fleet.cluster.control_plane().unwrap().s3_addr().unwrap())
+    }
+
     /// Requests a URL as a viewer. Every URL without a port goes to the edge.
     pub(crate) async fn visit(&self, url: &str) -> Reply {
         let uri: Uri = url.parse().unwrap();

@@ -102,6 +102,7 @@ impl Case {
             S3 => {
                 (store().await, tenant.presign(&Method::GET, &format!("/{owner}/index.html")).await)
             }
+            UnsignedS3 => (store().await, network.s3_url(&format!("/{owner}/index.html"))),
             Site | ProtectedSite => (deploy().await.0, format!("http://{site}.localhost/")),
             Preview => {
                 let (id, deploy) = deploy().await;
@@ -289,7 +290,8 @@ async fn assert_survives_restart(
     network.fleet.stop_control_plane().await;
     network.fleet.restart_edge(0, |_| {}).await;
     // The control plane serves S3.
-    for case in cases.iter().filter(|it| it.has(Restart) && it.has(column) && it.row != S3) {
+    let is_on_edge = |case: &&Case| !matches!(case.row, S3 | UnsignedS3);
+    for case in cases.iter().filter(is_on_edge).filter(|it| it.has(Restart) && it.has(column)) {
         let reply = case.visit(network).await;
         // Edges keep the routes of sites, but only those names that they have looked up recently, and no content keys.
         let needs_lookup = match case.row {
@@ -311,6 +313,9 @@ async fn assert_survives_restart(
                 .operator
                 .presign(&Method::GET, &format!("/{}/index.html", case.owner))
                 .await;
+        }
+        if case.row == UnsignedS3 {
+            case.url = network.s3_url(&format!("/{}/index.html", case.owner));
         }
         case.assert_status(network, column, status).await;
     }
@@ -371,7 +376,7 @@ async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
         case.change_limits(&network, "/limits", json!({"trafficCapBytes": 1})).await;
         let reply = case.visit(&network).await;
         match case.row {
-            S3 => assert_eq!(xml_text(&reply, "Code"), "OwnerTrafficCap"),
+            S3 | UnsignedS3 => assert_eq!(xml_text(&reply, "Code"), "OwnerTrafficCap"),
             _ if case.has(Cap) => assert_eq!(reply.code(), "OWNER_TRAFFIC_CAP"),
             _ => assert_eq!(reply.body, case.content),
         }

@@ -21,6 +21,7 @@ pub(super) enum Row {
     SignedOnVaultDomain,
     WalrusSite,
     S3,
+    UnsignedS3,
     Ipfs,
     SplitFile,
     UploadUrl,
@@ -28,7 +29,7 @@ pub(super) enum Row {
     AllowedReferrer,
 }
 
-pub(super) const ROWS: [Row; 22] = [
+pub(super) const ROWS: [Row; 23] = [
     Blob,
     Patch,
     Name,
@@ -46,6 +47,7 @@ pub(super) const ROWS: [Row; 22] = [
     SignedOnVaultDomain,
     WalrusSite,
     S3,
+    UnsignedS3,
     Ipfs,
     SplitFile,
     UploadUrl,
