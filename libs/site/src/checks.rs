@@ -81,39 +81,3 @@ pub fn has_home_page(rules: &Rules, has_file: impl Fn(&str) -> bool) -> bool {
         || responds(rules, "", has_file)
         || rules.redirects.rules.iter().any(|(from, _)| from.origin.is_some() && from.matches(""))
 }
-
-/// Returns the file or folder with server code that `path` reveals. Other hosts run such code, and never publish it.
-pub fn server_bundle(path: &str) -> Option<&str> {
-    let is_script = [".js", ".mjs", ".cjs", ".ts", ".mts"].iter().any(|end| path.ends_with(end));
-    if matches!(path, "_worker.js" | "_worker.js.map" | "_worker.bundle") {
-        return Some(path);
-    }
-    path.match_indices('/').find_map(|(at, _)| {
-        let (folder, rest) = (path.get(..at)?, path.get(at + 1..)?);
-        let is_bundle = match (folder, folder.rsplit('/').next()?) {
-            (_, "_worker.js") => true,
-            ("netlify/functions" | "netlify/edge-functions", _) => is_script,
-            ("functions", _) => {
-                is_script
-                    && (rest.starts_with("api/")
-                        || rest.contains("_middleware.")
-                        || rest.contains('['))
-            }
-            // Astro, Nitro, Angular and Next.js.
-            ("server", _) => matches!(
-                rest,
-                "entry.mjs" | "index.mjs" | "main.server.mjs" | "pages-manifest.json"
-            ),
-            // Vercel's build output.
-            (_, name) => is_script && name.ends_with(".func"),
-        };
-        is_bundle.then_some(folder)
-    })
-}
-
-/// Returns whether `path` is one of the `allowed` files, or is in one of those folders.
-pub fn is_allowed(path: &str, allowed: &[String]) -> bool {
-    let mut remainders =
-        allowed.iter().filter_map(|it| path.strip_prefix(it.trim_end_matches('/')));
-    remainders.any(|rest| rest.is_empty() || rest.starts_with('/'))
-}

@@ -21,6 +21,7 @@ pub mod passwords;
 mod pattern;
 mod redirects;
 mod request;
+pub mod review;
 mod search;
 mod table;
 #[cfg(test)]

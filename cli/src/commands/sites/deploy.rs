@@ -2,7 +2,6 @@
 
 mod advice;
 mod convert;
-mod dropped;
 mod dry_run;
 mod immutable;
 mod manifest;
@@ -12,7 +11,6 @@ mod report;
 mod risks;
 mod rules;
 mod settings;
-mod site_name;
 
 use std::{
     collections::{HashMap, HashSet},

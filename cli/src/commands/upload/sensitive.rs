@@ -1,74 +1,7 @@
-//! Recognition of files that were probably not meant to be published.
+//! Recognition of secrets in the content of a file.
 
-const VCS_REASON: &str = "version control data";
 const PRIVATE_KEY_REASON: &str = "private key";
 const CREDENTIALS_REASON: &str = "credentials";
-
-/// Folders of which everything is sensitive.
-const SENSITIVE_FOLDERS: [(&str, &[&str]); 3] = [
-    ("environment files", &[".env*"]),
-    (VCS_REASON, &[".git", ".hg", ".svn", ".bzr", ".jj"]),
-    (
-        CREDENTIALS_REASON,
-        &[".ssh", ".aws", ".azure", ".gnupg", ".kube", ".docker", ".sui", ".terraform"],
-    ),
-];
-
-/// Whole file names, or with a leading or trailing `*` their ends or beginnings.
-const SENSITIVE_FILE_PATTERNS: [(&str, &[&str]); 5] = [
-    ("environment file", &[".env*", "*.env", ".dev.vars"]),
-    // In a worktree or submodule it is a file.
-    (VCS_REASON, &[".git"]),
-    (
-        PRIVATE_KEY_REASON,
-        &[
-            "id_rsa*",
-            "id_dsa*",
-            "id_ecdsa*",
-            "id_ed25519*",
-            "*.key",
-            "*.ppk",
-            "*.p8",
-            "*.p12",
-            "*.pfx",
-            "*.jks",
-            "*.keystore",
-        ],
-    ),
-    (
-        CREDENTIALS_REASON,
-        &[
-            ".netrc",
-            "_netrc",
-            ".npmrc",
-            ".pypirc",
-            ".pgpass",
-            ".htpasswd",
-            ".my.cnf",
-            ".s3cfg",
-            ".git-credentials",
-            ".dockercfg",
-            ".vault-token",
-            "credentials",
-            "credentials.json",
-            "credentials.toml",
-            "credentials.yml",
-            "credentials.yaml",
-            "secrets.json",
-            "secrets.toml",
-            "secrets.yml",
-            "secrets.yaml",
-            "client_secret*",
-            "kubeconfig",
-            "wp-config.php",
-            "*.kdbx",
-            "*.tfstate",
-            "*.tfstate.backup",
-            "*.tfvars",
-        ],
-    ),
-    ("local history", &[".ds_store", ".bash_history", ".zsh_history", ".psql_history"]),
-];
 
 /// Markers of secrets, each with the number of letters and digits that must follow it.
 const SECRET_MARKERS: [(&str, usize, &str); 7] = [
@@ -80,31 +13,6 @@ const SECRET_MARKERS: [(&str, usize, &str); 7] = [
     ("WCDN_API_KEY=wcdn_", 10, CREDENTIALS_REASON),
     ("sk_live_", 20, CREDENTIALS_REASON),
 ];
-
-/// Returns the sensitive part of a path (a folder, or the whole path) and the reason.
-pub(super) fn detect_by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str, &'static str)> {
-    for (end, _) in path.match_indices('/') {
-        let folder = path.get(..=end)?;
-        let name = folder.rsplit('/').nth(1)?.to_lowercase();
-        if let Some(reason) = match_name_patterns(&SENSITIVE_FOLDERS, &name) {
-            return Some((folder, reason));
-        }
-    }
-    let name = path.rsplit('/').next()?.to_lowercase();
-    // A PEM file may hold only public parts. The check of the content finds a private key beside them.
-    let text = String::from_utf8_lossy(head.get(..4096).unwrap_or(head));
-    let is_public =
-        name.ends_with(".pub") || text.contains("CERTIFICATE-----") || text.contains("PUBLIC KEY");
-    match match_name_patterns(&SENSITIVE_FILE_PATTERNS, &name)
-        .or(name.ends_with(".pem").then_some(PRIVATE_KEY_REASON))?
-    {
-        PRIVATE_KEY_REASON if is_public => None,
-        // A Keynote presentation is a ZIP archive.
-        PRIVATE_KEY_REASON if name.ends_with(".key") && head.starts_with(b"PK\x03\x04") => None,
-        _ if name.ends_with(".html") => None,
-        reason => Some((path, reason)),
-    }
-}
 
 /// Returns the reason if the first bytes of a file contain a secret. Code that only mentions a marker does not count.
 pub(super) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
@@ -133,49 +41,9 @@ pub(super) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
     if is_pem { Some(PRIVATE_KEY_REASON) } else { marked.map(|(.., reason)| reason) }
 }
 
-fn match_name_patterns(table: &[(&'static str, &[&str])], name: &str) -> Option<&'static str> {
-    let matches = |pattern: &&str| match (pattern.strip_prefix('*'), pattern.strip_suffix('*')) {
-        (Some(end), _) => name.ends_with(end),
-        (_, Some(start)) => name.starts_with(start),
-        _ => name == *pattern,
-    };
-    table.iter().find(|(_, patterns)| patterns.iter().any(matches)).map(|(reason, _)| *reason)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn secrets_are_recognized_by_name() {
-        assert_eq!(detect_by_name("site/.git/objects/ab", b""), Some(("site/.git/", VCS_REASON)));
-        for name in [
-            ".env",
-            "a/.ENV.local",
-            "prod.env",
-            ".envs/.production/.django",
-            "a/.env.d/prod",
-            "id_ed25519",
-            "tls.pem",
-            ".aws/config",
-            "sui.keystore",
-            ".npmrc",
-        ] {
-            assert!(detect_by_name(name, b"").is_some(), "{name}");
-        }
-        for name in [
-            ".well-known/a",
-            ".gitignore",
-            "env.js",
-            "id_rsa.pub",
-            "monkey",
-            "credentials.html",
-            "client_secrets.html",
-        ] {
-            assert_eq!(detect_by_name(name, b""), None, "{name}");
-        }
-        assert_eq!(detect_by_name("ca.pem", b"-----BEGIN CERTIFICATE-----\nMIIB"), None);
-    }
 
     #[test]
     fn secrets_are_recognized_by_content() {

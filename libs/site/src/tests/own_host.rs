@@ -142,22 +142,6 @@ fn a_site_sets_the_headers_of_its_own_origin_but_never_sends_a_password() {
 }
 
 #[test]
-fn server_bundles_are_distinguished_from_pages_and_web_workers() {
-    for (path, expected) in [
-        ("_worker.js", Some("_worker.js")),
-        ("app/_worker.js/pages/a.mjs", Some("app/_worker.js")),
-        ("functions/[[path]].ts", Some("functions")),
-        ("server/entry.mjs", Some("server")),
-        ("functions/ssr.func/index.js", Some("functions/ssr.func")),
-        ("js/_worker.js", None),
-        ("server/index.html", None),
-        ("functions/api/index.html", None),
-    ] {
-        assert_eq!(server_bundle(path), expected, "{path}");
-    }
-}
-
-#[test]
 fn valid_rules_without_an_effect_are_reported() {
     let file = b"https://b.test/* /\n/a /missing 200\n/ /a\nhttps://a.test/ /a 301!\n/b / 200";
     let found = ineffective_rules(REDIRECTS, file, &["a.test".into()], |name| name == "index.html");

@@ -122,22 +122,6 @@ impl Manifest {
         Ok(Self { files: hashed, rules, skipped, risks, lost_login, warnings, sensitive })
     }
 
-    /// Returns the entry that marks the folder as a project's source code instead of its build output.
-    pub(super) fn source_code_marker(&self, allowed: &[String]) -> Option<&'static str> {
-        let has_folder = |prefix: &str| {
-            self.files
-                .keys()
-                .any(|path| path.starts_with(prefix) && !checks::is_allowed(path, allowed))
-        };
-        if has_folder("node_modules/") {
-            return Some("node_modules/");
-        }
-        let has_package =
-            self.files.contains_key("package.json") && !checks::is_allowed("package.json", allowed);
-        (has_package && ["src/", "dist/", "build/"].into_iter().any(has_folder))
-            .then_some("package.json")
-    }
-
     /// Checks that no file has changed since the scan, so that a deploy never mixes two builds.
     pub(super) fn check_unchanged(&self) -> Result<(), SiteError> {
         let mut files = self.files.values().map(|(file, _)| file).chain(&self.rules.sources);
