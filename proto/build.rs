@@ -21,6 +21,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/keys.proto",
     "wcdn/admin/v1/audit.proto",
     "wcdn/admin/v1/hooks.proto",
+    "wcdn/admin/v1/review.proto",
     "wcdn/admin/v1/files.proto",
     "wcdn/admin/v1/members.proto",
     "wcdn/admin/v1/imports.proto",

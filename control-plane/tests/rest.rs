@@ -45,6 +45,8 @@ mod members;
 mod oidc;
 #[path = "rest/pages.rs"]
 mod pages;
+#[path = "rest/review.rs"]
+mod review;
 #[path = "rest/revisions.rs"]
 mod revisions;
 #[path = "rest/s3_credentials.rs"]

@@ -52,8 +52,15 @@ pub async fn get(fleet: &Fleet, edge: usize, host: &str, path: &str) -> Reply {
 }
 
 /// Builds a deploy request from `(path, content)` pairs, which may include `_redirects` and `_headers`.
+///
+/// The request accepts any change of rules, so that a test can deploy unrelated sites in turn. It allows no risky file.
 pub fn manifest(site: &str, files: &[(&str, &str)]) -> CreateDeployRequest {
-    let mut request = CreateDeployRequest { site: site.into(), ..CreateDeployRequest::default() };
+    let accept = ["dropped-passwords", "dropped-fallback", "unsupported-rule"];
+    let mut request = CreateDeployRequest {
+        site: site.into(),
+        accept: accept.map(str::to_owned).into(),
+        ..CreateDeployRequest::default()
+    };
     for &(path, content) in files {
         match path {
             "_redirects" => request.redirects = content.as_bytes().to_vec().into(),

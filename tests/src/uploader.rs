@@ -107,13 +107,15 @@ impl Uploader {
         sent.json()["files"][0]["id"].as_str().expect("a file has an ID").to_owned()
     }
 
-    /// Sends a file as a multipart form, and returns the response.
+    /// Sends a file as a multipart form, and returns the response. A rule file may have unsupported rules.
     pub async fn send_file(&self, vault: &str, name: &str, content: &[u8]) -> Reply {
         let mut form = Vec::new();
-        for (head, content) in [
-            ("name=\"vault\"".to_owned(), vault.as_bytes()),
-            (format!("name=\"file\"; filename=\"{name}\""), content),
-        ] {
+        let mut parts = vec![("name=\"vault\"".to_owned(), vault.as_bytes())];
+        if ["_redirects", "_headers"].contains(&name) {
+            parts.push(("name=\"accept\"".to_owned(), "unsupported-rule".as_bytes()));
+        }
+        parts.push((format!("name=\"file\"; filename=\"{name}\""), content));
+        for (head, content) in parts {
             let head = format!("--edge\r\ncontent-disposition: form-data; {head}\r\n\r\n");
             form.extend_from_slice(head.as_bytes());
             form.extend_from_slice(content);

@@ -4,4 +4,5 @@ pub(crate) mod explicit;
 pub(crate) mod owners;
 pub(crate) mod page;
 pub mod parse;
+pub mod review;
 pub mod streams;

@@ -8,7 +8,8 @@ mod summaries;
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tonic::Code;
-use wcdn_proto::{ContentId, Position, Region, Scope, audit::BrokenChain};
+use wcdn_proto::{ContentId, Position, Region, Scope, audit::BrokenChain, pb::admin::v1::Risk};
+use wcdn_site::review::upload::UnsafeHeaders;
 use wcdn_store::{
     fleet::pins::Spared,
     sites::model::{Exposure, Overtaker},
@@ -275,6 +276,10 @@ refusals! {
     SiteNameTaken { name: String } => AlreadyExists, "SITE_NAME_TAKEN",
     /// The site has no such deploy.
     NoDeploy { deploy: String } => NotFound, "DEPLOY_UNKNOWN",
+    /// The review of a deploy or an upload has found risks that the request does not accept.
+    Risks { risks: Vec<Risk> } => FailedPrecondition, "RISKS_NOT_ACCEPTED",
+    /// A website vault cannot enforce the `_headers` file.
+    HeadersRefused { cause: UnsafeHeaders } => FailedPrecondition, "HEADERS_FILE_REFUSED",
     /// Not all files of the deploy are on Walrus yet.
     DeployNotReady { deploy: String, missing: u32, storing: u32, failed: u32 } => FailedPrecondition, "DEPLOY_NOT_READY",
     /// Files of the deploy have expired or were deleted.
@@ -417,6 +422,14 @@ impl Refusal {
     pub fn violations(&self) -> &[Violation] {
         match self {
             Self::Invalid { violations } => violations,
+            _ => &[],
+        }
+    }
+
+    /// Returns the risks that stopped the request.
+    pub fn risks(&self) -> &[Risk] {
+        match self {
+            Self::Risks { risks } => risks,
             _ => &[],
         }
     }

@@ -8,9 +8,12 @@ pub mod ops;
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use tokio::time::{Instant, timeout};
+use tokio::{
+    task::spawn_blocking,
+    time::{Instant, timeout},
+};
 use wcdn_config as config;
-use wcdn_daemon::fair::{Capacity, FairSemaphore};
+use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_proto::pb::edge::v1::Ask;
 
 use self::manifests::ManifestCache;
@@ -30,8 +33,8 @@ pub struct SiteHosting {
     committees: CommitteeTracker,
     /// The manifests that edges load.
     pub manifests: ManifestCache,
-    /// Limits the threads that hash passwords.
-    hashing: FairSemaphore,
+    /// Limits the threads that hash passwords and review manifests.
+    blocking_threads: FairSemaphore,
 }
 
 impl SiteHosting {
@@ -41,8 +44,22 @@ impl SiteHosting {
             nodes,
             committees,
             manifests: ManifestCache::new(),
-            hashing: FairSemaphore::new(Capacity::of_total(2)),
+            blocking_threads: FairSemaphore::new(Capacity::of_total(2)),
         }
+    }
+
+    /// Runs `work` on a blocking thread, in the turn of `owner`, so that one tenant cannot occupy every CPU.
+    pub(crate) async fn run_blocking<T: Send + 'static>(
+        &self,
+        owner: OwnerKey,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let permit = self.blocking_threads.acquire(owner).await;
+        let task = spawn_blocking(move || {
+            let _permit = permit;
+            work()
+        });
+        task.await.expect("hashing and matching rules do not panic")
     }
 
     fn url(&self, label: &str) -> String {

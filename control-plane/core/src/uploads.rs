@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! forms, gRPC ────────► single request ───┐
-//! tus, gRPC + token ──► resumable, parts ─┴─► admission: media type, virus scan, IDs ─► new file version
+//! tus, gRPC + token ──► resumable, parts ─┴─► admission: media type, content, IDs ─► new file version
 //! ```
 //!
 //! Bytes are written to the [`Spool`] in chunks as they arrive, so memory use does not grow with the file. Data is
@@ -44,8 +44,10 @@ use wcdn_store::{
 };
 
 pub(crate) use self::{
-    admission::MAX_SMALL_BYTES, encryption::encrypt_pending_blob,
-    identity::encrypting::HashingEncryptor, staging::small_file_cid,
+    admission::{MAX_SMALL_BYTES, review_destination},
+    encryption::encrypt_pending_blob,
+    identity::encrypting::HashingEncryptor,
+    staging::small_file_cid,
 };
 pub use self::{
     checksum::Checksum,

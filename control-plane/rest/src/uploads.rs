@@ -15,20 +15,27 @@ use utoipa::{IntoParams, ToSchema};
 use wcdn_core::{
     auth::{Caller, Operation},
     files,
-    ops::parse,
+    ops::{
+        parse,
+        review::{MAX_ALLOWED_PATHS, parse_acceptance},
+    },
     publishing::ops::warn_if_unstorable,
     refusal::Refusal,
     services::Services,
     uploads::{ops, ops::AcceptedFiles},
 };
-use wcdn_json::{files::File, time};
+use wcdn_json::{
+    files::File,
+    review::{FolderUpload, ReviewedUpload},
+    time,
+};
 use wcdn_proto::{Scope, Span, pb::admin::v1 as admin, stored_headers::STORED_HEADERS};
 
 use self::{
     multipart::{FormPart, MultipartReader},
     response::UploadedFiles,
 };
-use crate::server::{error::Problem, id::Id, request::ApiCall, wait::capped_wait};
+use crate::server::{error::Problem, id::Id, read, request::ApiCall, wait::capped_wait};
 
 /// A multipart form with the files to upload. Send all other fields before the first `file` field.
 #[derive(ToSchema)]
@@ -51,6 +58,12 @@ struct FileForm {
     /// Number of files that the client sends after the first one in this request. Batches stay open until they have arrived.
     #[schema(required = false, example = 0)]
     remaining_files: u32,
+    /// File or folder whose risks are accepted, such as a file that looks like a secret. Repeat the field for each.
+    #[schema(required = false)]
+    allow: String,
+    /// Kind of another risk that is accepted. For an upload, the only one is `unsupported-rule`.
+    #[schema(required = false)]
+    accept: String,
     /// One or more files, each with a filename. Use "/" in the filename to separate folders.
     #[schema(format = Binary, example = "cat.jpg")]
     file: String,
@@ -94,6 +107,9 @@ pub(crate) struct Upload {
 /// Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
 /// control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
 /// request are still stored.
+///
+/// If the vault is public or not encrypted, a file with a risk that `allow` or `accept` does not name is rejected with
+/// `RISKS_NOT_ACCEPTED`. To find all risks before any file is stored, send the list of files to `POST /upload-reviews`.
 #[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadQuery),
     request_body(content = FileForm, content_type = "multipart/form-data"),
     responses((status = 201, body = UploadedFiles)))]
@@ -123,17 +139,24 @@ async fn receive_form(
 ) -> Result<AcceptedFiles, Refusal> {
     let Services { records, intake, publishing, file_view: view, .. } = services;
     let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
+    let mut allow = Vec::new();
+    let mut accept = Vec::new();
+    let mut acceptance = Default::default();
     while let Some(FormPart { name, file_name, media_type }) = form.next_part().await? {
         if name == "file" {
             if fields.vault.is_empty() {
                 return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
+            }
+            if files.is_empty() {
+                acceptance = parse_acceptance(&allow, &accept)?;
             }
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
             let head = admin::UploadHead { name, media_type, force, ..fields.clone() };
             let head = ops::read_head(records, caller, head).await?;
             fields.remaining_files = fields.remaining_files.and_then(|count| count.checked_sub(1));
             let bytes = pin!(form.stream_part());
-            let mut file = ops::ingest(records, intake, &head, bytes).await?;
+            let mut file =
+                ops::review::ingest_reviewed(records, intake, &head, &acceptance, bytes).await?;
             warn_if_unstorable(publishing, &head.vault, head.epochs, &mut file).await;
             files.push(view, caller, &file);
             continue;
@@ -176,9 +199,15 @@ async fn receive_form(
                 let invalid = |_| Refusal::invalid("remainingFiles", "must be a whole number");
                 fields.remaining_files = Some(text.trim().parse().map_err(invalid)?);
             }
+            "allow" | "accept" if allow.len() + accept.len() >= MAX_ALLOWED_PATHS => {
+                let problem = "was sent too often; name a folder instead of its files";
+                return Err(Refusal::invalid(name, problem));
+            }
+            "allow" => allow.push(text),
+            "accept" => accept.push(text),
             _ => {
-                let problem =
-                    "is an unknown field; use vault, tag, epochs, header, remainingFiles or file";
+                let problem = "is an unknown field; use vault, tag, epochs, header, \
+                               remainingFiles, allow, accept or file";
                 return Err(Refusal::invalid(name, problem));
             }
         }
@@ -187,6 +216,19 @@ async fn receive_form(
         true => Err(Refusal::invalid("file", "is missing; send at least one file")),
         false => Ok(files),
     }
+}
+
+/// Review a folder upload
+///
+/// Returns the risks and warnings of uploading these files, without storing anything. There are no risks if the vault is
+/// encrypted and not public.
+#[utoipa::path(post, path = "/upload-reviews", tag = "files", operation_id = "reviewUpload",
+    request_body = FolderUpload,
+    responses((status = 200, body = ReviewedUpload)))]
+pub(crate) async fn review(call: ApiCall, body: Body) -> Result<Json<ReviewedUpload>, Problem> {
+    let caller = call.admit(Operation::ReviewUpload).await?;
+    let upload: FolderUpload = read::manifest(&call.head, body).await?;
+    Ok(Json(call.services.run(&caller, admin::ReviewUploadRequest::from(upload)).await?.into()))
 }
 
 /// Get the progress of a resumable upload

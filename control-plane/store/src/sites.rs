@@ -3,6 +3,7 @@
 //! - `deploys`: creating, listing and deleting deploys
 //! - `branches`: the host names that follow a branch
 //! - `content`: which files of the vault a deploy uses, and their state
+//! - `review`: what the review of a deploy reads, and its outcome
 //! - `history`: comparisons between deploys
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
@@ -32,6 +33,7 @@ mod removal;
 mod renewal;
 mod reserved;
 mod retention;
+mod review;
 pub(crate) mod routes;
 pub(crate) mod settings;
 pub mod stored_manifests;

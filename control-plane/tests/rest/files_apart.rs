@@ -154,7 +154,7 @@ impl<'a> Customer<'a> {
         let mut request = Vec::new();
         for part in &message.field {
             let value = match part.r#type() {
-                Type::Message if ["head", "filter"].contains(&part.name()) => {
+                Type::Message if ["head", "filter", "deploy"].contains(&part.name()) => {
                     self.request(messages, part.type_name())
                 }
                 // It names one thing only.
@@ -228,6 +228,8 @@ async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 "PollLogin" | "ExchangeToken" | "RevokeSession" => Code::NotFound,
                 "GetLogin" | "ApproveLogin" if is_session => Code::NotFound,
                 "Purge" | "CreateWebhook" | "SetLimits" | "ExplainUrl" => Code::InvalidArgument,
+                // The site counts as a new one, and the manifest is empty.
+                "ReviewDeploy" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
                 | "GetVault"
@@ -281,6 +283,7 @@ async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 | "ListDeliveries"
                 | "ResendDelivery"
                 | "EstimateCost"
+                | "ReviewUpload"
                 | "SendEvent" => Code::NotFound,
                 "GetSite"
                 | "DeleteSite"
@@ -356,7 +359,7 @@ async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                     json!({"after": 0, "recipient": "", "recovery": "", "copies": []})
                 }
                 (_, "/secrets") => json!({"copies": []}),
-                (_, "/deploys") => manifest(&[("index.html", "mine")]),
+                (_, "/deploys" | "/review") => manifest(&[("index.html", "mine")]),
                 (_, "/rollback") => json!({"deploy": ann.deploy}),
                 (_, "/domains") => json!({"host": "mine.example.com"}),
                 _ if rest.ends_with("/certificate") => {
@@ -369,6 +372,10 @@ async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
             let has_body = call["requestBody"].is_object();
             let asking = if has_body { asking.json(&body) } else { asking };
             let answer = asking.send().await;
+            if call["operationId"] == "reviewDeploy" {
+                assert_eq!(success(&answer)["siteExists"], false);
+                continue;
+            }
             // Of a blob it is told only that the key may not touch it.
             let expected: &[u16] =
                 if call["operationId"] == "purgeOne" { &[400] } else { &[403, 404] };

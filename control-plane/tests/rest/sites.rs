@@ -116,10 +116,14 @@ async fn an_invalid_manifest_is_rejected_with_its_field_and_line() {
     let hosting = Hosting::start().await;
     let ann = hosting.tenant("ann").await;
     let with_path = |path: &str| manifest(&[("index.html", "home"), (path, "x")]);
-    let with_field = |field: &str, value: &str| {
+    let with_json = |field: &str, value: Value| {
         let mut body = manifest(HOME_PAGE);
-        body[field] = json!(value);
+        body[field] = value;
         body
+    };
+    let with_field = |field: &str, value: &str| with_json(field, json!(value));
+    let with_config = |name: &str, content: &str| {
+        with_json("configs", json!([{"name": name, "content": content}]))
     };
     let with_digest =
         |digest| json!({"files": [{"path": "index.html", "digest": digest, "size": 1}]});
@@ -129,6 +133,11 @@ async fn an_invalid_manifest_is_rejected_with_its_field_and_line() {
         (manifest(&[("dist/index.html", "home")]), "files", "no index.html"),
         (with_path("index.html"), "files[1].path", "twice"),
         (with_path("_redirects"), "files[1].path", "rule files"),
+        (with_path("assets\\app.js"), "files[1].path", "a backslash"),
+        (with_json("accept", json!(["sensitive-file"])), "accept", "`allow`"),
+        (with_config("_headers", ""), "configs[0].name", "rule files"),
+        (with_config(".assetsignore", "a\\b"), "configs", "write /"),
+        (with_config(".assetsignore", "*.html"), "files", "no index.html"),
         (with_digest("abcd"), "files[0].digest", "64 hexadecimal digits"),
         (with_digest("not hex"), "files[0].digest", "64 hexadecimal digits"),
         (with_field("redirects", "/a /b 301\n\n/c /d 999"), "redirects", "line 3"),

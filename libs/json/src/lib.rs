@@ -27,6 +27,7 @@ pub mod members;
 pub mod origins;
 pub mod purge;
 mod renewals;
+pub mod review;
 pub mod sign_in;
 pub mod signed_urls;
 pub mod sites;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{InvalidField, purge::Change, some, time, word};
+use crate::{InvalidField, purge::Change, review::Review, some, time, word};
 
 /// Length of a BLAKE3 hash, in bytes.
 const DIGEST_BYTES: usize = 32;
@@ -214,9 +214,29 @@ pub struct NewDeploy {
     /// Branch that the preview was built from, which gets a stable URL. Requires `preview`.
     #[serde(default)]
     branch: Option<String>,
-    /// Files or folders to publish although they look like server code, such as `_worker.js`.
+    /// Up to 8 configuration files of other hosts. Their rules follow those of `redirects` and `headers`. Neither they nor
+    /// the files that they exclude are published, even if `files` lists them.
+    #[serde(default)]
+    configs: Vec<RuleFile>,
+    /// Whether `200.html` or else `index.html` is served at every path that has no file or rule.
+    #[serde(default)]
+    spa: bool,
+    /// Up to 1,000 files or folders whose risks are accepted, such as `_worker.js`.
     #[serde(default)]
     allow: Vec<String>,
+    /// Kinds of other risks that are accepted: `new-site`, `dropped-passwords`, `dropped-fallback` or `unsupported-rule`.
+    #[serde(default)]
+    accept: Vec<String>,
+}
+
+/// A configuration file of another host.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct RuleFile {
+    /// `netlify.toml`, `vercel.json`, `ws-resources.json` or `.assetsignore`.
+    name: String,
+    /// Content of the file.
+    content: String,
 }
 
 /// One file in the manifest of a deploy.
@@ -238,8 +258,9 @@ pub struct CreatedDeploy {
     pub deploy: Deploy,
     /// The files whose content the site does not have yet. Content that several paths share is listed once.
     pub missing: Vec<MissingFile>,
-    /// Descriptions of the rules that have no effect, and of files that a password cannot protect.
+    /// Descriptions of skipped files, of rules that have no effect, and of files that a password cannot protect.
     pub warnings: Vec<String>,
+    pub review: Review,
 }
 
 /// A file whose content must be uploaded before a deploy can be published.
@@ -387,6 +408,8 @@ impl NewDeploy {
             let digest = parse_file_digest(index, &file.digest)?;
             Ok(admin::DeployFile { path: file.path, digest: digest.into(), size: file.size })
         };
+        let convert_config =
+            |RuleFile { name, content }| admin::RuleFile { name, content: content.into() };
         Ok(admin::CreateDeployRequest {
             site,
             files: self.files.into_iter().enumerate().map(convert).collect::<Result<_, _>>()?,
@@ -396,6 +419,9 @@ impl NewDeploy {
             preview: self.preview,
             branch: self.branch.unwrap_or_default(),
             allow: self.allow,
+            accept: self.accept,
+            configs: self.configs.into_iter().map(convert_config).collect(),
+            spa: self.spa,
             immutable: false,
         })
     }
@@ -417,6 +443,7 @@ impl From<admin::CreateDeployResponse> for CreatedDeploy {
             deploy: response.deploy.unwrap_or_default().into(),
             missing: response.missing.into_iter().map(convert).collect(),
             warnings: response.warnings,
+            review: response.review.unwrap_or_default().into(),
         }
     }
 }

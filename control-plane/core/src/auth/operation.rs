@@ -187,6 +187,7 @@ mod tests {
             [
                 "UploadFile",
                 "GetUpload",
+                "ReviewUpload",
                 "CreateUploadUrl",
                 "ListUploadUrls",
                 "GetUploadUrl",

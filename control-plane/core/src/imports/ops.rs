@@ -184,7 +184,8 @@ async fn found(
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
     let mut head = UploadSpec {
         vault,
-        name: parse::file_name(&file.name)?,
+        name: parse::portable_path(&file.name)
+            .map_err(|problem| Refusal::invalid("name", problem))?,
         tags: parse::tags(file.tags)?,
         metadata: BTreeMap::new(),
         epochs: 0,

@@ -17,8 +17,8 @@ use wcdn_tusky::Dialect;
 use wcdn_walrus::BaseUrl;
 
 pub use self::files::{
-    check_tag_count, content_filter, epochs, file_name, metadata, replaced_metadata, replaced_tags,
-    search_terms, selector, tags,
+    check_tag_count, content_filter, epochs, file_name, metadata, portable_path, replaced_metadata,
+    replaced_tags, search_terms, selector, tags,
 };
 use crate::refusal::{Refusal, Violation};
 

@@ -8,7 +8,7 @@ use wcdn_store::{
 
 use super::{
     Refusal,
-    summaries::{last_copy_message, pinned_blobs_message, summarize_violations},
+    summaries::{last_copy_message, pinned_blobs_message, summarize_risks, summarize_violations},
 };
 use crate::limits::whole_seconds;
 
@@ -282,6 +282,8 @@ impl Refusal {
                     "deploy {deploy:?} does not exist; `wcdn deploys list --site SITE` lists the retained deploys"
                 )
             }
+            Self::Risks { risks } => summarize_risks(risks),
+            Self::HeadersRefused { cause } => cause.to_string(),
             Self::DeployNotReady { deploy, missing, storing, failed } => format!(
                 "deploy {deploy} is not ready: {missing} files are missing, {storing} are being stored and {failed} \
                  have failed; upload the missing files and wait until the deploy is ready"

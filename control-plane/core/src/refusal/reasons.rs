@@ -1,6 +1,7 @@
 //! What a part of the control plane says no by, as a refusal.
 
 use wcdn_proto::audit::BrokenChain;
+use wcdn_site::review::upload::UnsafeHeaders;
 use wcdn_store::{
     StoreError,
     audit::Forgotten,
@@ -114,6 +115,12 @@ impl From<SiteRefused> for Refusal {
                 Self::DeployProtected { deploy, exposure }
             }
         }
+    }
+}
+
+impl From<UnsafeHeaders> for Refusal {
+    fn from(cause: UnsafeHeaders) -> Self {
+        Self::HeadersRefused { cause }
     }
 }
 

@@ -100,6 +100,7 @@ handlers! {
     RestoreFiles            => files::ops::restore(records).await;
     RetryUploads            => publishing::ops::requeue_retained_uploads(records).await;
     EstimateCost            => publishing::ops::estimate_cost(records, publishing, intake).await;
+    ReviewUpload            => uploads::ops::review::review(records, sites).await;
     DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
 
@@ -172,6 +173,7 @@ handlers! {
     UpdateSite              => sites::ops::update(records, sites).await;
     DeleteSite              => sites::ops::delete(records, sites).await;
     CreateDeploy            => deploys::create(records, sites, intake).await;
+    ReviewDeploy            => sites::ops::review::review(records, sites, intake).await;
     GetDeploy               => deploys::get(records, sites).await;
     ListDeploys             => deploys::list(records, sites, planner).await;
     ListDeployFiles         => deploys::list_files(records).await;

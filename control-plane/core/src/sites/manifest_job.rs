@@ -79,6 +79,7 @@ mod tests {
             message: String::new(),
             is_preview: false,
             branch: String::new(),
+            review: Default::default(),
         };
         let deploy = store.add_deploy(&site, &new, &author).await.unwrap().unwrap();
         let switch = Some(Switch { replaces: "", kind: SwitchKind::Publish });

@@ -7,6 +7,7 @@ mod passwords;
 mod progress;
 pub mod publish;
 mod renewal;
+pub mod review;
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{

@@ -3,11 +3,18 @@
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use futures_util::stream::BoxStream;
+use futures_util::{
+    StreamExt as _, TryStreamExt as _,
+    stream::{self, BoxStream},
+};
 use tokio::time::sleep;
 use tokio_util::sync::DropGuard;
 use wcdn_proto::pb::edge::v1::PendingLease;
-use wcdn_site::media_type::{EncodingScan, TextEncoding};
+use wcdn_site::{
+    HEADERS, MAX_FILE,
+    media_type::{EncodingScan, TextEncoding},
+    review::upload::{Destination, check_headers},
+};
 use wcdn_store::{
     StoreError,
     files::{
@@ -16,7 +23,7 @@ use wcdn_store::{
         model::{File, NewVersion, ReceivedBlob},
     },
     uploads::UploadLease,
-    vaults::model::VaultId,
+    vaults::model::{Vault, VaultAccessPolicy, VaultId},
 };
 
 use super::{
@@ -172,7 +179,7 @@ impl UploadPipeline {
         self.check_size_limits(&spec.vault, spec.max_file, length)?;
 
         let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
-        let scan = self.scan_for_viruses(self.read_entries(vec![(name.to_owned(), length)]));
+        let scan = self.check_content(spec, self.read_entries(vec![(name.to_owned(), length)]));
         let ((), hashes) =
             tokio::try_join!(scan, Box::pin(self.hash_entry(spec, name, length, hash_task)))?;
         Ok(spec.to_version(name, length, media_type, hashes))
@@ -216,6 +223,25 @@ impl UploadPipeline {
         length > self.0.max_batched_bytes.min(MAX_SMALL_BYTES)
             || !settings.batches
             || !settings.backend.is_empty()
+    }
+
+    /// Checks the plaintext of a complete file. Every upload passes this before it becomes a version.
+    pub(super) async fn check_content(
+        &self,
+        spec: &UploadSpec,
+        mut bytes: BoxStream<'_, Result<Bytes, Refusal>>,
+    ) -> Result<(), Refusal> {
+        if spec.name.as_str() == HEADERS && review_destination(&spec.vault).is_website {
+            let mut content = BytesMut::new();
+            while content.len() <= MAX_FILE
+                && let Some(chunk) = bytes.try_next().await?
+            {
+                content.extend_from_slice(&chunk);
+            }
+            check_headers(&content)?;
+            bytes = stream::iter([Ok(content.freeze())]).boxed();
+        }
+        self.scan_for_viruses(bytes).await
     }
 
     pub(crate) async fn scan_for_viruses(
@@ -279,6 +305,16 @@ impl UploadPipeline {
             prefix.extend_from_slice(&chunk);
         }
         Ok(prefix)
+    }
+}
+
+/// Returns the settings of a vault that decide the risks of an upload. Edges cannot read end-to-end encrypted files.
+pub(crate) fn review_destination(vault: &Vault) -> Destination {
+    let settings = &vault.settings;
+    Destination {
+        is_public: settings.access == VaultAccessPolicy::Public && !settings.is_encrypted,
+        is_encrypted: settings.server_side_encryption || settings.is_encrypted,
+        is_website: settings.is_site && !settings.is_encrypted,
     }
 }
 

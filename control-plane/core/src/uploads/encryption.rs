@@ -224,7 +224,7 @@ impl UploadPipeline {
         let (name, length) = (name.as_str(), ciphertext_len(size));
         let ((), (), hashes) = tokio::try_join!(
             async { Ok(self.0.spool.sync(name).await?) },
-            self.scan_for_viruses(self.read_age_file(name, &key, size)),
+            self.check_content(spec, self.read_age_file(name, &key, size)),
             Box::pin(self.hash_entry(spec, name, length, hash_task)),
         )?;
         let encryption = Encryption {

@@ -3,6 +3,7 @@
 mod accepted;
 mod head;
 mod parts;
+pub mod review;
 pub mod urls;
 mod wait;
 

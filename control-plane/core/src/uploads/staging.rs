@@ -88,7 +88,7 @@ impl UploadPipeline {
             (spec.to_version(name, bytes.len() as u64, media_type, hashes), bytes.clone())
         };
         self.0.spool.write_entry(name, stored).await?;
-        self.scan_for_viruses(stream::iter([Ok(bytes)]).boxed()).await?;
+        self.check_content(spec, stream::iter([Ok(bytes)]).boxed()).await?;
         Ok(version)
     }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use tonic::Code;
 use utoipa::ToSchema;
 use wcdn_core::refusal::{Refusal, Violation};
-use wcdn_json::InvalidField;
+use wcdn_json::{InvalidField, review::Risk};
 use wcdn_store::vaults::model::VaultSettings;
 
 /// Why a request is refused.
@@ -93,6 +93,10 @@ struct ErrorBody {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     fields: Vec<FieldProblem>,
+    /// The risks that stopped a deploy or an upload. Up to 1,000 of each kind.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    risks: Vec<Risk>,
 }
 
 /// An invalid field of a request.
@@ -286,9 +290,9 @@ impl Problem {
         names_one: bool,
     ) -> ProblemDocument {
         let (code, status) = self.code();
-        let violations = match self {
-            Self::Refused(refusal) => refusal.violations(),
-            _ => &[],
+        let (violations, risks) = match self {
+            Self::Refused(refusal) => (refusal.violations(), refusal.risks()),
+            _ => Default::default(),
         };
         let sent = |Violation { field, problem }: &Violation| Violation {
             field: sent_as(field, names_one),
@@ -308,6 +312,7 @@ impl Problem {
                 message,
                 request_id: request_id.to_owned(),
                 fields: violations.into_iter().map(field).collect(),
+                risks: risks.iter().cloned().map(Risk::from).collect(),
             },
         }
     }

@@ -11,6 +11,7 @@ use utoipa::IntoParams;
 use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
+    review::ReviewedDeploy,
     sites::{
         ChangedDeploy, CreatedDeploy, Deploy, DeployedFile, NewDeploy, Removal, RollbackTarget,
     },
@@ -46,6 +47,9 @@ pub(crate) async fn list(
 /// Creates a deploy from a manifest of up to 8 MiB, and returns the files that the site does not have yet. Upload each
 /// missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
 /// and publish it. A deploy that is not published within 24 hours is deleted.
+///
+/// If the review finds a risk that `allow` or `accept` does not name, the request fails with `RISKS_NOT_ACCEPTED` and
+/// changes nothing. The error's `risks` give the field and the value that accept each one.
 #[utoipa::path(post, path = "/sites/{site}/deploys", tag = "sites", operation_id = "createDeploy",
     params(("site" = String, Path, description = "Site name.")),
     request_body = NewDeploy,
@@ -63,6 +67,26 @@ pub(crate) async fn create(
     let Deploy { site, id, .. } = &created.deploy;
     let location = [(LOCATION, format!("{HOME}/sites/{site}/deploys/{id}"))];
     Ok((StatusCode::CREATED, location, Json(created)).into_response())
+}
+
+/// Review a deploy
+///
+/// Returns the risks and warnings of a deploy without creating it. If the API key can create sites, the site need not
+/// exist; only this request reports that its name may be a typo.
+#[utoipa::path(post, path = "/sites/{site}/review", tag = "sites", operation_id = "reviewDeploy",
+    params(("site" = String, Path, description = "Site name.")),
+    request_body = NewDeploy,
+    responses((status = 200, body = ReviewedDeploy)))]
+pub(crate) async fn review(
+    call: ApiCall,
+    site: PathParams<String>,
+    body: Body,
+) -> Result<Json<ReviewedDeploy>, Problem> {
+    let caller = call.admit(Operation::ReviewDeploy).await?;
+    let site = site.read()?;
+    let params: NewDeploy = read::manifest(&call.head, body).await?;
+    let request = admin::ReviewDeployRequest { deploy: Some(params.into_request(site)?) };
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Get a deploy

@@ -247,8 +247,8 @@ impl Store {
                 "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
                  headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
                  fallback_until_ms, remove_at_ms, charged_bytes, encrypted, has_passwords, \
-                 protected, branch, branch_label) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, \
-                 $10, 0, $11, $12, 0, 0, $13, $14, $15, $16, $17, $18, $19)",
+                 protected, branch, branch_label, review) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, \
+                 $9, $10, 0, $11, $12, 0, 0, $13, $14, $15, $16, $17, $18, $19, $20)",
             )
             .bind(&id)
             .bind(site.vault.id.as_str())
@@ -269,6 +269,7 @@ impl Store {
             .bind(i64::from(site.protects(new.is_preview)))
             .bind(&new.branch)
             .bind(branch_label(&site.name, &new.branch))
+            .bind(json!(new.review).to_string())
             .execute(&mut *tx)
             .await?;
             retention::limit_unpublished(&mut tx, &site, new.is_preview).await?;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::SiteProtection;
 
@@ -188,6 +189,26 @@ pub struct NewDeploy {
     pub is_preview: bool,
     /// The branch of a preview; empty if it has none.
     pub branch: String,
+    pub review: DeployReview,
+}
+
+/// The outcome of a deploy's review, which is stored as JSON.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DeployReview {
+    /// ID of the live deploy whose rules the review compared with the deploy's; empty if there was none.
+    pub live: String,
+    /// Whether the caller accepted `dropped-passwords`, which also covers rules that go live later.
+    pub may_drop_passwords: bool,
+    /// The first accepted risks of each kind, for the audit log.
+    pub accepted: Vec<AcceptedRisk>,
+}
+
+/// A risk that the review found, and that the caller accepted.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct AcceptedRisk {
+    pub kind: String,
+    pub subject: String,
 }
 
 impl NewDeploy {

@@ -12,7 +12,7 @@ use super::{
     invalidate, last_modified,
     manifests::MAX_FALLBACK_DEPLOYS,
     model::{Deploy, Site, Switch, SwitchKind},
-    order, record, retention,
+    order, record, retention, review,
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx,
@@ -153,6 +153,9 @@ impl Store {
             let changed = hosts.iter().map(String::as_str).chain([site.vault.id.as_str()]);
             names::enqueue_vault(&mut tx, &changed.collect::<Vec<_>>()).await?;
             let mut detail = audit_detail(&deploy, &previous);
+            if action != AuditAction::SITE_ROLLBACK {
+                review::add_accepted_risks(&mut tx, &deploy.id, &mut detail).await?;
+            }
             if make_public {
                 detail["makePublic"] = json!(true);
             }

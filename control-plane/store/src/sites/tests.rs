@@ -84,6 +84,7 @@ impl Scene {
             message: String::new(),
             is_preview,
             branch: String::new(),
+            review: Default::default(),
         };
         let site = self.site().await;
         let deploy = self.store.add_deploy(&site, &new, &author()).await.unwrap().unwrap();

@@ -207,11 +207,11 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
     let files = ["index.html", "_worker.js"]
         .map(|path| json!({"path": path, "digest": "0".repeat(64), "size": 1}));
     let allowing = |headers| json!({"files": files, "allow": ["_worker.js"], "headers": headers});
-    for body in [json!({"files": files}), allowing("/*\nBasic-Auth: a")] {
-        assert_eq!(ann.send(Method::POST, "/sites/blog/deploys", body).await.status, 400);
+    for (body, status) in [(json!({"files": files}), 409), (allowing("/*\nBasic-Auth: a"), 400)] {
+        assert_eq!(ann.send(Method::POST, "/sites/blog/deploys", body).await.status, status);
     }
-    let created = ann.post("/sites/blog/deploys", allowing("/*\nETag: 1")).await;
-    assert_eq!(created["warnings"], json!(["_headers line 2: a site cannot set the header etag"]));
+    let reviewed = ann.post("/sites/blog/review", allowing("/*\nETag: 1")).await.to_string();
+    assert!(reviewed.contains("_headers line 2: a site cannot set the header etag"), "{reviewed}");
 }
 
 #[tokio::test]

@@ -135,16 +135,15 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     }
     assert!(!user.run("vaults update site-blog --access public").await.status.success());
 
-    for (headers, expected) in [
-        ("/Staff/*\nBasic-Auth: a:b", "matches no file"),
-        ("/*\nBasic-Auth: a:b", "stay public"),
-        ("", "this deploy has none"),
-    ] {
+    for (headers, expected) in
+        [("/Staff/*\nBasic-Auth: a:b", "matches no file"), ("/*\nBasic-Auth: a:b", "stay public")]
+    {
         let request = sites::manifest("blog", &[("index.html", "home"), ("_headers", headers)]);
         let created = deployer.create_deploy(request).await;
         assert!(created.warnings.iter().any(|it| it.contains(expected)), "{created:?}");
-        assert_eq!(created.drops_passwords, headers.is_empty());
     }
+    let created = deployer.create_deploy(sites::manifest("blog", &[("index.html", "home")])).await;
+    assert_eq!(created.review.unwrap().accepted[0].kind, "dropped-passwords");
     deployer.deploy("blog", SECOND).await;
     assert_status(&fleet, HOST, "/staff/app.js", 404).await;
 

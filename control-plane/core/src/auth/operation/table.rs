@@ -162,6 +162,7 @@ operations! {
     // Uploads
     UploadFile          [FilesUpload, SitesPreview]  Contributor FILE_UPLOAD          [uploadFiles(404, 409, 422, 507)];
     GetUpload           [FilesUpload, SitesPreview]  Contributor -                    [getUpload(404, 409, 410, 422, 423)];
+    ReviewUpload        [FilesUpload]                Contributor -                    [reviewUpload(404, 409)];
     CreateUploadUrl     [FilesUpload]                Contributor UPLOAD_URL_CREATE    [createUploadUrl(404)];
     // Every key may manage its own URLs. The operations check access to those of other keys.
     ListUploadUrls      [FilesUpload]                Contributor -                    [listUploadUrls(404)];
@@ -194,6 +195,7 @@ operations! {
     UpdateSite          [FilesWrite]                 Owner       SITE_UPDATE          [updateSite(404, 412)];
     DeleteSite          [FilesWrite]                 Owner       SITE_DELETE          [deleteSite(404, 409)];
     CreateDeploy        [FilesWrite, SitesPreview]   Contributor -                    [createDeploy(404, 409)];
+    ReviewDeploy        [FilesWrite, SitesPreview]   Contributor -                    [reviewDeploy(404)];
     GetDeploy           [FilesRead, SitesPreview]    Viewer      -                    [getDeploy(404)];
     ListDeploys         [FilesRead, SitesPreview]    Viewer      -                    [listDeploys(404)];
     ListDeployFiles     [FilesRead, SitesDeploy]     Viewer      -                    [listDeployFiles(404)];

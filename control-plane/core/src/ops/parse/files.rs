@@ -80,6 +80,23 @@ pub fn file_name(text: &str) -> Result<FileName, Refusal> {
     FileName::parse(text).map_err(|error| Refusal::invalid("name", format!("is invalid: {error}")))
 }
 
+/// Parses a path from a manifest or a list of files. Returns the problem with it, as the text of a violation.
+///
+/// Unlike a single file's name or an S3 key, it cannot have a backslash, which there is almost always a Windows separator.
+pub fn portable_path(text: &str) -> Result<FileName, String> {
+    let invalid = |cause: &str| {
+        let quoted: String = text.chars().take(100).collect();
+        format!("is {quoted:?}; {cause}")
+    };
+    if text.contains('\\') {
+        return Err(invalid(
+            "a backslash does not separate folders, so the file would not be found at its URL; \
+             use \"/\", or extract the archive with a tool that converts Windows paths",
+        ));
+    }
+    FileName::parse(text).map_err(|error| invalid(&error.to_string()))
+}
+
 /// Validates search terms, given as pairs of field name and value.
 pub fn search_terms<'a>(
     terms: impl IntoIterator<Item = (&'a str, &'a String)>,

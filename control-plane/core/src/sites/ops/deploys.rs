@@ -1,22 +1,23 @@
 //! Deploy operations: create, get, list and delete.
 
-use wcdn_proto::{
-    Scope,
-    pb::admin::v1::{self as admin, DeployState},
-};
+use wcdn_proto::pb::admin::v1::{self as admin, DeployState};
 use wcdn_store::{
     now_ms,
     sites::model::{Deploy, DeployProgress, Site},
 };
 
 use super::{
-    find as find_site, immutable, manifest, needs_pin, passwords,
+    find as find_site, immutable, needs_pin, passwords,
     progress::{is_servable, is_stored, progress},
     renewal::deploy_problem,
+    review,
 };
 use crate::{
     auth::Caller,
-    ops::page::{PageBuilder, invalid_page_token_error},
+    ops::{
+        page::{PageBuilder, invalid_page_token_error},
+        review::{check_accepted, to_wire as review_to_wire},
+    },
     records::Records,
     refusal::Refusal,
     renewal::RenewalPlanner,
@@ -33,20 +34,12 @@ pub async fn create(
     request: admin::CreateDeployRequest,
 ) -> Result<admin::CreateDeployResponse, Refusal> {
     let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
-    if !request.preview {
-        caller.needs(Scope::SitesDeploy)?;
-    }
-    let mut hosts = super::verified_domains(records, &site).await?;
-    hosts.push(format!("{}.{}", site.name, sites.config.domain));
     let wants_immutable = request.immutable;
-    let (mut new, mut warnings) = manifest::parse(request, &hosts)?;
-    let is_encrypted = new.has_passwords || site.vault.settings.server_side_encryption;
-    manifest::check_parts(&new.files, intake.config(), is_encrypted)?;
+    let (mut new, review) =
+        Box::pin(review::run(records, sites, intake, caller, Some(&site), request)).await?;
+    check_accepted(&review)?;
+    let (review, mut warnings) = review_to_wire(review);
     if new.has_passwords {
-        if !site.vault.settings.server_side_encryption {
-            // The first rule permanently enables encryption for production too.
-            caller.needs(Scope::SitesDeploy)?;
-        }
         new.headers = passwords::hash_rules(records, sites, &site, new.headers).await?;
     }
     let mut immutable = None;
@@ -54,9 +47,6 @@ pub async fn create(
         let added = Box::pin(immutable::add_rules(records, sites, &site, new)).await?;
         (new, immutable) = (added.0, Some(added.1));
     }
-    let drops_passwords =
-        !new.has_passwords && passwords::live_password_rules(records, &site).await?.is_some();
-    warnings.extend(passwords::rule_warnings(&site, &new, drops_passwords));
     let mut deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
     let is_protected = new.has_passwords || deploy.is_protected;
     if is_protected {
@@ -80,8 +70,8 @@ pub async fn create(
         missing,
         warnings,
         is_protected,
-        drops_passwords,
         immutable,
+        review: Some(review),
     })
 }
 

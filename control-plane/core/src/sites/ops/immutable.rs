@@ -9,7 +9,6 @@ use wcdn_site::{
 };
 use wcdn_store::sites::model::{Deploy, NewDeploy, Site};
 
-use super::passwords::run_blocking;
 use crate::{records::Records, refusal::Refusal, sites::SiteHosting};
 
 /// Appends the rules to the `_headers` file of a new deploy, whose passwords must already be hashed.
@@ -19,14 +18,15 @@ pub(super) async fn add_rules(
     site: &Site,
     new: NewDeploy,
 ) -> Result<(NewDeploy, ImmutableFiles), Refusal> {
-    let (mut new, candidates) = run_blocking(sites, site, move || {
-        let rules = Rules::parse_for_site(&new.redirects, &new.headers);
-        let files = new.files.iter().map(|file| (file.path.as_str(), file.size));
-        let paths = immutable::candidates(&rules, files);
-        let paths: Vec<String> = paths.into_iter().map(str::to_owned).collect();
-        (new, paths)
-    })
-    .await;
+    let (mut new, candidates) = sites
+        .run_blocking(site.vault.owner_key(), move || {
+            let rules = Rules::parse_for_site(&new.redirects, &new.headers);
+            let files = new.files.iter().map(|file| (file.path.as_str(), file.size));
+            let paths = immutable::candidates(&rules, files);
+            let paths: Vec<String> = paths.into_iter().map(str::to_owned).collect();
+            (new, paths)
+        })
+        .await;
     let immutable = candidates.iter().take(MAX_FILES).cloned().collect();
     let mut generated = GeneratedRules { immutable, reused: Vec::new() };
     let digests = new.files.iter().map(|file| (file.path.as_str(), &file.digest[..])).collect();

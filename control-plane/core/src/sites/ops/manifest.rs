@@ -1,16 +1,25 @@
-//! Validation of the manifest and rules of a new deploy.
+//! Validation and review of the manifest and rules of a new deploy, without I/O.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 
 use wcdn_config::Uploads;
 use wcdn_crypto::content::ciphertext_len;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_site::{
-    HEADERS, Ignored, REDIRECTS, Rules, Severity, checks, immutable::GeneratedRules, passwords,
+    HEADERS, REDIRECTS,
+    merge::{MAX_CONFIGS, Problem, RuleSources},
+    passwords,
+    review::{
+        Acceptance, Review, Risk, RiskKind,
+        deploy::{LiveRules, PlannedDeploy, ReviewedDeploy},
+        first_of_each_kind,
+    },
 };
 use wcdn_store::{
     files::model::FileName,
-    sites::model::{MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, NewDeploy, NewDeployFile},
+    sites::model::{
+        AcceptedRisk, DeployReview, MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, NewDeploy, NewDeployFile,
+    },
 };
 
 use crate::{
@@ -21,103 +30,97 @@ use crate::{
 /// Maximum number of problems in one error.
 const MAX_VIOLATIONS: usize = 20;
 
-/// Maximum number of warnings in a response, and of allowed paths in a request.
-const MAX_WARNINGS: usize = 100;
-const MAX_ALLOWED_PATHS: usize = 1_000;
+/// Maximum number of accepted risks of one kind in an audit entry.
+const MAX_AUDITED_RISKS: usize = 20;
 
-/// Returns the deploy of a site with these hosts, and its warnings. Its passwords are not hashed yet.
+const OWN_FIELDS: &str = "send rule files in the redirects and headers fields";
+
+/// What the review needs to know about a deploy's site.
+#[derive(Debug, Default)]
+pub(super) struct Target {
+    pub(super) hosts: Vec<String>,
+    /// Whether the site's vault has server-side encryption.
+    pub(super) is_encrypted: bool,
+    /// ID of the live deploy; empty if there is none.
+    pub(super) live: String,
+    /// Its `_redirects` and `_headers`.
+    pub(super) live_rules: (Vec<u8>, Vec<u8>),
+    /// Whether the caller may read those.
+    pub(super) can_read_live: bool,
+    /// The risk of creating the site, if it does not exist.
+    pub(super) name_risk: Option<Risk>,
+}
+
+/// A valid deploy and its review.
+#[derive(Debug)]
+pub(super) struct ParsedDeploy {
+    /// Its passwords are not hashed yet.
+    pub(super) deploy: NewDeploy,
+    pub(super) review: Review,
+    /// Further risks by path, which apply unless the live deploy has the same content at that path.
+    pub(super) new_content_risks: BTreeMap<String, Risk>,
+}
+
+/// Validates and reviews a deploy. The time grows with the number of files, so call it on a blocking thread.
 pub(super) fn parse(
-    request: admin::CreateDeployRequest,
-    hosts: &[String],
-) -> Result<(NewDeploy, Vec<String>), Refusal> {
-    if request.allow.len() > MAX_ALLOWED_PATHS {
-        return Err(Refusal::invalid(
-            "allow",
-            format!("has more than {MAX_ALLOWED_PATHS} entries"),
-        ));
-    }
-    if !request.branch.is_empty() && !request.preview {
-        return Err(Refusal::invalid("branch", "applies only to previews; also set `preview`"));
-    }
-    let count = request.files.len();
-    if count > MAX_DEPLOY_FILES {
-        let problem = format!("has {count} entries; the maximum is {MAX_DEPLOY_FILES}");
-        return Err(Refusal::invalid("files", problem));
-    }
-    let (mut files, mut paths, mut violations) = (Vec::new(), HashSet::new(), Vec::new());
-    let mut report = |field: String, problem| violations.push(Violation { field, problem });
-    for (index, file) in request.files.iter().enumerate() {
-        match parse_file(file, &mut paths) {
-            Ok(file) => files.push(file),
-            Err((field, problem)) => report(format!("files[{index}].{field}"), problem),
-        }
-    }
-    let names: HashSet<&str> = paths.iter().map(FileName::as_str).collect();
-    let has_file = |name: &str| names.contains(name);
-    if !checks::has_home_page(&Rules::parse_for_site(&request.redirects, b""), has_file) {
-        let problem = match count {
-            0 => "is empty; deploy the folder that contains index.html",
-            _ => {
-                "has no index.html at its root, and no rule covers /; deploy the build output, such as dist or public"
-            }
-        };
-        report("files".to_owned(), problem.to_owned());
-    }
-    let bundles = names.iter().filter_map(|name| {
-        checks::server_bundle(name).filter(|_| !checks::is_allowed(name, &request.allow))
-    });
-    for bundle in bundles.collect::<BTreeSet<_>>() {
-        report(
-            "files".to_owned(),
-            format!(
-                "has server code in {bundle:?}, which would become public; omit it, or list it in `allow`"
-            ),
-        );
-    }
-    let configs = checks::HOST_CONFIG_FILES.into_iter().filter(|name| has_file(name));
-    let mut warnings: Vec<_> = configs
-        .map(|name| format!("{name} is published as a file; to apply its rules, use `wcdn deploy`"))
-        .collect();
-    let rule_files =
-        [("redirects", REDIRECTS, &request.redirects), ("headers", HEADERS, &request.headers)];
-    for (field, name, text) in rule_files {
-        let ineffective = checks::ineffective_rules(name, text, hosts, has_file);
-        for Ignored { line, reason } in
-            checks::ignored_rules(name, text).into_iter().chain(ineffective)
-        {
-            match (reason.severity(), line) {
-                (Severity::Unsupported, Some(line)) => {
-                    warnings.push(format!("{name} line {line}: {reason}"))
-                }
-                (_, Some(line)) => {
-                    report(field.to_owned(), format!("has an error in line {line}: {reason}"))
-                }
-                (_, None) => report(field.to_owned(), format!("has an error: {reason}")),
-            }
-        }
-    }
-    if warnings.len() > MAX_WARNINGS {
-        let omitted = warnings.split_off(MAX_WARNINGS).len();
-        warnings.push(format!("and {omitted} more"));
-    }
+    request: &admin::CreateDeployRequest,
+    target: &Target,
+    acceptance: &Acceptance,
+) -> Result<ParsedDeploy, Refusal> {
+    check_limits(request)?;
+    let (mut files, mut violations) = parse_files(&request.files);
+    let configs = request.configs.iter().map(|file| (file.name.as_str(), &file.content[..]));
+    let configs: Vec<_> = configs.collect();
+    let (live_redirects, live_headers) = &target.live_rules;
+    let planned = PlannedDeploy {
+        site: &request.site,
+        hosts: &target.hosts,
+        is_site_encrypted: target.is_encrypted,
+        live: LiveRules {
+            redirects: live_redirects,
+            headers: live_headers,
+            is_readable: target.can_read_live,
+        },
+        files: files.iter().map(|file| (file.path.as_str(), file.size)).collect(),
+        rules: RuleSources {
+            redirects: &request.redirects,
+            headers: &request.headers,
+            configs: &configs,
+            spa: request.spa,
+        },
+    };
+    let ReviewedDeploy {
+        mut review,
+        omitted,
+        new_content_risks,
+        errors,
+        has_home_page,
+        redirects,
+        headers,
+    } = planned.review(acceptance);
+    violations.extend((!has_home_page).then(|| missing_home_page(request.files.is_empty())));
+    violations.extend(errors.into_iter().map(rule_violation));
     if !violations.is_empty() {
         violations.truncate(MAX_VIOLATIONS);
         return Err(Refusal::Invalid { violations });
     }
+    files.retain(|file| !omitted.contains(file.path.as_str()));
+    if let Some(risk) = &target.name_risk {
+        review.add(risk.clone(), acceptance);
+    }
     // A commit message may have a body.
     let subject = request.message.trim().lines().next().unwrap_or_default();
-    // Rules that were generated for another deploy may cover a name that this one reuses.
-    let (own_headers, _) = GeneratedRules::split(&request.headers);
     let deploy = NewDeploy {
         files,
-        redirects: request.redirects.to_vec(),
-        headers: own_headers.to_vec(),
-        has_passwords: passwords::first_rule_line(&request.headers).is_some(),
+        has_passwords: passwords::first_rule_line(&headers).is_some(),
+        redirects,
+        headers,
         message: parse::text("message", subject.to_owned())?,
         is_preview: request.preview,
         branch: parse::text("branch", request.branch.trim().to_owned())?,
+        review: stored_review(&review, target, acceptance),
     };
-    Ok((deploy, warnings))
+    Ok(ParsedDeploy { deploy, review, new_content_risks })
 }
 
 /// Rejects a deploy whose split files have more parts than a manifest can list.
@@ -143,6 +146,79 @@ pub(super) fn check_parts(
     Ok(())
 }
 
+fn check_limits(request: &admin::CreateDeployRequest) -> Result<(), Refusal> {
+    if !request.branch.is_empty() && !request.preview {
+        return Err(Refusal::invalid("branch", "applies only to previews; also set `preview`"));
+    }
+    for (field, count, limit) in [
+        ("files", request.files.len(), MAX_DEPLOY_FILES),
+        ("configs", request.configs.len(), MAX_CONFIGS),
+    ] {
+        if count > limit {
+            let problem = format!("has {count} entries; the maximum is {limit}");
+            return Err(Refusal::invalid(field, problem));
+        }
+    }
+    let mut names = HashSet::new();
+    for (index, config) in request.configs.iter().enumerate() {
+        let field = format!("configs[{index}].name");
+        let name = parse::text(&field, config.name.clone())?;
+        if [REDIRECTS, HEADERS].contains(&name.as_str()) {
+            return Err(Refusal::invalid(field, format!("is {name:?}; {OWN_FIELDS}")));
+        }
+        if !names.insert(config.name.as_str()) {
+            return Err(Refusal::invalid(field, format!("is {name:?}, which is listed twice")));
+        }
+    }
+    Ok(())
+}
+
+fn stored_review(review: &Review, target: &Target, acceptance: &Acceptance) -> DeployReview {
+    let accepted = first_of_each_kind(&review.accepted, MAX_AUDITED_RISKS).into_iter();
+    let convert =
+        |risk: Risk| AcceptedRisk { kind: risk.kind.as_str().to_owned(), subject: risk.subject };
+    DeployReview {
+        live: target.live.clone(),
+        may_drop_passwords: acceptance.kinds.contains(&RiskKind::DroppedPasswords),
+        accepted: accepted.map(convert).collect(),
+    }
+}
+
+fn missing_home_page(has_no_files: bool) -> Violation {
+    let problem = if has_no_files {
+        "is empty; deploy the folder that contains index.html"
+    } else {
+        "has no index.html at its root, and no rule covers /; deploy the build output, such as \
+         dist or public"
+    };
+    Violation { field: "files".to_owned(), problem: problem.to_owned() }
+}
+
+fn rule_violation(Problem { place, message, .. }: Problem) -> Violation {
+    let field = match place.split([' ', ':']).next() {
+        Some(REDIRECTS) => "redirects",
+        Some(HEADERS) => "headers",
+        _ => "configs",
+    };
+    Violation { field: field.to_owned(), problem: format!("has an error in {place}: {message}") }
+}
+
+/// Returns the valid entries, and a violation for each other one.
+fn parse_files(entries: &[admin::DeployFile]) -> (Vec<NewDeployFile>, Vec<Violation>) {
+    let mut files = Vec::with_capacity(entries.len());
+    let mut paths = HashSet::with_capacity(entries.len());
+    let mut violations = Vec::new();
+    for (index, entry) in entries.iter().enumerate() {
+        match parse_file(entry, &mut paths) {
+            Ok(file) => files.push(file),
+            Err((field, problem)) => {
+                violations.push(Violation { field: format!("files[{index}].{field}"), problem });
+            }
+        }
+    }
+    (files, violations)
+}
+
 /// Parses one entry, and adds its path to `paths`. An error names the field and its problem.
 fn parse_file(
     file: &admin::DeployFile,
@@ -152,9 +228,9 @@ fn parse_file(
         let quoted: String = file.path.chars().take(100).collect();
         ("path", format!("is {quoted:?}; {cause}"))
     };
-    let path = FileName::parse(&file.path).map_err(|error| invalid_path(&error.to_string()))?;
+    let path = parse::portable_path(&file.path).map_err(|problem| ("path", problem))?;
     if [REDIRECTS, HEADERS].contains(&path.as_str()) {
-        return Err(invalid_path("send rule files in the redirects and headers fields"));
+        return Err(invalid_path(OWN_FIELDS));
     }
     if !paths.insert(path.clone()) {
         return Err(invalid_path("the manifest lists this path twice"));

@@ -1,12 +1,17 @@
 //! Validation and hashing of site passwords and of `Basic-Auth` rules.
 
-use tokio::task::spawn_blocking;
 use wcdn_crypto::password;
 use wcdn_proto::pb::admin::v1::SiteProtection;
-use wcdn_site::{MAX_PASSWORD_BYTES, Rules, passwords::hash_all};
-use wcdn_store::sites::model::{Deploy, Exposure, MAX_DEPLOY_FILES, NewDeploy, Site, SiteChange};
+use wcdn_site::{
+    MAX_PASSWORD_BYTES, Rules,
+    passwords::hash_all,
+    review::{Risk, RiskKind, dropped},
+};
+use wcdn_store::sites::model::{
+    Deploy, Exposure, MAX_DEPLOY_FILES, NewDeploy, Site, SiteChange, SwitchKind,
+};
 
-use crate::{records::Records, refusal::Refusal, sites::SiteHosting};
+use crate::{ops::review::risk_to_wire, records::Records, refusal::Refusal, sites::SiteHosting};
 
 /// Converts the `protection` and `password` fields of an update.
 pub(super) async fn parse_change(
@@ -48,7 +53,8 @@ pub(super) async fn parse_change(
     }
     let password_hash = match password {
         Some(text) => {
-            Some(run_blocking(sites, site, move || password::hash(text.as_bytes())).await)
+            let hash = move || password::hash(text.as_bytes());
+            Some(sites.run_blocking(site.vault.owner_key(), hash).await)
         }
         None => None,
     };
@@ -72,7 +78,8 @@ pub(super) async fn hash_rules(
         true => text.to_owned(),
         false => password::hash(text.as_bytes()),
     };
-    run_blocking(sites, site, move || hash_all(&headers, hash)).await.map_err(|reason| {
+    let hashed = sites.run_blocking(site.vault.owner_key(), move || hash_all(&headers, hash)).await;
+    hashed.map_err(|reason| {
         Refusal::invalid(
             "headers",
             format!("has an error after its passwords are hashed: {reason}"),
@@ -80,88 +87,84 @@ pub(super) async fn hash_rules(
     })
 }
 
-/// Returns warnings about content that a deploy's hashed rules leave public.
-///
-/// Each contains `Basic-Auth`, by which the CLI tells them from the warnings that it finds locally.
-pub(super) fn rule_warnings(site: &Site, new: &NewDeploy, drops_passwords: bool) -> Vec<String> {
-    let mut warnings = Vec::new();
-    if new.has_passwords {
-        let files: Vec<_> = new.files.iter().map(|file| file.path.as_str()).collect();
-        for path in Rules::parse_for_site(b"", &new.headers).unmatched_password_paths(&files) {
-            warnings.push(format!(
-                "the Basic-Auth rule for {path:?} matches no file of this deploy; check its spelling and case"
-            ));
-        }
-        if site.password_hash.is_empty() && !site.live.is_empty() {
-            warnings.push(format!(
-                "earlier deploys without these Basic-Auth rules stay public at their own URLs; delete them, or run: \
-                 wcdn sites protect {} --previews-only",
-                site.name
-            ));
-        }
-    } else if drops_passwords {
-        warnings.push(
-            "the live deploy has Basic-Auth rules, but this deploy has none; \
-             those passwords do not protect its files"
-                .to_owned(),
-        );
-    }
-    warnings
+/// Returns a warning if the earlier deploys of a site stay public although a new one has `Basic-Auth` rules.
+pub(super) fn earlier_deploys_warning(site: &Site, new: &NewDeploy) -> Option<String> {
+    (new.has_passwords && site.password_hash.is_empty() && !site.live.is_empty()).then(|| {
+        format!(
+            "earlier deploys without these Basic-Auth rules stay public at their own URLs; delete \
+             them, or run: wcdn sites protect {} --previews-only",
+            site.name
+        )
+    })
 }
 
-/// Checks that switching to `target` opens none of its files that the live deploy's `Basic-Auth` rules cover.
+/// Checks that making `target` live opens nothing that the `Basic-Auth` rules of `site.live` protect, unless the caller accepts it.
+///
+/// A new deploy gets the check of its review again, if another deploy has gone live since. A rollback is checked only for its
+/// files, so that it can return to a time before a protected area existed.
 pub(super) async fn check_keeps_rules(
     records: &Records,
     sites: &SiteHosting,
     site: &Site,
     target: &Deploy,
+    kind: SwitchKind,
 ) -> Result<(), Refusal> {
-    if site.protection() == SiteProtection::All {
+    // The first such rule permanently enables encryption.
+    if !site.vault.settings.server_side_encryption {
         return Ok(());
     }
-    let Some(live_rules) = live_password_rules(records, site).await? else { return Ok(()) };
     let store = &records.store;
+    let is_exempt = match kind {
+        SwitchKind::Publish => {
+            let review = store.in_time(store.deploy_review(target)).await?;
+            review.may_drop_passwords || review.live == site.live
+        }
+        SwitchKind::Rollback { make_public } => {
+            make_public || site.protection() == SiteProtection::All
+        }
+    };
+    if is_exempt {
+        return Ok(());
+    }
+    let live = Rules::parse_for_site(b"", &live_rule_files(records, site).await?.1);
+    if !live.has_passwords() {
+        return Ok(());
+    }
     let (_, headers) = store.in_time(store.deploy_rules(target)).await?;
     let limit = u32::try_from(MAX_DEPLOY_FILES).unwrap_or(u32::MAX);
     let list = store.in_time(store.list_deploy_files(target, b"", limit));
     let files = store.in_turn(site.vault.owner_key(), list).await?;
     let find_opened = move || {
-        let target_rules = Rules::parse_for_site(b"", &headers);
-        files.into_iter().map(|file| file.path).find(|path| {
-            live_rules.credentials(path.as_str()).is_some()
-                && target_rules.credentials(path.as_str()).is_none()
-        })
+        let new = Rules::parse_for_site(b"", &headers);
+        let paths = files.iter().map(|file| file.path.as_str());
+        match kind {
+            SwitchKind::Publish => dropped::password_path(&live, &new, paths),
+            SwitchKind::Rollback { .. } => dropped::opened_file(&live, &new, paths),
+        }
     };
-    let Some(path) = run_blocking(sites, site, find_opened).await else { return Ok(()) };
-    Err(Refusal::DeployProtected { deploy: target.id.clone(), exposure: Exposure::Path(path) })
+    let opened = sites.run_blocking(site.vault.owner_key(), find_opened).await;
+    let Some(path) = opened else { return Ok(()) };
+    let deploy = target.id.clone();
+    if kind != SwitchKind::Publish {
+        return Err(Refusal::DeployProtected { deploy, exposure: Exposure::Path(path) });
+    }
+    let message = format!(
+        "deploy {} went live with a Basic-Auth rule for {path} after deploy {deploy} was created \
+         without it, so deploy again",
+        site.live
+    );
+    let risk = Risk { kind: RiskKind::DroppedPasswords, subject: site.name.clone(), message };
+    Err(Refusal::Risks { risks: vec![risk_to_wire(&risk)] })
 }
 
-/// Returns the header rules of the live deploy, if they include a `Basic-Auth` rule.
-pub(super) async fn live_password_rules(
+/// Returns the `_redirects` and `_headers` of the live deploy. They are empty if the site has none.
+pub(super) async fn live_rule_files(
     records: &Records,
     site: &Site,
-) -> Result<Option<Rules>, Refusal> {
-    // The first such rule permanently enables encryption.
-    if !site.vault.settings.server_side_encryption {
-        return Ok(None);
-    }
+) -> Result<(Vec<u8>, Vec<u8>), Refusal> {
     let store = &records.store;
-    let Some(live) = store.in_time(store.deploy(site, &site.live)).await? else { return Ok(None) };
-    let (_, headers) = store.in_time(store.deploy_rules(&live)).await?;
-    let rules = Rules::parse_for_site(b"", &headers);
-    Ok(rules.has_passwords().then_some(rules))
-}
-
-/// Runs `work` on a blocking thread, in the turn of the site's owner, so that one tenant cannot occupy every CPU.
-pub(super) async fn run_blocking<T: Send + 'static>(
-    sites: &SiteHosting,
-    site: &Site,
-    work: impl FnOnce() -> T + Send + 'static,
-) -> T {
-    let permit = sites.hashing.acquire(site.vault.owner_key()).await;
-    let task = spawn_blocking(move || {
-        let _permit = permit;
-        work()
-    });
-    task.await.expect("hashing and matching rules do not panic")
+    match store.in_time(store.deploy(site, &site.live)).await? {
+        Some(live) => Ok(store.in_time(store.deploy_rules(&live)).await?),
+        None => Ok(Default::default()),
+    }
 }

@@ -135,14 +135,10 @@ async fn check_replacement(
     deploy: &Deploy,
     kind: SwitchKind,
 ) -> Result<(), Refusal> {
-    match kind {
-        SwitchKind::Publish => Ok(()),
-        SwitchKind::Rollback { make_public: true } => Ok(()),
-        SwitchKind::Rollback { make_public: false } => {
-            site.check_stays_protected(deploy)?;
-            passwords::check_keeps_rules(records, sites, site, deploy).await
-        }
+    if kind == (SwitchKind::Rollback { make_public: false }) {
+        site.check_stays_protected(deploy)?;
     }
+    passwords::check_keeps_rules(records, sites, site, deploy, kind).await
 }
 
 /// Tries a switch once. The inner error is the store's reason to reject it.

@@ -100,7 +100,8 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("deploys", SnapshotWith("UPDATE OF published_at_ms ON deploys"),
         "id vault number base preview message redirects headers files bytes created_at_ms \
          created_by fallback_until_ms fallback_since_ms charged_bytes instant encrypted \
-         has_passwords protected branch branch_label follows overtaken_by overtaken_by_rollback"),
+         has_passwords protected branch branch_label follows overtaken_by overtaken_by_rollback \
+         review"),
     ("deploy_files", SnapshotWith("UPDATE OF published_at_ms ON deploys"),
         "deploy path name digest is_asset"),
     ("site_manifests", DERIVED, "id revision sources gzip"),

@@ -57,6 +57,7 @@ async fn add_deploy(store: &Store) -> Deploy {
         message: String::new(),
         is_preview: false,
         branch: String::new(),
+        review: Default::default(),
     };
     store.add_deploy(&site(store).await, &new, &author("test")).await.unwrap().unwrap()
 }

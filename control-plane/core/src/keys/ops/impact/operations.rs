@@ -45,7 +45,7 @@ fn leaves(operation: Operation) -> &'static [Kind] {
         ResendDelivery | SendEvent | GetVault | ListVaults | UpdateVault | EmptyVault | DeleteVault | GetKeepWarm |
         SetKeepWarm | ListReservedNames | ReleaseReservedName | UploadFile | GetUpload | EstimateCost | RetryUploads |
         GetFile | ListFiles | UpdateFile | ListVersions | UseVersion | DeleteVersion | TrashFiles | RestoreFiles |
-        ListExposedFiles |
+        ListExposedFiles | ReviewUpload | ReviewDeploy |
         DeleteFiles | WatchFile | CreateSite | GetSite | ListSites | DeleteSite | GetDeploy | ListDeploys |
         ListDeployFiles | PublishDeploy | RollBackSite | DeleteDeploy | CreateTenant | ListTenants | GetTenant |
         DeleteTenant | Suspend | Resume | SetLimits | GetUsageSummary | ReserveSiteName | ListWalrusSites |
