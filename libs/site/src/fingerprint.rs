@@ -1,51 +1,108 @@
 //! Recognition of file names into which a build tool has put a hash of the content.
 //!
-//! A false positive keeps stale content in browsers for a year, so a name that a person could have chosen is rejected.
+//! A missed hash breaks the pages that are open during a deploy. A word that is mistaken for a hash keeps a removed file online for
+//! a week, or stale content in browsers for a year. The result is therefore graded, and the other files of a folder decide for a
+//! name that could be either.
 
-use wcdn_types::site::is_asset_path;
+mod token;
 
-/// Folders that hold only a framework's own output: SvelteKit, Astro, Nuxt and Next.js.
-const FRAMEWORK_FOLDERS: [&str; 6] = [
-    "/_app/immutable/",
-    "/_astro/",
-    "/_nuxt/",
-    "/_next/static/chunks/",
-    "/_next/static/css/",
-    "/_next/static/media/",
+use std::{
+    collections::{HashMap, HashSet},
+    iter,
+};
+
+use self::token::{Alphabet, Legibility, Token};
+
+/// Folders that hold only a framework's own output: SvelteKit, Astro, Nuxt, Next.js and Blazor.
+const FRAMEWORK_FOLDERS: [(&str, Alphabet); 5] = [
+    ("_app/immutable", Alphabet::Base64),
+    ("_astro", Alphabet::Base64),
+    ("_nuxt", Alphabet::Base64),
+    ("_next/static", Alphabet::Base36),
+    ("_framework", Alphabet::Base36),
 ];
 
-/// Lengths of hexadecimal hashes. It omits those of UUID groups, database IDs and Git commits.
-const HEX_LENGTHS: [usize; 7] = [8, 16, 20, 32, 64, 96, 128];
+/// Folders for build output, into which people also put files of their own. Unity uses the last two.
+const BUILD_FOLDERS: [&str; 4] = ["assets", "static", "Build", "StreamingAssets"];
 
-/// Length of the hashes of Rollup and esbuild.
-const SHORT_HASH_LENGTH: usize = 8;
+/// Extensions of the files that bundlers generate. People rarely name these by an ID.
+const CODE_EXTENSIONS: [&str; 6] = ["js", "mjs", "cjs", "css", "wasm", "bundle"];
 
-const TURBOPACK_HASH_LENGTH: usize = 13;
-
-/// Names of Angular's scripts and styles.
-const ANGULAR_BUNDLES: [&str; 6] = ["main", "chunk", "polyfills", "scripts", "styles", "worker"];
-
-/// Returns whether a path, without its leading slash, names an asset with a content hash.
-pub fn is_fingerprinted(path: &str) -> bool {
-    let rooted = format!("/{path}");
-    let Some(name) = AssetName::parse(&rooted).filter(|_| is_asset_path(path)) else {
-        return false;
-    };
-    // A source map has the hash of its script, which a new comment does not change.
-    // Nuxt names its build files by an ID that a project can fix.
-    if name.extension.eq_ignore_ascii_case("map") || name.is_in("/_nuxt/builds/") {
-        return false;
-    }
-    name.has_hex_hash()
-        || name.has_rollup_hash()
-        || name.has_angular_hash()
-        || name.has_next_hash()
-        || name.is_gatsby_image()
+/// The confidence that a file's name has a hash of its content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Confidence {
+    /// The name has no hash, or is that of a page.
+    Unhashed,
+    /// The name has the shape of a hash, but a person could have chosen it.
+    Possible,
+    /// Enough to keep serving the file after a deploy has removed it.
+    Likely,
+    /// Enough to let browsers cache the file for a year.
+    Certain,
 }
 
-/// Returns whether a path names a script.
-pub(crate) fn is_script(path: &str) -> bool {
-    [".js", ".mjs", ".cjs"].iter().any(|end| path.ends_with(end))
+/// The naming styles that the folders of one deploy use. The default knows no folder, and judges by the name alone.
+#[derive(Debug, Default)]
+pub struct HashedNames(HashMap<Box<str>, HashSet<Style>>);
+
+/// The form of a hash: its alphabet, and the character in front of it. Within a framework's folder, that character varies.
+type Style = (Alphabet, Option<u8>);
+
+impl HashedNames {
+    /// Finds the folders in which at least half of the names of one style are clearly hashed.
+    pub fn new<'a>(paths: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut votes: HashMap<(&str, Style), i64> = HashMap::new();
+        for name in paths.into_iter().filter_map(Name::parse) {
+            if let Some((confidence, style)) = name.find_hash() {
+                let vote = if confidence >= Confidence::Likely { 1 } else { -1 };
+                *votes.entry((name.group, style)).or_default() += vote;
+            }
+        }
+        let mut folders = Self::default();
+        for ((folder, style), _) in votes.into_iter().filter(|(_, votes)| *votes >= 0) {
+            folders.0.entry(folder.into()).or_default().insert(style);
+        }
+        folders
+    }
+
+    /// Grades a path, given without its leading slash. It need not be in the deploy.
+    pub fn confidence(&self, path: &str) -> Confidence {
+        let Some(name) = Name::parse(path) else { return Confidence::Unhashed };
+        if name.is_special_output() {
+            return Confidence::Likely;
+        }
+        let Some((confidence, style)) = name.find_hash() else { return Confidence::Unhashed };
+        let is_usual = || self.0.get(name.group).is_some_and(|styles| styles.contains(&style));
+        let confidence = match confidence {
+            Confidence::Possible if is_usual() && name.framework.is_some() => Confidence::Certain,
+            Confidence::Possible if is_usual() => Confidence::Likely,
+            by_name => by_name,
+        };
+        if name.has_borrowed_hash() { confidence.min(Confidence::Likely) } else { confidence }
+    }
+
+    /// Returns whether a path is at least [likely](Confidence::Likely) to have a content hash.
+    pub fn contains(&self, path: &str) -> bool {
+        self.confidence(path) >= Confidence::Likely
+    }
+
+    /// Estimates the memory usage in bytes.
+    pub fn size(&self) -> usize {
+        self.0.keys().map(|folder| folder.len() + 128).sum()
+    }
+}
+
+/// Grades a path without the evidence of a deploy, which changes only a result of [`Confidence::Possible`].
+pub fn confidence_by_name(path: &str) -> Confidence {
+    HashedNames::default().confidence(path)
+}
+
+/// Returns whether a path names an HTML file, a compressed copy of one, or a route without an extension.
+pub(crate) fn is_page(path: &str) -> bool {
+    let file = path.rsplit('/').next().unwrap_or_default();
+    let extension = file.rsplit('.').find(|it| !["br", "gz", "zst"].contains(it));
+    let is_html = |it: &str| ["html", "htm", "xhtml"].iter().any(|x| it.eq_ignore_ascii_case(x));
+    !file.contains('.') || extension.is_some_and(is_html)
 }
 
 /// Returns whether a path names a font.
@@ -53,159 +110,119 @@ pub(crate) fn is_font(path: &str) -> bool {
     [".woff2", ".woff", ".ttf", ".otf", ".eot"].iter().any(|end| path.ends_with(end))
 }
 
-struct AssetName<'a> {
-    /// The whole path, with a leading slash.
-    path: &'a str,
-    /// The parent folders, without a trailing slash.
+/// The path of a file that may have a hash.
+struct Name<'a> {
+    /// The parent folders, with a trailing slash unless the file is in the root.
     folder: &'a str,
-    /// The file name without its extension, and without a suffix such as `.chunk`.
-    stem: &'a str,
-    extension: &'a str,
+    file: &'a str,
+    /// The folder whose names are evidence for this one: the enclosing folder for build output, or else the parent.
+    group: &'a str,
+    is_in_output_folder: bool,
+    /// The alphabet of the framework whose folder has the file.
+    framework: Option<Alphabet>,
 }
 
-impl<'a> AssetName<'a> {
+impl<'a> Name<'a> {
+    /// Returns `None` for a page, and for a file in `.well-known/`, which may prove ownership.
     fn parse(path: &'a str) -> Option<Self> {
-        let (folder, file) = path.rsplit_once('/')?;
-        let (stem, extension) = file.rsplit_once('.')?;
-        let plain = [".chunk", ".bundle", ".min"].iter().find_map(|end| stem.strip_suffix(end));
-        Some(Self { path, folder, stem: plain.unwrap_or(stem), extension })
-    }
-
-    fn is_in(&self, folder: &str) -> bool {
-        self.path.contains(folder)
-    }
-
-    fn is_in_framework_folder(&self) -> bool {
-        FRAMEWORK_FOLDERS.iter().any(|folder| self.is_in(folder))
-    }
-
-    fn is_code(&self) -> bool {
-        is_script(self.path) || self.extension == "css"
-    }
-
-    /// Matches `NAME.HASH` and `NAME-HASH` of webpack, Parcel, Hugo and older versions of Vite.
-    fn has_hex_hash(&self) -> bool {
-        let hash = self.stem.rsplit(['.', '-']).next().unwrap_or_default();
-        let prefix = self.stem.strip_suffix(hash).unwrap_or_default();
-        if self.is_in_framework_folder() || self.is_code() && !prefix.is_empty() {
-            return is_hex_hash(hash, 1);
+        let (folder, file) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
+        if is_page(file) || up_to(folder, ".well-known").is_some() {
+            return None;
         }
-        // Elsewhere, `avatar-HASH.png` and `HASH.json` are often named by an ID.
-        let is_build_folder = self.is_in("/assets/") || self.is_in("/static/");
-        let has_separator = prefix.ends_with('.') || prefix.ends_with('-') && is_build_folder;
-        has_separator && is_hex_hash(hash, 2)
+        let (framework_folder, framework) = FRAMEWORK_FOLDERS
+            .iter()
+            .find_map(|(name, alphabet)| Some((up_to(folder, name)?, *alphabet)))
+            .unzip();
+        let output =
+            framework_folder.or_else(|| BUILD_FOLDERS.iter().find_map(|name| up_to(folder, name)));
+        let group = output.unwrap_or(folder);
+        Some(Self { folder, file, group, is_in_output_folder: output.is_some(), framework })
     }
 
-    /// Matches the Base64 hashes of Vite, and of the frameworks that use it.
-    fn has_rollup_hash(&self) -> bool {
-        if self.is_in_framework_folder() {
-            return self.ends_in_framework_hash(self.stem) || self.is_astro_image();
+    fn is_in(&self, name: &str) -> bool {
+        up_to(self.folder, name).is_some()
+    }
+
+    fn has_extension(&self, any_of: &[&str]) -> bool {
+        self.file.split('.').skip(1).any(|extension| any_of.contains(&extension))
+    }
+
+    /// Returns the best candidate for a hash. It can be in front of any extension, as in `NAME.HASH.wasm.gz`.
+    fn find_hash(&self) -> Option<(Confidence, Style)> {
+        let alphabet = self.framework.unwrap_or(Alphabet::Base64);
+        let stems = self.file.match_indices('.').map(|(dot, _)| self.file.split_at(dot).0);
+        stems
+            .flat_map(|stem| iter::once(stem).chain(self.without_variant(stem)))
+            .filter_map(|stem| Token::at_end(stem, Alphabet::Hex).or(Token::at_end(stem, alphabet)))
+            .map(|token| {
+                (
+                    self.grade(&token),
+                    (token.alphabet, token.separator.filter(|_| self.framework.is_none())),
+                )
+            })
+            .filter(|(confidence, _)| *confidence > Confidence::Unhashed)
+            .max_by_key(|(confidence, _)| *confidence)
+    }
+
+    /// Removes the suffix after a hash: Astro's image transform, `-s` of Next.js fonts, or `_bg` of wasm-bindgen.
+    fn without_variant(&self, stem: &'a str) -> Option<&'a str> {
+        if self.is_in("_astro") {
+            return stem.rsplit_once('_').map(|(source, _)| source);
         }
-        let Some((prefix, hash)) = split_end(self.stem, SHORT_HASH_LENGTH) else { return false };
-        if !self.folder.ends_with("/assets") || !prefix.ends_with('-') {
-            return false;
+        stem.strip_suffix("-s").or(stem.strip_suffix("_bg"))
+    }
+
+    fn grade(&self, token: &Token<'_>) -> Confidence {
+        let is_in_framework = self.framework.is_some();
+        let is_code = self.has_extension(&CODE_EXTENSIONS);
+        // Angular puts fonts into `media`, which other sites use for uploads.
+        let is_generated =
+            is_code || self.is_in_output_folder || is_font(self.file) && self.is_in("media");
+        let is_in_usual_place = match (token.alphabet, token.separator) {
+            (Alphabet::Hex, _) | (_, Some(b'.' | b'-')) => true,
+            (Alphabet::Base64, None) => is_in_framework && is_code,
+            (Alphabet::Base36, None) => self.is_in("_next"),
+            _ => false,
+        };
+        let is_dotted_hex = token.alphabet == Alphabet::Hex && token.separator == Some(b'.');
+        match token.legibility() {
+            _ if !is_in_usual_place => Confidence::Unhashed,
+            // Vite copies `public/assets` into its own folder, so there a word is likelier than such a hash. But a missing
+            // script costs more than a kept one.
+            Legibility::Plain if !is_code && !is_in_framework => Confidence::Unhashed,
+            Legibility::Mixed if is_dotted_hex && is_code => Confidence::Likely,
+            Legibility::Plain | Legibility::Mixed => Confidence::Possible,
+            Legibility::Random if is_in_framework || is_dotted_hex => Confidence::Certain,
+            Legibility::Random if is_generated && token.separator.is_some() => Confidence::Certain,
+            Legibility::Random if is_generated || !token.may_be_id() => Confidence::Likely,
+            Legibility::Random => Confidence::Possible,
         }
-        if prefix == "index-" && self.is_code() {
-            return is_base64_hash(hash, 5);
-        }
-        // Vite also copies `public/assets` to this folder, so the name needs more evidence.
-        is_base64_hash(hash, 3) && hash.matches(['-', '_']).count() < 2
     }
 
-    fn ends_in_framework_hash(&self, stem: &str) -> bool {
-        split_end(stem, SHORT_HASH_LENGTH).is_some_and(|(prefix, hash)| {
-            let is_separated = prefix.ends_with(['.', '-']) || prefix.is_empty() && self.is_code();
-            is_separated && is_base64_hash(hash, 5)
-        })
+    /// Matches the files that a tool names by the build's ID, by a hash in the folder, or in a form of its own.
+    fn is_special_output(&self) -> bool {
+        let mut folders = self.folder.split('/').skip_while(|it| *it != "static");
+        let is_gatsby_file = folders.nth(1).is_some_and(|it| it.len() == 32 && token::is_hex(it));
+        let is_next_manifest = self.is_in("_next/static") && self.file.contains("Manifest.");
+        let pagefind_hash = self.file.split_once(".pf_").and_then(|it| it.0.rsplit_once('_'));
+        is_gatsby_file
+            || is_next_manifest
+            || self.is_in("_nuxt/builds/meta")
+            || pagefind_hash.is_some_and(|(_, hash)| token::is_hex(hash))
     }
 
-    /// Matches `NAME.HASH_TRANSFORM`, the name of an image that Astro has optimized.
-    fn is_astro_image(&self) -> bool {
-        let source = self.stem.rsplit_once('_').map(|(source, _)| source);
-        self.is_in("/_astro/")
-            && !self.is_code()
-            && source.is_some_and(|source| self.ends_in_framework_hash(source))
-    }
-
-    /// Matches the Base32 hashes that Angular gets from esbuild.
-    fn has_angular_hash(&self) -> bool {
-        let Some((name, hash)) = self.stem.rsplit_once('-') else { return false };
-        let is_output = self.is_code() && ANGULAR_BUNDLES.contains(&name)
-            || is_font(self.path) && self.folder.ends_with("/media");
-        let word = hash.trim_end_matches(|c: char| c.is_ascii_digit());
-        let vowels = word.bytes().filter(|byte| is_vowel(*byte)).count();
-        let is_readable = word.bytes().all(|byte| byte.is_ascii_uppercase())
-            && (vowels >= 2 || word.len() + 3 <= hash.len());
-        is_output
-            && hash.len() == SHORT_HASH_LENGTH
-            && hash.bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'2'..=b'7'))
-            && !is_readable
-    }
-
-    /// Matches the fonts of Next.js, such as `HASH-s.p.woff2`, and the output of Turbopack.
-    fn has_next_hash(&self) -> bool {
-        if !self.is_in("/_next/") || !self.is_in_framework_folder() {
-            return false;
-        }
-        let font_hash = self.stem.split_once("-s").filter(|_| is_font(self.path));
-        let turbopack_hash = split_end(self.stem, TURBOPACK_HASH_LENGTH)
-            .filter(|(prefix, _)| ["", "turbopack-"].contains(prefix) || prefix.ends_with('.'));
-        font_hash.is_some_and(|(hash, _)| is_hex_hash(hash, 1))
-            || turbopack_hash.is_some_and(|(_, hash)| is_turbopack_hash(hash))
-    }
-
-    /// Matches `static/CONTENT_HASH/OPTIONS_HASH/NAME`.
-    fn is_gatsby_image(&self) -> bool {
-        let folders: Vec<&str> = self.folder.rsplit('/').take(3).collect();
-        let [options, content, "static"] = folders[..] else { return false };
-        content.len() == 32 && is_hex_hash(content, 2) && options.len() == 5 && is_hex(options)
+    /// Matches the files that have the hash of their script, which a new comment does not change.
+    fn has_borrowed_hash(&self) -> bool {
+        self.has_extension(&["map", "LICENSE"])
     }
 }
 
-/// Splits off the last `length` bytes.
-fn split_end(text: &str, length: usize) -> Option<(&str, &str)> {
-    text.split_at_checked(text.len().checked_sub(length)?)
-}
-
-fn is_hex(text: &str) -> bool {
-    text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
-}
-
-/// Returns whether text is a hexadecimal hash that switches between digits and letters at least `min_switches` times.
-fn is_hex_hash(text: &str, min_switches: usize) -> bool {
-    let runs = text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-    let is_year = |run: &[u8]| run.len() >= 4 && (run.starts_with(b"19") || run.starts_with(b"20"));
-    // `2024dec1` and `1feb2024` are dates.
-    let may_be_date = text.len() == SHORT_HASH_LENGTH && runs.clone().any(is_year);
-    HEX_LENGTHS.contains(&text.len()) && is_hex(text) && runs.count() > min_switches && !may_be_date
-}
-
-/// Returns whether text is URL-safe Base64 in mixed case, with at most `max_readable` characters in words and numbers.
-fn is_base64_hash(text: &str, max_readable: usize) -> bool {
-    let bytes = text.as_bytes();
-    let continues_token = |a: &u8, b: &u8| {
-        a.is_ascii_alphabetic() && b.is_ascii_lowercase()
-            || a.is_ascii_digit() && b.is_ascii_digit()
-    };
-    let is_readable = |token: &&[u8]| {
-        token.len() >= 3 && token.iter().any(|byte| byte.is_ascii_digit() || is_vowel(*byte))
-    };
-    let readable: usize =
-        bytes.chunk_by(continues_token).filter(is_readable).map(<[u8]>::len).sum();
-    bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(byte))
-        && bytes.iter().any(u8::is_ascii_uppercase)
-        && bytes.iter().any(u8::is_ascii_lowercase)
-        && readable <= max_readable
-}
-
-fn is_turbopack_hash(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_digit())
-        && text.bytes().any(|byte| byte.is_ascii_lowercase())
-        && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'z' | b'-' | b'_' | b'~'))
-}
-
-fn is_vowel(byte: u8) -> bool {
-    b"aeiouy".contains(&byte.to_ascii_lowercase())
+/// Returns the start of `folders` that ends with the whole segments of `name` and a slash.
+fn up_to<'a>(folders: &'a str, name: &str) -> Option<&'a str> {
+    folders.match_indices(name).find_map(|(start, _)| {
+        let is_whole = start == 0 || folders.as_bytes()[start - 1] == b'/';
+        folders.get(..=start + name.len()).filter(|found| is_whole && found.ends_with('/'))
+    })
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The `_headers` rules that let browsers cache a deploy's fingerprinted files for a year.
 //!
-//! Each file has its own rule. A wildcard would also match the assets that a site serves from its other deploys.
+//! Each file has its own rule. A wildcard would also match names without a hash.
 
 use std::{cmp::Reverse, collections::HashSet};
 
@@ -9,7 +9,7 @@ use http::header::CACHE_CONTROL;
 use crate::{
     MAX_FILE, Rules,
     destination::{decode_path, encode_path},
-    fingerprint::{is_fingerprinted, is_font, is_script},
+    fingerprint::{Confidence, HashedNames, is_font},
     headers::MAX_RULE_BLOCKS_PER_FILE,
     to_utf8,
 };
@@ -32,17 +32,20 @@ pub fn candidates<'a>(
     rules: &Rules,
     files: impl IntoIterator<Item = (&'a str, u64)>,
 ) -> Vec<&'a str> {
+    let mut files: Vec<_> = files.into_iter().collect();
+    let hashed = HashedNames::new(files.iter().map(|(path, _)| *path));
     let has_own_rule = rules.headers.header_matcher(&CACHE_CONTROL);
     let is_candidate = |path: &str| {
         path.len() <= MAX_PATH_BYTES
-            && is_fingerprinted(path)
+            && hashed.confidence(path) == Confidence::Certain
             && !has_own_rule(path)
             && !rules.is_forced(path, None)
     };
-    let mut files: Vec<_> = files.into_iter().filter(|(path, _)| is_candidate(path)).collect();
+    files.retain(|(path, _)| is_candidate(path));
     files.sort_by_key(|&(path, size)| {
         let blocks_rendering = path.ends_with(".css") || is_font(path);
-        Reverse((blocks_rendering, is_script(path), size))
+        let is_script = [".js", ".mjs", ".cjs"].iter().any(|end| path.ends_with(end));
+        Reverse((blocks_rendering, is_script, size))
     });
     files.into_iter().map(|(path, _)| path).collect()
 }
