@@ -10,6 +10,7 @@
 //! - `order`: which of several overlapping deploys goes live
 //! - `settings`, `protection`: settings, and the effects of a password
 //! - `routes`, `manifests`: what edges load
+//! - `kept`: the hashed files that a site serves from other deploys
 //! - `stored_manifests`: encoded copies of the live manifests
 //! - `invalidate`: telling edges to load it again
 //! - `last_modified`: the date that edges send
@@ -23,6 +24,7 @@ mod content;
 mod deploys;
 mod history;
 pub(crate) mod invalidate;
+pub mod kept;
 pub(crate) mod last_modified;
 pub mod manifests;
 pub mod model;

@@ -24,7 +24,7 @@ pub use self::{
     alias::{canonical, is_in_range},
     charset::{EncodingScan, TextEncoding},
     container::directory_range,
-    extension::{MPEG_TS, is_misdeclared_text, is_script_name, of_extension},
+    extension::{MPEG_TS, is_misdeclared_text, is_script_name, is_subresource, of_extension},
     format::{Format, UNKNOWN_TYPE},
     signature::of_signature,
 };

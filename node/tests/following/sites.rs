@@ -122,8 +122,7 @@ impl Scene {
             let files = vec![ManifestFile {
                 path: path.to_string(),
                 file: Some(file),
-                details: None,
-                size: 0,
+                ..ManifestFile::default()
             }];
             GetManifestResponse { files, ..GetManifestResponse::default() }
         };
@@ -211,30 +210,33 @@ async fn every_path_on_a_site_host_belongs_to_the_site_except_a_pending_challeng
 }
 
 #[tokio::test]
-async fn a_missing_asset_gets_the_app_page_only_if_no_deploy_has_it() {
+async fn a_fallback_manifest_from_an_older_control_plane_supplies_only_hashed_files() {
     let scene = Scene::new().await;
     scene.list_hosts(&[]);
     scene.add_manifest("m1", &["index.html"]);
     scene.add_manifest("m2", &["index.html"]);
-    scene.add_manifest("assets", &["old.js"]);
+    scene.add_manifest("assets", &["old.5f0e3a1b.js", "old.js", "old-darkmode.css"]);
     scene.route("/blog", "m1", "assets");
     let node = scene.ready().await;
     // The name cache is saved only once the node has this secret.
     let keys = ApiKeys { pepper: vec![7; 32].into(), ..ApiKeys::default() };
     scene.control_plane.send(Down::Keys(keys)).await;
-    assert_eq!(get(&node, BLOG, "/old.js").await, "200 assets old.js");
-    assert_eq!(get(&node, BLOG, "/never.js").await, "200 m1 index.html");
+    assert_eq!(get(&node, BLOG, "/old.5f0e3a1b.js").await, "200 assets old.5f0e3a1b.js");
+    assert_eq!(request(&node, BLOG, "/never.5f0e3a1b.js").await.status, 404);
+    for path in ["/old.js", "/old-darkmode.css"] {
+        assert_eq!(get(&node, BLOG, path).await, "200 m1 index.html");
+    }
 
     scene.route("/blog", "m2", "unavailable");
     scene.announce(&node, 11, "vlt_site").await;
     assert_eq!(get(&node, BLOG, "/about").await, "200 m2 index.html");
-    assert_eq!(get(&node, BLOG, "/old.js").await, "503 NAME_UNRESOLVED");
+    assert_eq!(get(&node, BLOG, "/old.5f0e3a1b.js").await, "503 NAME_UNRESOLVED");
 
     node.stop().await;
     scene.control_plane.stop();
     let node = scene.start(|_| {});
     node.is_ready().await;
     assert_eq!(get(&node, BLOG, "/about").await, "200 m2 index.html");
-    assert_eq!(get(&node, BLOG, "/old.js").await, "503 NAME_UNRESOLVED");
+    assert_eq!(get(&node, BLOG, "/old.5f0e3a1b.js").await, "503 NAME_UNRESOLVED");
     node.stop().await;
 }

@@ -121,8 +121,8 @@ def rollback(deployment: Deployment, settings: Settings) -> Iterator[Table]:
 
 
 def write_site(deployment: Deployment, files: int) -> Path:
-    """Writes files that contain their own path. A fifth are assets, which deploys announce."""
-    paths = [f"docs/{n // 100}/{n}.{'html' if n % 5 else 'js'}" for n in range(1, files)]
+    """Writes files that contain their own path. A fifth are hashed, which deploys announce."""
+    paths = [f"docs/{n // 100}/{n}.{'html' if n % 5 else '5f0e3a1b.js'}" for n in range(1, files)]
     return deployment.write_folder({path: path.encode() for path in [INDEX, *paths]})
 
 

@@ -2,6 +2,8 @@
 
 #[path = "sites/immutable_deploys.rs"]
 mod immutable_deploys;
+#[path = "sites/kept_files.rs"]
+mod kept_files;
 #[path = "sites/manifest_transfer.rs"]
 mod manifest_transfer;
 #[path = "sites/migration.rs"]
@@ -38,10 +40,11 @@ const HOST: &str = "blog.localhost";
 const FIRST: &[(&str, &str)] = &[
     ("index.html", "first page"),
     ("old.html", "only in the first deploy"),
-    ("app-1.js", "first script"),
+    ("app-1.5f0e3a1b.js", "first script"),
 ];
 
-const SECOND: &[(&str, &str)] = &[("index.html", "second page"), ("app-2.js", "second script")];
+const SECOND: &[(&str, &str)] =
+    &[("index.html", "second page"), ("app-2.5f0e3a1b.js", "second script")];
 
 /// Asserts that every edge returns `status` for `path`, and returns the responses.
 async fn assert_status(fleet: &Fleet, host: &str, path: &str, status: u16) -> Vec<Reply> {
@@ -160,7 +163,7 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     assert_serves(&fleet, HOST, "/", "first page").await;
     assert_serves(&fleet, HOST, "/old.html", "only in the first deploy").await;
 
-    let draft = [("index.html", "a draft"), ("draft.js", "the script of the draft")];
+    let draft = [("index.html", "a draft"), ("draft.5f0e3a1b.js", "the script of the draft")];
     let stage_preview = async |files: &[(&str, &str)]| {
         let branch = "review".to_owned();
         let request = CreateDeployRequest { preview: true, branch, ..manifest("blog", files) };
@@ -175,7 +178,7 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     let reply = assert_serves(&fleet, &preview_host, "/", "a draft").await;
     assert!(reply.header("x-robots-tag").contains("noindex"), "{reply:?}");
     assert_serves(&fleet, HOST, "/", "first page").await;
-    assert_status(&fleet, HOST, "/draft.js", 404).await;
+    assert_status(&fleet, HOST, "/draft.5f0e3a1b.js", 404).await;
 
     let reply = assert_serves(&fleet, &branch_host, "/", "a draft").await;
     assert!(reply.header("x-robots-tag").contains("noindex"), "{reply:?}");
@@ -190,7 +193,7 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     let second = deployer.deploy("blog", SECOND).await;
     let second_host = format!("{}--{HOST}", second.id);
     assert_serves(&fleet, HOST, "/", "second page").await;
-    assert_serves(&fleet, HOST, "/app-1.js", "first script").await;
+    assert_serves(&fleet, HOST, "/app-1.5f0e3a1b.js", "first script").await;
     assert_status(&fleet, HOST, "/old.html", 404).await;
     assert_serves(&fleet, &first_host, "/", "first page").await;
 
@@ -198,27 +201,27 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
     let rerun = deployer.deploy("blog", SECOND).await;
     assert_eq!(deployer.roll_back("blog", "").await.id, first.id);
     assert_serves(&fleet, HOST, "/", "first page").await;
-    assert_serves(&fleet, HOST, "/app-2.js", "second script").await;
+    assert_serves(&fleet, HOST, "/app-2.5f0e3a1b.js", "second script").await;
     assert_serves(&fleet, &second_host, "/", "second page").await;
 
     deployer.delete_deploy(&rerun).await;
     deployer.delete_deploy(&second).await;
-    assert_status(&fleet, HOST, "/app-2.js", 404).await;
+    assert_status(&fleet, HOST, "/app-2.5f0e3a1b.js", 404).await;
     assert_status(&fleet, &second_host, "/", 404).await;
 
     let script = stored_file(&api, &vault, "first script").await;
     let content_id = [script["blobId"].as_str().unwrap()];
     deployer.operator.block(&content_id).await;
-    assert_status(&fleet, HOST, "/app-1.js", 451).await;
+    assert_status(&fleet, HOST, "/app-1.5f0e3a1b.js", 451).await;
     deployer.operator.unblock(&content_id).await;
     for host in [HOST, &first_host] {
-        assert_serves(&fleet, host, "/app-1.js", "first script").await;
+        assert_serves(&fleet, host, "/app-1.5f0e3a1b.js", "first script").await;
     }
 
     let file = format!("/files/{}?force=true", script["id"].as_str().unwrap());
     changed(&fleet, &api, (Method::DELETE, &file), &Value::Null).await;
     for host in [HOST, &first_host] {
-        assert_status(&fleet, host, "/app-1.js", 404).await;
+        assert_status(&fleet, host, "/app-1.5f0e3a1b.js", 404).await;
         assert_serves(&fleet, host, "/", "first page").await;
     }
 
@@ -239,11 +242,12 @@ async fn an_interrupted_deploy_changes_nothing_and_can_be_repeated() {
     let first = deployer.deploy("blog", FIRST).await;
     let assert_unchanged = async |fleet: &Fleet| {
         assert_serves(fleet, HOST, "/", "first page").await;
-        for path in ["/unpublished.js", "/app-2.js"] {
+        for path in ["/unpublished.5f0e3a1b.js", "/app-2.5f0e3a1b.js"] {
             assert_status(fleet, HOST, path, 404).await;
         }
     };
-    let unpublished = [("index.html", "never published"), ("unpublished.js", "never served")];
+    let unpublished =
+        [("index.html", "never published"), ("unpublished.5f0e3a1b.js", "never served")];
     deployer.stage(manifest("blog", &unpublished), &unpublished).await;
     deployer.operator.barrier().await;
     assert_unchanged(&fleet).await;
@@ -276,7 +280,7 @@ async fn an_interrupted_deploy_changes_nothing_and_can_be_repeated() {
     assert_unchanged(&fleet).await;
     deployer.deploy("blog", SECOND).await;
     assert_serves(&fleet, HOST, "/", "second page").await;
-    assert_serves(&fleet, HOST, "/app-2.js", "second script").await;
+    assert_serves(&fleet, HOST, "/app-2.5f0e3a1b.js", "second script").await;
 }
 
 #[tokio::test]
@@ -288,7 +292,7 @@ async fn traffic_counts_under_the_vault_and_an_edge_restarts_without_a_control_p
     deployer.deploy("blog", SECOND).await;
     let assert_served = async |fleet: &Fleet| {
         assert_serves(fleet, HOST, "/", "second page").await;
-        assert_serves(fleet, HOST, "/app-1.js", "first script").await;
+        assert_serves(fleet, HOST, "/app-1.5f0e3a1b.js", "first script").await;
     };
     assert_served(&fleet).await;
 
@@ -303,5 +307,5 @@ async fn traffic_counts_under_the_vault_and_an_edge_restarts_without_a_control_p
     fleet.stop_control_plane().await;
     fleet.restart_edge(0, |_| {}).await;
     assert_served(&fleet).await;
-    assert_serves(&fleet, HOST, "/app-2.js", "second script").await;
+    assert_serves(&fleet, HOST, "/app-2.5f0e3a1b.js", "second script").await;
 }

@@ -6,8 +6,8 @@ use std::{
 };
 
 use ignore::WalkBuilder;
-use wcdn_proto::{normalize_nfc, site::is_asset_path};
-use wcdn_site::checks::RULE_FILES;
+use wcdn_proto::normalize_nfc;
+use wcdn_site::{checks::RULE_FILES, media_type::is_subresource};
 
 use super::{LocalFile, exclude::ExclusionRules, scan::FileSelection, sensitive};
 use crate::failure::UploadError;
@@ -126,7 +126,7 @@ fn find_web_content(path: &Path, name: &str) -> Option<String> {
         let name = entry.file_name().to_string_lossy();
         !name.starts_with("._")
             && !name.ends_with(".json")
-            && (name.ends_with(".html") || is_asset_path(&name))
+            && (name.ends_with(".html") || is_subresource(&name))
     });
     let first = found.next()?.path().display().to_string();
     Some(match found.count() {

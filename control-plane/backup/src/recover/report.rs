@@ -149,6 +149,10 @@ impl fmt::Display for Report {
                 NoticeKind::Suspended => dropped.push(format!("The suspension of {name:?}.")),
                 // The recovery repeats these deletions.
                 NoticeKind::DeployDeleted => {}
+                NoticeKind::KeptFilePurged => dropped.push(format!(
+                    "Site {name:?} may serve purged files of its earlier deploys again. \
+                     Purge their URLs again."
+                )),
                 NoticeKind::HookChanged => dropped
                     .push(format!("Purge hook {name:?} has its earlier owner and permissions.")),
                 NoticeKind::LimitsChanged => dropped.push(format!(

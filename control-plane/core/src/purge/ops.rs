@@ -34,7 +34,7 @@ pub async fn block(
     caller: &Caller,
     mut request: admin::BlockRequest,
 ) -> Result<admin::BlockResponse, Refusal> {
-    let url_owners = urls.replace_all(caller, &mut request.ids).await?;
+    let url_owners = urls.replace_all(caller, &mut request.ids).await?.owners;
     let ids = parse::blocked(&request.ids)?;
     let reason: Arc<str> = parse::text("reason", request.reason)?.into();
     let token = parse::token(request.idempotency_token)?;

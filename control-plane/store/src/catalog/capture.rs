@@ -88,6 +88,11 @@ pub(super) const RULES: &[Rule] = &[
     rule("UPDATE OF published_at_ms ON deploys", "snapshot", "''"),
     rule("UPDATE OF remove_at_ms ON deploys", "deploy_deleted", "NEW.id")
         .when("NEW.remove_at_ms = 1 AND OLD.remove_at_ms <> 1"),
+    rule(
+        "UPDATE OF purged ON deploy_files",
+        "kept_file_purged",
+        "s.name FROM deploys p JOIN sites s ON s.vault = p.vault WHERE p.id = NEW.deploy",
+    ),
     rule("DELETE ON bulk_jobs", "finished_job", "OLD.id"),
     rule("INSERT ON blocks", "block", "hex(NEW.content)"),
     rule("DELETE ON blocks", "block", "hex(OLD.content)"),

@@ -103,6 +103,8 @@ pub enum NoticeKind {
     DeployedPasswords,
     /// The subject is the deploy's ID. Recovery repeats the deletion, even if the deploy is live in the restored database.
     DeployDeleted,
+    /// A purge removed a file that the site served from another deploy.
+    KeptFilePurged,
     DomainAdded,
     DomainRemoved,
     KeyCreated,

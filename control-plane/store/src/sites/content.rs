@@ -42,6 +42,25 @@ macro_rules! from_deploy_content {
 
 pub(super) use from_deploy_content;
 
+/// Selects the files of the deploy `$1` in the vault `$2` that edges can serve.
+macro_rules! select_served {
+    ($rest:literal) => {
+        with_states!(concat!(
+            "SELECT d.path AS name, CAST(0 AS BIGINT) AS encrypted, ",
+            served_columns!(),
+            from_deploy_content!(),
+            // With COALESCE, the planner keeps the outer joins, and therefore their order.
+            " AND (COALESCE(",
+            is_served_by_id!(),
+            ", FALSE) OR ",
+            is_readable_from_spool!(),
+            ")",
+            $rest
+        ))
+    };
+}
+pub(super) use select_served;
+
 from_row! {
     struct ProgressRow {
         missing: i64,

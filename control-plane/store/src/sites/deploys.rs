@@ -2,7 +2,8 @@
 
 use serde_json::json;
 use sqlx::AnyConnection;
-use wcdn_proto::{pb::admin::v1::DeployedFile, site::is_asset_path};
+use wcdn_proto::pb::admin::v1::DeployedFile;
+use wcdn_site::fingerprint::HashedNames;
 
 use super::{
     DELETED, SiteResult,
@@ -187,10 +188,11 @@ impl Store {
         };
         let choose = Box::pin(self.choose_file_names(site, &new.files, deploy.is_encrypted));
         let names = self.in_turn(site.vault.owner_key(), choose).await?;
+        let hashed = HashedNames::new(new.files.iter().map(|file| file.path.as_str()));
         // Short transactions let purges pass. If the process dies between them, the rest counts as missing.
         let entries: Vec<_> = new.files.iter().zip(&names).collect();
         for entries in entries.chunks(ROWS) {
-            if let Err(refused) = self.insert_entries(site, &deploy.id, entries).await? {
+            if let Err(refused) = self.insert_entries(site, &deploy.id, entries, &hashed).await? {
                 return Ok(Err(refused));
             }
         }
@@ -202,11 +204,13 @@ impl Store {
         site: &Site,
         id: &str,
         entries: &[(&NewDeployFile, &String)],
+        hashed: &HashedNames,
     ) -> SiteResult<()> {
         self.transaction(None, |mut tx| async {
             if let Err(refused) = lock_with_deploy(&mut tx, site, id).await? {
                 return Ok(Rollback(Err(refused)));
             }
+            // `is_asset` selects the files that stay warm after the deploy is replaced.
             let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
             let mut insert = Statement::new(&tx, insert);
             insert.rows(entries, |row, (file, name)| {
@@ -214,7 +218,7 @@ impl Store {
                     .bind(file.path.as_str().as_bytes().to_vec())
                     .bind(name.as_bytes().to_vec())
                     .bind(file.digest.to_vec())
-                    .bind(i64::from(is_asset_path(file.path.as_str())));
+                    .bind(i64::from(hashed.contains(file.path.as_str())));
             });
             insert.build().execute(&mut *tx).await?;
             Ok(Commit(tx, Ok(())))

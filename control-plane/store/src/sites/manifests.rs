@@ -7,38 +7,41 @@ use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     ContentId, RemovalTarget,
     pb::{
-        edge::v1::{GetManifestResponse, ManifestFile, NamedVault, SiteRoute},
+        edge::v1::{DeployHeaders, GetManifestResponse, ManifestFile, NamedVault, SiteRoute},
         event::v1::FileDetails,
     },
 };
 
 use super::{
-    content::from_deploy_content,
-    model::{MAX_DEPLOY_FILES, MAX_DEPLOY_PARTS, Site},
+    content::{from_deploy_content, select_served},
+    kept::{KeptFiles, PurgedFiles},
+    model::{MAX_DEPLOY_PARTS, Site},
     routes::{FALLBACK_SUFFIX, route, settings},
 };
 use crate::{
-    Store, StoreError, Tx,
+    Store, StoreError,
     db::{row::from_row, states::with_states},
     files::served::{
         ServedParts, ServedRow, is_readable_from_spool, is_served_by_id, served_columns,
     },
 };
 
-/// Maximum number of other deploys whose assets a site serves.
+/// Maximum number of other deploys whose hashed files a site serves.
 pub(super) const MAX_FALLBACK_DEPLOYS: i64 = 10;
 
-/// The files and rules of a deploy, or the assets that other deploys add to it.
+/// The files and rules of a deploy, or the hashed files that other deploys add to it.
 #[derive(Debug, Default)]
 pub struct Manifest {
     pub redirects: Vec<u8>,
     pub headers: Vec<u8>,
     pub files: Vec<ManifestFile>,
+    /// The header rules of the deploys that supply the files of a fallback manifest.
+    pub deploy_headers: Vec<DeployHeaders>,
     /// The blob ID or CID of each pending or split file, by its ID in `files`.
     pub pending: BTreeMap<ContentId, RemovalTarget>,
     /// The value of `revision!` in the snapshot from which the manifest was built.
     pub(super) revision: String,
-    /// The deploys whose assets a fallback manifest lists.
+    /// The deploys whose files a fallback manifest lists.
     pub(super) sources: Vec<String>,
 }
 
@@ -86,7 +89,7 @@ macro_rules! revision {
         concat!(
             "(SELECT '",
             env!("CARGO_PKG_VERSION"),
-            "/1 ' || s.content_tag || ' ' || CAST(v.server_side_encryption AS TEXT) || CASE WHEN ",
+            "/2 ' || s.content_tag || ' ' || CAST(v.server_side_encryption AS TEXT) || CASE WHEN ",
             $crate::sites::manifests::is_instant!(),
             " THEN ' instant' ELSE '' END \
              FROM sites s CROSS JOIN vaults v WHERE s.vault = p.vault AND v.id = p.vault)"
@@ -94,24 +97,6 @@ macro_rules! revision {
     };
 }
 pub(super) use revision;
-
-/// Selects the files of the deploy `$1` in the vault `$2` that edges can serve.
-macro_rules! select {
-    ($rest:literal) => {
-        with_states!(concat!(
-            "SELECT d.path AS name, CAST(0 AS BIGINT) AS encrypted, ",
-            served_columns!(),
-            from_deploy_content!(),
-            // With COALESCE, the planner keeps the outer joins, and therefore their order.
-            " AND (COALESCE(",
-            is_served_by_id!(),
-            ", FALSE) OR ",
-            is_readable_from_spool!(),
-            ")",
-            $rest
-        ))
-    };
-}
 
 impl<'a> ManifestId<'a> {
     pub(super) fn parse(id: &'a str) -> Self {
@@ -130,6 +115,7 @@ impl Manifest {
             headers: self.headers.into(),
             files: self.files,
             walrus_site: None,
+            deploy_headers: self.deploy_headers,
         }
     }
 
@@ -158,6 +144,7 @@ impl Manifest {
                 file: Some(row.file()?.to_wire()),
                 details,
                 size: row.size(),
+                deploy_number: 0,
             })
         };
         let files = rows.iter().filter_map(to_file).collect();
@@ -223,6 +210,15 @@ impl Store {
     /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` unless its
     /// deploy is published or announced.
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
+        self.manifest_with(id, PurgedFiles::Omitted).await
+    }
+
+    /// Like [`Self::manifest`], with a choice for the purged files of a fallback manifest.
+    pub async fn manifest_with(
+        &self,
+        id: &str,
+        purged: PurgedFiles,
+    ) -> Result<Option<Manifest>, StoreError> {
         let ManifestId { deploy, fallback_tag } = ManifestId::parse(id);
         let mut tx = self.begin_index_scan_snapshot().await?;
         let select = sqlx::query_as(concat!(
@@ -239,11 +235,16 @@ impl Store {
         };
         let manifest = if let Some(tag) = fallback_tag {
             let sources = fallback_sources(&mut tx, &vault, deploy, tag).await?;
-            let rows = fallback_files(&mut tx, &vault, deploy, &sources).await?;
-            let parts = ServedParts::load(&mut tx, &rows).await?;
-            Manifest { sources, ..Manifest::from_rows(id, &rows, &parts, false) }
+            let kept = Box::pin(KeptFiles::load(&mut tx, &vault, deploy, &sources, purged)).await?;
+            let parts = ServedParts::load(&mut tx, &kept.rows).await?;
+            let mut manifest = Manifest::from_rows(id, &kept.rows, &parts, false);
+            for file in &mut manifest.files {
+                file.deploy_number = kept.deploy_numbers.get(&file.path).copied().unwrap_or(0);
+            }
+            Manifest { sources, deploy_headers: kept.headers, ..manifest }
         } else {
-            let select = sqlx::query_as(select!(" ORDER BY d.path")).bind(deploy).bind(&vault);
+            let select =
+                sqlx::query_as(select_served!(" ORDER BY d.path")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
             let parts = ServedParts::load(&mut tx, &rows).await?;
             Manifest { redirects, headers, ..Manifest::from_rows(id, &rows, &parts, instant != 0) }
@@ -253,7 +254,7 @@ impl Store {
     }
 }
 
-/// Returns the deploys that add assets to `base`. The live deploy is one too, because an edge may not have switched to it yet.
+/// Returns the deploys that add hashed files to `base`. The live deploy is one too, because an edge may not have switched to it yet.
 ///
 /// A deploy with `Basic-Auth` rules is never a source. A protected deploy is one only while the whole site has a password. An
 /// outdated `tag` may come from a route without that password or without encryption, so it gets no source that needs either.
@@ -279,29 +280,4 @@ pub(super) async fn fallback_sources(
     .fetch_all(connection)
     .await?;
     Ok(sources)
-}
-
-/// Returns the assets of `sources` that `base` lacks.
-async fn fallback_files(
-    tx: &mut Tx,
-    vault: &str,
-    base: &str,
-    sources: &[String],
-) -> Result<Vec<ServedRow>, StoreError> {
-    let mut files = BTreeMap::new();
-    for source in sources {
-        let rows: Vec<ServedRow> = sqlx::query_as(select!(
-            " AND d.is_asset = 1 \
-             AND NOT EXISTS (SELECT 1 FROM deploy_files e WHERE e.deploy = $3 AND e.path = d.path)"
-        ))
-        .bind(source)
-        .bind(vault)
-        .bind(base)
-        .fetch_all(&mut **tx)
-        .await?;
-        for row in rows.into_iter().take(MAX_DEPLOY_FILES - files.len()) {
-            files.entry(row.key()).or_insert(row);
-        }
-    }
-    Ok(files.into_values().collect())
 }

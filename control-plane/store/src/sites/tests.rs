@@ -1,5 +1,6 @@
 mod history;
 mod keep_warm;
+mod kept;
 mod order;
 mod overwrites;
 mod stored_manifests;
@@ -187,39 +188,40 @@ async fn the_home_page_is_index_html_or_else_the_first_file(on: Backend) {
 
 async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
     let scene = Scene::new(on).await;
-    let (first, uploads) =
-        scene.upload(&[("index.html", 1), ("old.html", 1), ("a.js", 2), ("a.pdf", 3)]).await;
+    let (first, uploads) = scene
+        .upload(&[("index.html", 1), ("old.html", 1), ("a.5f0e3a1b.js", 2), ("a.pdf", 3)])
+        .await;
     assert_eq!((uploads, scene.publish(&first).await.cost_frost), (3, 15));
-    let old = vec!["a.js", "a.pdf", "index.html", "old.html"];
-    let (second, uploads) = scene.upload(&[("index.html", 1), ("b.js", 4)]).await;
+    let old = vec!["a.5f0e3a1b.js", "a.pdf", "index.html", "old.html"];
+    let (second, uploads) = scene.upload(&[("index.html", 1), ("b.5f0e3a1b.js", 4)]).await;
     assert_eq!(uploads, 1);
     assert_eq!(scene.served().await, [old.clone(), vec![]]);
 
     let site = scene.site().await;
     scene.announce(&second, SwitchKind::Publish).await;
-    assert_eq!(scene.served().await, [old, vec!["b.js"]]);
+    assert_eq!(scene.served().await, [old, vec!["b.5f0e3a1b.js"]]);
     scene.publish(&second).await;
-    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
+    assert_eq!(scene.served().await, [vec!["b.5f0e3a1b.js", "index.html"], vec!["a.5f0e3a1b.js"]]);
     let routes = scene.store.live_routes(None).await.unwrap();
     let names = [format!("/{}", site.name), "/other.example.com".to_owned()];
     assert_eq!(routes[&names[0]].route, scene.site().await.live_route());
     assert_eq!(scene.store.live_routes(Some(&names)).await.unwrap(), routes);
     let lagging = scene.store.manifest(&site.live_route().unwrap().fallback_manifest).await;
-    assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.js");
+    assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.5f0e3a1b.js");
 
-    let (loser, _) = scene.upload(&[("index.html", 1), ("c.js", 5)]).await;
+    let (loser, _) = scene.upload(&[("index.html", 1), ("c.5f0e3a1b.js", 5)]).await;
     scene.announce(&loser, SwitchKind::Publish).await;
     let outdated = Switch { replaces: &first.id, kind: SwitchKind::Publish };
     let refused = scene.store.publish_deploy(&site, &loser, Some(outdated), 2, &author()).await;
     assert_eq!(refused.unwrap().unwrap_err(), SiteRefused::LiveChanged(loser.id));
-    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
+    assert_eq!(scene.served().await, [vec!["b.5f0e3a1b.js", "index.html"], vec!["a.5f0e3a1b.js"]]);
 
     let before = scene.site().await.live_route();
     scene.prune(6).await;
     assert_eq!(scene.site().await.live_route(), before);
     scene.prune(8).await;
     assert_ne!(scene.site().await.live_route(), before);
-    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec![]]);
+    assert_eq!(scene.served().await, [vec!["b.5f0e3a1b.js", "index.html"], vec![]]);
 }
 
 async fn retention_trashes_only_content_that_no_deploy_uses(on: Backend) {
@@ -315,7 +317,7 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
 async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) {
     let (scene, author) = (Scene::new(on).await, author());
     scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
-    let (next, _) = scene.upload_as(&[("index.html", 1), ("draft.js", 2)], true).await;
+    let (next, _) = scene.upload_as(&[("index.html", 1), ("draft.5f0e3a1b.js", 2)], true).await;
     let site = scene.set_protection(SiteProtection::Previews).await;
     let routes = scene.store.live_routes(None).await.unwrap();
     assert_eq!(routes["/www"].access(), wcdn_proto::pb::edge::v1::Access::Encrypted);
@@ -330,7 +332,7 @@ async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) 
 
 async fn a_protected_deploy_is_public_only_on_request_and_while_it_is_live(on: Backend) {
     let scene = Scene::new(on).await;
-    let (draft, _) = scene.upload(&[("index.html", 1), ("draft.js", 2)]).await;
+    let (draft, _) = scene.upload(&[("index.html", 1), ("draft.5f0e3a1b.js", 2)]).await;
     let (launch, _) = scene.upload(&[("index.html", 3)]).await;
     scene.publish(&draft).await;
     scene.set_protection(SiteProtection::All).await;
@@ -344,7 +346,7 @@ async fn a_protected_deploy_is_public_only_on_request_and_while_it_is_live(on: B
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
 
     let draft = scene.switch_to(&draft, true).await.unwrap();
-    assert_eq!(scene.served().await, [vec!["draft.js", "index.html"], vec![]]);
+    assert_eq!(scene.served().await, [vec!["draft.5f0e3a1b.js", "index.html"], vec![]]);
     scene.publish(&launch).await;
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
     assert!(!scene.site().await.serves_deploy_host(&draft));

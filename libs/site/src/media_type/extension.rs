@@ -50,6 +50,14 @@ pub fn of_extension(name: &str, is_text: bool) -> Option<&'static str> {
     (media != "application/octet-stream").then_some(media)
 }
 
+/// Returns whether `name` has the type of a file that pages load: a script, a style, data, an image, a font or media.
+pub fn is_subresource(name: &str) -> bool {
+    of_extension(name, true).is_some_and(|media| {
+        ["image/", "font/", "audio/", "video/", "model/"].iter().any(|it| media.starts_with(it))
+            || ["javascript", "/css", "json", "/wasm"].iter().any(|it| media.ends_with(it))
+    })
+}
+
 /// Returns whether a desktop or a web server runs a text file with this name as a program.
 pub fn is_script_name(name: &str) -> bool {
     extension(name).is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension.as_str()))

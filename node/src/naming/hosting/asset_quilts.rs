@@ -4,7 +4,8 @@ use std::{cmp::Reverse, collections::HashMap, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_types::{BlobId, ContentId, Position, site::is_asset_path};
+use wcdn_site::media_type::is_subresource;
+use wcdn_types::{BlobId, ContentId, Position};
 
 /// The quilts with the most important assets of one manifest.
 #[derive(Debug)]
@@ -28,7 +29,7 @@ impl AssetQuilts {
     /// Ranks the quilts of these files, given as paths and content IDs.
     pub(super) fn rank<'a>(files: impl Iterator<Item = (&'a str, &'a [u8])>) -> Self {
         let mut weights: HashMap<BlobId, u32> = HashMap::new();
-        for (path, content) in files.filter(|(path, _)| is_asset_path(path)) {
+        for (path, content) in files.filter(|(path, _)| is_subresource(path)) {
             if let Ok(ContentId::Patch(patch)) = ContentId::try_from(content) {
                 let extension = path.rsplit('.').next().unwrap_or_default();
                 let is_critical = CRITICAL_EXTENSIONS.contains(&extension);

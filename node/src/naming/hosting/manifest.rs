@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use wcdn_site::{Rules, media_type::of_extension};
+use wcdn_site::{Rules, fingerprint::HashedNames, media_type::of_extension};
 use wcdn_types::{NamedFile, pb::edge::v1::GetManifestResponse};
 
 use super::{WalrusManifest, asset_quilts::AssetQuilts};
@@ -32,6 +32,9 @@ pub(crate) struct Manifest {
     /// Files by path. Each `index.html` is also listed under its folder, so that a lookup never builds a string.
     files: HashMap<Box<str>, Arc<FileVersion>, foldhash::fast::RandomState>,
     rules: Rules,
+    hashed_names: HashedNames,
+    /// In a fallback manifest, the header rules of each file's own deploy.
+    kept_rules: HashMap<Box<str>, Arc<Rules>>,
     /// Paths of the large files that the edge does not compress, and that have a `.br` or `.gz` copy.
     precompressed: HashSet<Box<str>>,
     /// The manifest of a Walrus Site. The fields above are then empty.
@@ -84,13 +87,25 @@ impl Manifest {
             None => None,
         };
         let walrus_bytes = walrus_site.as_ref().map_or(0, WalrusManifest::size);
-        let size = (MANIFEST_OVERHEAD_BYTES + rules.size() + file_bytes + walrus_bytes) as u64;
+        let hashed_names = HashedNames::new(wire.files.iter().map(|entry| entry.path.as_str()));
+        let (kept_rules, kept_bytes) = parse_kept_rules(wire);
+        let rule_bytes = rules.size() + hashed_names.size() + kept_bytes;
+        let size = (MANIFEST_OVERHEAD_BYTES + rule_bytes + file_bytes + walrus_bytes) as u64;
         let deployed =
             wire.files.iter().filter_map(|it| Some((&*it.path, &it.file.as_ref()?.content[..])));
         let resources = wire.walrus_site.iter().flat_map(|site| &site.resources);
         let asset_quilts =
             AssetQuilts::rank(deployed.chain(resources.map(|it| (&*it.path, &it.content[..]))));
-        Some(Self { files, rules, precompressed, walrus_site, asset_quilts, size })
+        Some(Self {
+            files,
+            rules,
+            hashed_names,
+            kept_rules,
+            precompressed,
+            walrus_site,
+            asset_quilts,
+            size,
+        })
     }
 
     /// Returns the quilts to prefetch for the site's pages.
@@ -123,10 +138,35 @@ impl Manifest {
         &self.rules
     }
 
+    /// Returns the evidence by which the deploy's paths count as hashed.
+    pub(crate) fn hashed_names(&self) -> &HashedNames {
+        &self.hashed_names
+    }
+
+    /// Returns the header rules of the deploy that supplies a file of a fallback manifest. An older control plane sends none.
+    pub(crate) fn kept_rules(&self, path: &str) -> Option<&Rules> {
+        self.kept_rules.get(path).map(Arc::as_ref)
+    }
+
     /// Returns the estimated memory usage in bytes.
     pub(super) fn size(&self) -> u64 {
         self.size
     }
+}
+
+/// Returns the header rules for each file of a fallback manifest, and their estimated size in bytes.
+fn parse_kept_rules(wire: &GetManifestResponse) -> (HashMap<Box<str>, Arc<Rules>>, usize) {
+    let mut by_path = HashMap::new();
+    let mut bytes = 0;
+    for deploy in &wire.deploy_headers {
+        let rules = Arc::new(Rules::parse_for_site(b"", &deploy.headers));
+        bytes += rules.size();
+        for entry in wire.files.iter().filter(|it| it.deploy_number == deploy.deploy_number) {
+            bytes += entry.path.len() + FILE_OVERHEAD_BYTES;
+            by_path.insert(entry.path.as_str().into(), Arc::clone(&rules));
+        }
+    }
+    (by_path, bytes)
 }
 
 fn copy_path(path: &str, coding: Coding) -> String {

@@ -42,6 +42,7 @@ fn wire_manifest(paths: &[&str], redirects: &str) -> GetManifestResponse {
             ..NamedFile::default()
         }),
         details: None,
+        deploy_number: 0,
     };
     GetManifestResponse {
         redirects: redirects.to_owned().into(),

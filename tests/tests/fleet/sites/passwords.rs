@@ -71,7 +71,7 @@ async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() 
     assert!(user.succeed("sites").await.0.contains("PROTECTION"));
     let second = format!("{}--{HOST}", deployer.deploy("blog", SECOND).await.id);
     deployer.deploy("blog", &[("index.html", "launch")]).await;
-    assert_requires(&fleet, HOST, "/app-2.js", ":open sesame", "second script").await;
+    assert_requires(&fleet, HOST, "/app-2.5f0e3a1b.js", ":open sesame", "second script").await;
 
     assert!(user.succeed("sites unprotect blog --wait").await.1.contains("return 404"));
     let deploys = api.ask(Method::GET, "/sites/blog/deploys", "text/plain", "").await.json();
@@ -81,13 +81,13 @@ async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() 
     );
     assert_serves(&fleet, HOST, "/", "launch").await;
     for host in [HOST, second.as_str()] {
-        assert_status(&fleet, host, "/app-2.js", 404).await;
+        assert_status(&fleet, host, "/app-2.5f0e3a1b.js", 404).await;
     }
     assert_needs_flag(&user, "rollback --site blog", "was password-protected").await;
     assert_serves(&fleet, HOST, "/", "second page").await;
     deployer.deploy("blog", &[("index.html", "launch")]).await;
     for host in [HOST, second.as_str()] {
-        assert_status(&fleet, host, "/app-2.js", 404).await;
+        assert_status(&fleet, host, "/app-2.5f0e3a1b.js", 404).await;
     }
     user.succeed("sites protect blog --password-file password --wait").await;
     assert_requires(&fleet, &second, "/", ":open sesame", "second page").await;
@@ -107,9 +107,9 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     deployer.create_site("blog").await;
     deployer.deploy("blog", &[("index.html", "home")]).await;
     user.write("dist/index.html", "home");
-    user.write("dist/staff/app.js", "private");
+    user.write("dist/staff/app.5f0e3a1b.js", "private");
     user.write("dist/plan.html", "private");
-    user.write("dist/_redirects", "/alias /staff/app.js 200");
+    user.write("dist/_redirects", "/alias /staff/app.5f0e3a1b.js 200");
     user.write("dist/_headers", "/staff/*\r\n  Basic-Auth: bob:other ann:sesame\r\n");
     user.write(
         "dist/netlify.toml",
@@ -130,7 +130,7 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     assert!(headers.contains("ann:$pbkdf2-sha256$") && !headers.contains("sesame"), "{headers}");
     assert!(user.succeed("deploy blog --site blog --strict").await.0.contains("0 uploaded"));
     assert_serves(&fleet, HOST, "/", "home").await;
-    for path in ["/staff/app.js", "/alias", "/plan", "/plan.html"] {
+    for path in ["/staff/app.5f0e3a1b.js", "/alias", "/plan", "/plan.html"] {
         assert_requires(&fleet, HOST, path, "ann:sesame", "private").await;
     }
     assert!(!user.run("vaults update site-blog --access public").await.status.success());
@@ -145,7 +145,7 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     let created = deployer.create_deploy(sites::manifest("blog", &[("index.html", "home")])).await;
     assert_eq!(created.review.unwrap().accepted[0].kind, "dropped-passwords");
     deployer.deploy("blog", SECOND).await;
-    assert_status(&fleet, HOST, "/staff/app.js", 404).await;
+    assert_status(&fleet, HOST, "/staff/app.5f0e3a1b.js", 404).await;
 
     deployer.roll_back("blog", "").await;
     let without_rules = [("index.html", "home"), ("plan.html", "private")];

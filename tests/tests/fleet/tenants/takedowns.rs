@@ -24,7 +24,7 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
     let id = text(&bob.store("bob", "logo.txt", "logo").await["blobId"]);
     let (by_id, by_aggregator) = (format!("cdn/{id}"), format!("v1/blobs/{id}"));
     let rules = "/old /docs/ 301\n/app/* /shell.html 200\n/away https://example.com/ 302";
-    ann.host("shop", &[("index.html", "0"), ("old.js", "old")]).await;
+    ann.host("shop", &[("index.html", "0"), ("old.5f0e3a1b.js", "old")]).await;
     let files = [
         ("cdn/n/bob/logo.txt", "1"),
         (&by_id, "2"),
@@ -40,8 +40,14 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
     ann.sites.deploy("shop", &files).await;
 
     let site = "http://shop.localhost";
-    let paths =
-        ["cdn/n/bob/logo.txt", &by_id, &by_aggregator, "app/a?b=1", "caf%C3%A9,%201.txt", "old.js"];
+    let paths = [
+        "cdn/n/bob/logo.txt",
+        &by_id,
+        &by_aggregator,
+        "app/a?b=1",
+        "caf%C3%A9,%201.txt",
+        "old.5f0e3a1b.js",
+    ];
     let spellings = [
         ("http://shop.localhost/old", "docs/"),
         ("HTTPS://user@SHOP.localhost.:8443/a/../docs#top", "docs/"),

@@ -1,8 +1,8 @@
 //! The checks and notices about the folder and its rules.
 
 use http::Uri;
-use wcdn_proto::{pb::admin::v1::Site, site::is_asset_path};
-use wcdn_site::{Reason, checks};
+use wcdn_proto::pb::admin::v1::Site;
+use wcdn_site::{Reason, checks, fingerprint::HashedNames};
 
 use super::{
     PreparedDeploy,
@@ -104,10 +104,9 @@ impl PreparedDeploy {
             && !site.live_deploy.is_empty()
             && !self.args.preview
             && let Ok(live) = fetch_manifest(client, &site.name, &site.live_deploy).await
-            && let Some(file) = live
-                .files
-                .iter()
-                .find(|it| is_asset_path(&it.path) && checks::is_allowed(&it.path, &skipped))
+            && let Some(file) = live.files.iter().find(|it| {
+                HashedNames::default().contains(&it.path) && checks::is_allowed(&it.path, &skipped)
+            })
         {
             complain(&format!(
                 "excluded assets such as {} are served for up to seven more days; to stop that, delete the earlier \

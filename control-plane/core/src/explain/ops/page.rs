@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use http::StatusCode;
-use wcdn_proto::{VaultUrl, site::is_asset_path};
+use wcdn_proto::VaultUrl;
 use wcdn_site::{
     MatchedRule, REDIRECTS, RequestUrl, Rules, candidate_names,
-    deploy::{Selection, select},
+    deploy::{Selection, may_be_kept, select_on_site},
+    fingerprint::HashedNames,
+    media_type::is_subresource,
     merge_slashes, remove_dot_segments,
 };
 use wcdn_store::sites::model::{Deploy, Site};
@@ -56,7 +58,9 @@ impl Explainer<'_> {
         let files: DeployFiles = listed.into_iter().map(|it| (it.path, it.file_name)).collect();
         let has_own_file = has_file(&files, &path);
         let rule = rule.filter(|rule| rule.is_forced || !has_own_file);
-        let selected = match select(&rules, url, requested.query(), |name| files.get(name)) {
+        let hashed = HashedNames::new(files.keys().map(String::as_str));
+        let query = requested.query();
+        let selected = match select_on_site(&rules, &hashed, url, query, |name| files.get(name)) {
             Selection::File { file, name, status, .. } if status.is_success() => {
                 name.zip(Some(file))
             }
@@ -67,13 +71,23 @@ impl Explainer<'_> {
             None => None,
         };
         let is_selected = found.as_ref().is_some_and(|it| it.id.as_str() == report.routed.file);
-        let is_missing_asset = !has_own_file && is_asset_path(&path);
-        if report.is_served() && is_missing_asset && !is_selected {
+        let may_be_kept = may_be_kept(&rules, url, query, |name| files.get(name));
+        if report.is_served() && may_be_kept && !is_selected {
             report.note(
-                "This deploy lacks the asset. A recent deploy supplies it for a limited time.",
+                "This deploy lacks the file. A recent deploy supplies it for a limited time, \
+                 because its name has a content hash. To remove it now, purge its URL.",
             );
             return Ok(());
         }
+        let skips_rule = may_be_kept
+            && selected.is_none()
+            && rule
+                .as_ref()
+                .is_some_and(|it| it.status.is_success() && has_file(&files, &it.target));
+        if skips_rule {
+            report.note("The name has a content hash, so a catch-all rule serves no page for it.");
+        }
+        let rule = rule.filter(|_| !skips_rule);
         if let Some(rule) = &rule {
             let similar = similar_paths(&files, &rule.target).into_iter().next();
             explain_rewrite(report, rule, &redirects, has_file(&files, &rule.target), similar);
@@ -91,7 +105,7 @@ impl Explainer<'_> {
             report.cause("FILE_NOT_FOUND", "The deploy's file was deleted from the site's vault.");
             report.suggest_deploy("To store the file again,", "");
         }
-        if is_missing_asset && selected_path.ends_with(".html") {
+        if !has_own_file && is_subresource(&path) && selected_path.ends_with(".html") {
             report.note("Viewers get a page instead of the asset.");
             Box::pin(self.explain_missing_page(report, site, &files, &path)).await?;
         }

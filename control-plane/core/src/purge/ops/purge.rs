@@ -16,10 +16,14 @@ use wcdn_store::{
 };
 
 use super::{
-    append, bulk, former_patches::replace_former_patches, note_refused, urls, urls::UrlContext,
+    append, bulk,
+    former_patches::replace_former_patches,
+    note_refused, urls,
+    urls::{KeptPaths, UrlContext},
 };
 use crate::{
     auth::{Caller, Operation},
+    files::ops::names::notify_edges,
     ops::parse,
     records::Records,
     refusal::Refusal,
@@ -68,17 +72,24 @@ async fn execute_purge(
         return Box::pin(purge_files(records, caller, request, files)).await;
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
-    urls.replace_all(caller, &mut request.ids).await?;
+    let kept = urls.replace_all(caller, &mut request.ids).await?.kept_files;
     if caller.key.settings.is_bound() {
         // A tenant's files are found by their current IDs. The log adds the former quilts to the purge.
         Box::pin(replace_former_patches(records, &mut request.ids)).await?;
     }
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
-            return Box::pin(purge_ids_for_tenant(records, caller, &request, sent, content, token))
-                .await;
+            let purge =
+                purge_ids_for_tenant(records, caller, &request, sent, content, &kept, token);
+            return Box::pin(purge).await;
         }
-        Some(content) => Action::purge(content, request.force),
+        Some(content) => {
+            if !kept.is_empty() && !request.dry_run {
+                let ids = RemovalTarget::cache_ids(&content);
+                Box::pin(remove_kept_files(records, caller, &kept, &ids, request.force)).await?;
+            }
+            Action::purge(content, request.force)
+        }
         None if request.force => Action::ForcedPurge(Purge::All),
         None => Action::Purge(Purge::All),
     };
@@ -126,6 +137,7 @@ async fn purge_ids_for_tenant(
     request: &admin::PurgeRequest,
     sent: &[String],
     content: Vec<RemovalTarget>,
+    kept: &KeptPaths,
     token: Option<String>,
 ) -> Result<admin::PurgeResponse, Refusal> {
     let (store, ids) = (&records.store, RemovalTarget::cache_ids(&content));
@@ -165,6 +177,9 @@ async fn purge_ids_for_tenant(
     if request.dry_run {
         return Ok(admin::PurgeResponse { change: None, matched });
     }
+    if !kept.is_empty() {
+        Box::pin(remove_kept_files(records, caller, kept, &ids, request.force)).await?;
+    }
     let summary = BulkSummary {
         ids: matched,
         ..BulkSummary::from_action(&Action::purge(content, request.force))
@@ -174,6 +189,27 @@ async fn purge_ids_for_tenant(
     let job = BulkJob { token, force: request.force, blobs, ..job };
     let change = purge_resolved_blobs(records, caller, job, ids).await?;
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
+}
+
+/// Stops sites from serving these files of their other deploys. Call it before the purge of `ids` is appended, so that the
+/// purge's receipt covers it.
+///
+/// Only a URL does this. Scripts purge a whole site after each deploy, which must not break its open pages.
+async fn remove_kept_files(
+    records: &Records,
+    caller: &Caller,
+    kept: &KeptPaths,
+    ids: &[BlobId],
+    force: bool,
+) -> Result<(), Refusal> {
+    // A purge that the log would reject must remove nothing.
+    if !force {
+        reject_pinned(records, caller, ids.iter().copied())?;
+    }
+    for (vault, paths) in kept {
+        records.store.purge_kept_files(vault, paths).await?;
+    }
+    notify_edges(records, caller).await.map(drop)
 }
 
 /// Purges the content of the files that a selector matches.

@@ -26,6 +26,7 @@ use wcdn_store::{
     vaults::model::{Vault, VaultId},
 };
 
+pub(crate) use self::deploy::KeptPaths;
 pub use self::hosts::S3Addresses;
 use self::{
     by_host::LoadedSite,
@@ -72,6 +73,15 @@ pub(crate) struct Resolved {
     /// `None` for a Walrus Site.
     pub(crate) vault: Option<Vault>,
     pub(crate) is_by_host: bool,
+    /// The path of a hashed file that a site serves from another deploy than the live one.
+    kept_path: Option<String>,
+}
+
+/// What the URLs of one request refer to, besides their content.
+#[derive(Default)]
+pub(crate) struct ReplacedUrls {
+    pub(crate) owners: BTreeSet<String>,
+    pub(crate) kept_files: KeptPaths,
 }
 
 /// The index of a URL in a request, and what it serves or the predicate of a sentence about its problem.
@@ -115,27 +125,30 @@ enum ResolveError {
 }
 
 impl UrlContext {
-    /// Replaces each URL in `ids` with the ID of its content, and returns the owners of those URLs. The other files of a folder URL
-    /// are appended.
+    /// Replaces each URL in `ids` with the ID of its content. The other files of a folder URL are appended.
     pub(crate) async fn replace_all(
         &self,
         caller: &Caller,
         ids: &mut Vec<String>,
-    ) -> Result<BTreeSet<String>, Refusal> {
-        let (mut owners, mut violations) = (BTreeSet::new(), Vec::new());
+    ) -> Result<ReplacedUrls, Refusal> {
+        let mut replaced = ReplacedUrls::default();
+        let mut violations = Vec::new();
         // Most purges have only IDs, and must not pay for the resolver's state.
         let may_be_url = |text: &String| text.contains(['/', '%', '.']);
         if !ids.iter().any(may_be_url) {
-            return Ok(owners);
+            return Ok(replaced);
         }
         *ids = Box::pin(UrlResolver::new(self, caller).split_lists(ids)).await?;
         for (n, outcome) in Box::pin(self.resolve(caller, ids)).await? {
             match outcome {
-                Ok(Resolved { contents, vault, .. }) => {
+                Ok(Resolved { contents, vault, kept_path, .. }) => {
                     let mut contents = contents.iter().map(ToString::to_string);
                     ids[n] = contents.next().unwrap_or_default();
                     ids.extend(contents);
-                    owners.extend(vault.map(|vault| vault.settings.owner));
+                    if let Some((vault, path)) = vault.as_ref().zip(kept_path) {
+                        replaced.kept_files.entry(vault.id.clone()).or_default().push(path);
+                    }
+                    replaced.owners.extend(vault.map(|vault| vault.settings.owner));
                 }
                 Err(problem) => violations.push(violation(format!("ids[{n}]"), &ids[n], &problem)),
             }
@@ -145,7 +158,7 @@ impl UrlContext {
             *text = VaultUrl::redact(text).into_owned();
         }
         violations.truncate(MAX_URLS_IN_ERROR);
-        if violations.is_empty() { Ok(owners) } else { Err(Refusal::Invalid { violations }) }
+        if violations.is_empty() { Ok(replaced) } else { Err(Refusal::Invalid { violations }) }
     }
 
     /// Resolves the field `id` of a request for one blob. Returns the text to parse, and the lookup's result if there was one.
@@ -261,6 +274,11 @@ impl<'a> UrlResolver<'a> {
 
     fn operation(&self) -> Option<Operation> {
         self.caller.grant.map(|grant| grant.operation)
+    }
+
+    /// Returns whether the request is a purge. The caller of a purge hook has no operation.
+    fn is_purge(&self) -> bool {
+        self.operation().is_none_or(|operation| operation == Operation::Purge)
     }
 
     /// Splits entries such as `URL,ID`, unless they are on a site, where a separator is part of the path.

@@ -104,6 +104,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          review"),
     ("deploy_files", SnapshotWith("UPDATE OF published_at_ms ON deploys"),
         "deploy path name digest is_asset"),
+    ("deploy_files", Snapshot, "purged"),
     ("site_manifests", DERIVED, "id revision sources gzip"),
     ("domains", STATUS, "next_check_at_ms status is_reachable"),
     ("domains", SnapshotWith("INSERT ON domains"), "host vault token created_at_ms serves_vault"),

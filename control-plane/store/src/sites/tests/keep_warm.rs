@@ -20,11 +20,12 @@ async fn a_site_keeps_its_live_deploy_and_fallback_assets_warm(on: Backend) {
     scene.store.set_warm_defaults(defaults).await.unwrap();
     let mut edge = Follower::default();
 
-    let (first, _) = scene.upload(&[("index.html", 1), ("a.js", 2)]).await;
+    let (first, _) =
+        scene.upload(&[("index.html", 1), ("a.5f0e3a1b.js", 2), ("logo.png", 5)]).await;
     assert!(warm_blobs(&scene, &mut edge).await.is_empty());
     scene.publish(&first).await;
-    assert_eq!(warm_blobs(&scene, &mut edge).await, [1, 2]);
-    let (second, _) = scene.upload(&[("index.html", 3), ("b.js", 4)]).await;
+    assert_eq!(warm_blobs(&scene, &mut edge).await, [1, 2, 5]);
+    let (second, _) = scene.upload(&[("index.html", 3), ("b.5f0e3a1b.js", 4)]).await;
     scene.publish(&second).await;
     assert_eq!(warm_blobs(&scene, &mut edge).await, [2, 3, 4]);
     scene.prune(30).await;
@@ -53,10 +54,10 @@ async fn fallback_assets_yield_to_the_owners_current_files(on: Backend) {
     let mut edge = Follower::default();
 
     allow_files(2).await;
-    let (first, _) = scene.upload(&[("index.html", 1), ("a.js", 2)]).await;
+    let (first, _) = scene.upload(&[("index.html", 1), ("a.5f0e3a1b.js", 2)]).await;
     scene.publish(&first).await;
     assert_eq!(warm_blobs(&scene, &mut edge).await, [1, 2]);
-    let (second, _) = scene.upload(&[("index.html", 3), ("b.js", 4)]).await;
+    let (second, _) = scene.upload(&[("index.html", 3), ("b.5f0e3a1b.js", 4)]).await;
     scene.publish(&second).await;
     assert_eq!(warm_blobs(&scene, &mut edge).await, [3, 4]);
     allow_files(3).await;

@@ -36,7 +36,7 @@ impl Scene {
     /// Creates a site with a live deploy and a fallback asset, and stores both manifests.
     async fn with_copies(on: Backend) -> Self {
         let scene = Self::new(on).await;
-        scene.publish(&scene.upload(&[("index.html", 1), ("old.js", 2)]).await.0).await;
+        scene.publish(&scene.upload(&[("index.html", 1), ("old.5f0e3a1b.js", 2)]).await.0).await;
         scene.publish(&scene.upload(&[("index.html", 1), ("new.js", 3)]).await.0).await;
         assert_eq!(scene.copies().await, NEITHER);
         scene.store_copies().await;
@@ -121,7 +121,7 @@ async fn a_copy_is_not_read_after_any_input_changes(on: Backend) {
     }
     scene.change_blob("UPDATE blobs SET state = 5 WHERE digest = $1 RETURNING id").await;
     expect_rebuild("expiry").await;
-    scene.delete_file("old.js").await;
+    scene.delete_file("old.5f0e3a1b.js").await;
     expect_rebuild("deletion").await;
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
     store.raise_if_replaced(Position { epoch: 1 << 50, seq: 0 }).await.unwrap();
@@ -148,7 +148,7 @@ async fn a_fallback_copy_is_read_only_with_the_same_sources(on: Backend) {
     let protected = scene.set_protection(SiteProtection::All).await.live_route().unwrap();
     scene.store_copies().await;
     assert_eq!(scene.copies().await, BOTH);
-    assert_eq!(scene.served().await[1], ["old.js"]);
+    assert_eq!(scene.served().await[1], ["old.5f0e3a1b.js"]);
     scene.set_protection(SiteProtection::None).await;
     assert_eq!(scene.copies().await, [true, false]);
     assert!(!scene.has_copy(&protected.fallback_manifest).await);
@@ -223,5 +223,5 @@ async fn the_same_rows_give_the_same_files_in_one_format(on: Backend) {
     let encoded: Vec<u8> = manifest.files.iter().flat_map(|file| file.encode_to_vec()).collect();
     let digest = blake3::hash(&encoded).to_hex();
     let expected = "c1d7178fe8aee3ee60d65a63c39e52f1925928c7d0a07d22248225b856d6e3e5";
-    assert_eq!((format, digest.as_str()), ("1", expected), "{:?}", manifest.files);
+    assert_eq!((format, digest.as_str()), ("2", expected), "{:?}", manifest.files);
 }

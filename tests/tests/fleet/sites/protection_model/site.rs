@@ -55,7 +55,7 @@ struct Deploy {
 
 /// Returns the path of the asset that only this deploy has.
 fn asset(deploy: usize) -> String {
-    format!("app-{deploy}.js")
+    format!("app-{deploy}.5f0e3a1b.js")
 }
 
 fn paths(deploy: usize) -> [String; 3] {

@@ -2,8 +2,8 @@
 
 use std::{fs::File, io::Read as _, path::Path};
 
-use wcdn_proto::{site::is_asset_path, written};
-use wcdn_site::{HEADERS, REDIRECTS, checks::RULE_FILES, is_blank};
+use wcdn_proto::written;
+use wcdn_site::{HEADERS, REDIRECTS, checks::RULE_FILES, is_blank, media_type::is_subresource};
 
 use crate::failure::UploadError;
 
@@ -25,7 +25,7 @@ pub(super) fn intended_name(path: &str) -> Option<&'static str> {
         }
         "_header" | "__headers" | "headers" if !path.contains('/') => Some(HEADERS),
         _ => RULE_FILES.into_iter().find(|it| {
-            stem.starts_with(it) && !stem.ends_with(".html") && !is_asset_path(stem) || *it == stem
+            stem.starts_with(it) && !stem.ends_with(".html") && !is_subresource(stem) || *it == stem
         }),
     }
 }

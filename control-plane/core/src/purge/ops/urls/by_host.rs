@@ -6,12 +6,15 @@ use wcdn_proto::pb::edge::v1::WalrusSiteManifest;
 use wcdn_site::walrus::Router;
 use wcdn_store::{
     s3::model::ObjectKey,
+    sites::kept::PurgedFiles,
     vaults::model::{Vault, VaultId},
 };
 
 use super::{
-    NOT_FOUND_MESSAGE, ResolveError, Resolved, UrlResolver, address, deploy::DeployFiles,
-    hosts::HostKind, walrus_site,
+    NOT_FOUND_MESSAGE, ResolveError, Resolved, UrlResolver, address,
+    deploy::{DeployFiles, FoundFile},
+    hosts::HostKind,
+    walrus_site,
 };
 use crate::{auth::Operation, refusal::Refusal, sites::edges::resolve_host};
 
@@ -53,7 +56,8 @@ impl UrlResolver<'_> {
         let (found, vault) = match &site {
             LoadedSite::Deployed(site) => (site.1.find_content(url), Some(site.0.clone())),
             LoadedSite::Walrus(site) => {
-                (walrus_site::find_content(&site.1, &site.0, url).map(Into::into), None)
+                let found = walrus_site::find_content(&site.1, &site.0, url);
+                (found.map(|id| FoundFile { content: id.into(), kept_path: None }), None)
             }
         };
         let found = found.map_err(|problem| {
@@ -69,7 +73,8 @@ impl UrlResolver<'_> {
             })
         });
         self.last_site = Some((host, site));
-        Ok(Resolved { contents: vec![found?], vault, is_by_host: true })
+        let FoundFile { content, kept_path } = found?;
+        Ok(Resolved { contents: vec![content], vault, is_by_host: true, kept_path })
     }
 
     /// Returns the vault that serves a URL, whatever its path.
@@ -105,7 +110,9 @@ impl UrlResolver<'_> {
         let settings = store.in_time(resolve_host(store, name)).await?.ok_or(UNKNOWN_SITE)?;
         let vault = self.find_site_vault(&settings.id).await?;
         self.count_site()?;
-        let files = DeployFiles::load(store, &vault, &settings.route.unwrap_or_default()).await?;
+        let purged = if self.is_purge() { PurgedFiles::Listed } else { PurgedFiles::Omitted };
+        let route = settings.route.unwrap_or_default();
+        let files = DeployFiles::load(store, &vault, &route, purged).await?;
         Ok(LoadedSite::Deployed((vault, files).into()))
     }
 
@@ -140,7 +147,12 @@ impl UrlResolver<'_> {
         let object = store.in_time(store.find_object(&vault.id, &key)).await?;
         let version = object.and_then(|it| it.content).ok_or(NOT_FOUND_MESSAGE)?.version;
         let content = version.removal_target();
-        Ok(Resolved { contents: Vec::from_iter(content), vault: Some(vault), is_by_host: true })
+        Ok(Resolved {
+            contents: Vec::from_iter(content),
+            vault: Some(vault),
+            is_by_host: true,
+            kept_path: None,
+        })
     }
 
     /// Returns the bucket and the key of an S3 URL.

@@ -1,25 +1,41 @@
 //! Resolution of URLs on the host of a site, a preview or a custom domain.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use url::Url;
 use wcdn_proto::{ContentId, RemovalTarget, pb::edge::v1::SiteRoute};
 use wcdn_site::{
     RequestUrl, Rules,
     deploy::{self, Selection},
+    fingerprint::HashedNames,
     merge_slashes, remove_dot_segments,
 };
-use wcdn_store::{Store, StoreError, sites::manifests::Manifest, vaults::model::Vault};
+use wcdn_store::{
+    Store, StoreError,
+    sites::{kept::PurgedFiles, manifests::Manifest},
+    vaults::model::{Vault, VaultId},
+};
 
 use super::address::{self, MAX_REDIRECTS, TOO_MANY_REDIRECTS};
+
+/// The paths that sites serve from other deploys than the live one, by the site's vault.
+pub(crate) type KeptPaths = BTreeMap<VaultId, Vec<String>>;
 
 /// The files and rules that one host serves.
 pub(super) struct DeployFiles {
     rules: Rules,
     route: SiteRoute,
     files: HashMap<String, RemovalTarget>,
-    /// The assets of recent deploys.
+    hashed: HashedNames,
+    /// The hashed files of recent deploys.
     fallback: HashMap<String, RemovalTarget>,
+}
+
+/// The file that a URL serves.
+pub(super) struct FoundFile {
+    pub(super) content: RemovalTarget,
+    /// The file's path, if another deploy than the live one supplies it.
+    pub(super) kept_path: Option<String>,
 }
 
 impl DeployFiles {
@@ -27,14 +43,17 @@ impl DeployFiles {
         store: &Store,
         vault: &Vault,
         route: &SiteRoute,
+        purged: PurgedFiles,
     ) -> Result<Self, StoreError> {
-        let load = |id| store.in_turn(vault.owner_key(), store.in_time(store.manifest(id)));
+        let load =
+            |id| store.in_turn(vault.owner_key(), store.in_time(store.manifest_with(id, purged)));
         let manifest = load(&route.manifest).await?.unwrap_or_default();
         let fallback = load(&route.fallback_manifest).await?.unwrap_or_default();
         let rules = Rules::parse_for_site(&manifest.redirects, b"");
         Ok(Self {
             rules,
             route: route.clone(),
+            hashed: HashedNames::new(manifest.files.iter().map(|file| file.path.as_str())),
             files: by_path(manifest),
             fallback: by_path(fallback),
         })
@@ -42,7 +61,7 @@ impl DeployFiles {
 
     /// Returns the content that a viewer gets after rewrites and redirects, or what is wrong with the URL. An error page does not
     /// count: a takedown of a missing page must not block the site's `404.html`.
-    pub(super) fn find_content(&self, mut url: Url) -> Result<RemovalTarget, &'static str> {
+    pub(super) fn find_content(&self, mut url: Url) -> Result<FoundFile, &'static str> {
         let find = |name: &str| self.files.get(name).cloned();
         // The primary domain serves the same deploy.
         if !self.route.redirect_host.is_empty() {
@@ -62,16 +81,16 @@ impl DeployFiles {
                 host: address::host(&url),
                 is_https,
             };
-            if let Some(asset) = self.fallback.get(&path)
-                && deploy::is_missing_asset(&self.rules, requested, query, find)
+            if let Some(content) = self.fallback.get(&path)
+                && deploy::may_be_kept(&self.rules, requested, query, find)
             {
-                return Ok(asset.clone());
+                return Ok(FoundFile { content: content.clone(), kept_path: Some(path) });
             }
-            match deploy::select(&self.rules, requested, query, find) {
+            match deploy::select_on_site(&self.rules, &self.hashed, requested, query, find) {
                 Selection::File { file, status, name, .. }
                     if status.is_success() || name.as_ref() == Some(&path) =>
                 {
-                    return Ok(file);
+                    return Ok(FoundFile { content: file, kept_path: None });
                 }
                 Selection::File { .. } => {
                     return Err("serves the site's error page, and no file of its own");

@@ -116,13 +116,12 @@ impl UrlResolver<'_> {
             let mut seen = BTreeSet::new();
             contents.retain(|it| seen.insert(it.id()));
         }
-        Ok(Resolved { contents, vault: Some(vault), is_by_host: false })
+        Ok(Resolved { contents, vault: Some(vault), is_by_host: false, kept_path: None })
     }
 
     /// Checks the scope for a vault that is not public. An ID gives access to the bytes, and only a purge does not return it.
     pub(super) fn check_may_see_ids(&self, vault: &Vault) -> Result<(), Refusal> {
-        let returns_ids = self.operation().is_some_and(|operation| operation != Operation::Purge);
-        match returns_ids && vault.settings.access != VaultAccessPolicy::Public {
+        match !self.is_purge() && vault.settings.access != VaultAccessPolicy::Public {
             true => self.caller.needs(Scope::FilesRead),
             false => Ok(()),
         }

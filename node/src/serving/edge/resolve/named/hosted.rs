@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::{HeaderName, HeaderValue, StatusCode};
-use wcdn_site::{RequestUrl, deploy};
+use wcdn_site::{RequestUrl, Rules, deploy};
 use wcdn_types::pb::edge::v1::SiteRoute;
 
 use super::{
@@ -27,7 +27,20 @@ use crate::{
 
 const X_ROBOTS_TAG: HeaderName = HeaderName::from_static("x-robots-tag");
 
+/// Headers with which a browser stores or clears state for the whole host. Only the live deploy may send them.
+const HOST_STATE_HEADERS: [&str; 6] =
+    ["set-cookie", "clear-site-data", "strict-transport-security", "alt-svc", "nel", "report-to"];
+
 type Selection = deploy::Selection<Arc<FileVersion>>;
+
+/// A hashed file that another deploy supplies.
+struct KeptFile<'a> {
+    file: &'a Arc<FileVersion>,
+    /// The fallback manifest, which also has the file's compressed copies.
+    manifest: &'a Manifest,
+    /// The rules that set the file's headers.
+    rules: &'a Rules,
+}
 
 /// Routes a request to a site's host name.
 pub(super) fn route_hosted_request(
@@ -74,19 +87,19 @@ pub(super) fn route_hosted_request(
             authorized.access.audience(),
         );
     }
-    let mut selection = select_own_file(&manifest, url, query);
-    if selection.is_none()
-        && !fallback_manifest.is_empty()
-        && is_missing_asset(&manifest, url, query)
-    {
-        selection = match find(fallback_manifest) {
-            None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone(), owner)),
-            Some(Ok(fallback)) => fallback.file(path).cloned().map(Selection::own_file),
-            // The asset may exist, and a page in its place would break the client's application.
-            Some(Err(_)) => return Err(ServeError::manifest_unavailable()),
+    let own_file = select_own_file(&manifest, url, query);
+    let mut fallback = None;
+    if own_file.is_none() && !fallback_manifest.is_empty() && may_be_kept(&manifest, url, query) {
+        let Some(loaded) = find(fallback_manifest) else {
+            return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone(), owner));
         };
+        // The file may exist, and a 404 would break the client's application.
+        fallback = Some(loaded.map_err(|_| ServeError::manifest_unavailable())?);
     }
-    let selection = selection.unwrap_or_else(|| select_by_rules(&manifest, url, query));
+    let kept = fallback.as_deref().and_then(|fallback| find_kept_file(&manifest, fallback, path));
+    let selection = own_file
+        .or_else(|| kept.as_ref().map(|kept| Selection::own_file(Arc::clone(kept.file))))
+        .unwrap_or_else(|| select_by_rules(&manifest, url, query));
     let outcome = password::authenticate(
         request,
         &authorized.vault,
@@ -110,11 +123,19 @@ pub(super) fn route_hosted_request(
     };
     match selection {
         Selection::File { file, name, status, is_substitute } => {
-            let rules = manifest.rules();
+            let (source, rules) = match &kept {
+                Some(kept) => (kept.manifest, kept.rules),
+                None => (&*manifest, manifest.rules()),
+            };
             let name = name.as_deref().unwrap_or(path);
             let mut overrides =
                 header_overrides(rules, &authorized.vault, url, name, is_substitute);
-            let file = precompressed::select(request, &manifest, name, file, &mut overrides);
+            if let Some(overrides) = overrides.as_mut().filter(|_| kept.is_some()) {
+                for header in HOST_STATE_HEADERS {
+                    overrides.headers.remove(header);
+                }
+            }
+            let file = precompressed::select(request, source, name, file, &mut overrides);
             if noindex {
                 let headers = &mut overrides.get_or_insert_default().headers;
                 headers.insert(X_ROBOTS_TAG, HeaderValue::from_static("noindex"));
@@ -146,12 +167,25 @@ fn select_own_file(
     (!needs_name && !rules.is_forced(url, query)).then(|| Selection::own_file(Arc::clone(file)))
 }
 
-fn is_missing_asset(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> bool {
-    deploy::is_missing_asset(manifest.rules(), url, query, |name| manifest.file(name))
+fn may_be_kept(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> bool {
+    deploy::may_be_kept(manifest.rules(), url, query, |name| manifest.file(name))
+}
+
+fn find_kept_file<'a>(
+    live: &'a Manifest,
+    fallback: &'a Manifest,
+    path: &str,
+) -> Option<KeptFile<'a>> {
+    let file = fallback.file(path)?;
+    // A manifest from an older control plane, which may be on disk, has no rules and also lists unhashed files.
+    let live_rules = || live.hashed_names().contains(path).then(|| live.rules());
+    let rules = fallback.kept_rules(path).or_else(live_rules)?;
+    Some(KeptFile { file, manifest: fallback, rules })
 }
 
 fn select_by_rules(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> Selection {
-    deploy::select(manifest.rules(), url, query, |name| manifest.file(name).cloned())
+    let find = |name: &str| manifest.file(name).cloned();
+    deploy::select_on_site(manifest.rules(), manifest.hashed_names(), url, query, find)
 }
 
 #[cfg(test)]
@@ -194,15 +228,6 @@ mod tests {
             assert_eq!(describe(select_by_rules(&manifest, path.into(), None)), expected, "{path}");
             let fast = select_own_file(&manifest, path.into(), None).map(describe);
             assert_eq!(fast.as_deref(), is_fast.then_some(expected), "{path}");
-        }
-    }
-
-    #[test]
-    fn other_deploys_supply_only_assets_without_a_file_or_forced_rule() {
-        let manifest = Manifest::for_test(&FILES, REDIRECTS);
-        assert!(is_missing_asset(&manifest, "assets/chunk-1.js".into(), None));
-        for path in ["app.js", "gone.js", "v1.2", "v2.0", "about", "about.html"] {
-            assert!(!is_missing_asset(&manifest, path.into(), None), "{path}");
         }
     }
 
