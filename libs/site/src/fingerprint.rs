@@ -68,6 +68,9 @@ impl HashedNames {
     /// Grades a path, given without its leading slash. It need not be in the deploy.
     pub fn confidence(&self, path: &str) -> Confidence {
         let Some(name) = Name::parse(path) else { return Confidence::Unhashed };
+        if name.is_gatsby_image() {
+            return Confidence::Certain;
+        }
         if name.is_special_output() {
             return Confidence::Likely;
         }
@@ -199,14 +202,19 @@ impl<'a> Name<'a> {
         }
     }
 
-    /// Matches the files that a tool names by the build's ID, by a hash in the folder, or in a form of its own.
+    /// Matches `static/CONTENT_HASH/OPTIONS_HASH/NAME`.
+    fn is_gatsby_image(&self) -> bool {
+        let mut folders = self.folder.rsplit('/').skip(1);
+        let mut has_hash =
+            |length| folders.next().is_some_and(|it| it.len() == length && token::is_hex(it));
+        has_hash(5) && has_hash(32) && folders.next() == Some("static")
+    }
+
+    /// Matches the files that Next.js and Nuxt name by the build's ID, and the index of Pagefind.
     fn is_special_output(&self) -> bool {
-        let mut folders = self.folder.split('/').skip_while(|it| *it != "static");
-        let is_gatsby_file = folders.nth(1).is_some_and(|it| it.len() == 32 && token::is_hex(it));
         let is_next_manifest = self.is_in("_next/static") && self.file.contains("Manifest.");
         let pagefind_hash = self.file.split_once(".pf_").and_then(|it| it.0.rsplit_once('_'));
-        is_gatsby_file
-            || is_next_manifest
+        is_next_manifest
             || self.is_in("_nuxt/builds/meta")
             || pagefind_hash.is_some_and(|(_, hash)| token::is_hex(hash))
     }

@@ -183,7 +183,7 @@ fn the_grade_of_a_name_depends_on_its_place() {
         ("invoice.12345678.pdf", Possible),
         ("app-5016915e7c74366a_bg.wasm", Certain),
         ("avatars/6ce24c58023cc2f8fd88fe9d219db6c6.png", Possible),
-        ("static/6ce24c58023cc2f8fd88fe9d219db6c6/5a190/photo.png", Likely),
+        ("static/6ce24c58023cc2f8fd88fe9d219db6c6/5a190/photo.png", Certain),
         ("users/6ce24c58023cc2f8fd88fe9d219db6c6/5a190/photo.png", Unhashed),
         ("_framework/Vendor.XyzGrpc2.wasm", Unhashed),
         (".well-known/key.4f32dfb3.json", Unhashed),

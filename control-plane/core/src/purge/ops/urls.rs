@@ -77,7 +77,7 @@ pub(crate) struct Resolved {
     kept_path: Option<String>,
 }
 
-/// What the URLs of one request refer to, besides their content.
+/// The owners and the kept files of one request's URLs.
 #[derive(Default)]
 pub(crate) struct ReplacedUrls {
     pub(crate) owners: BTreeSet<String>,
