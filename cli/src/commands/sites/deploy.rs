@@ -1,7 +1,6 @@
 //! `wcdn deploy`: sends the manifest, uploads the missing content, waits until it is stored, and publishes it.
 
 mod advice;
-mod convert;
 mod dry_run;
 mod immutable;
 mod manifest;
