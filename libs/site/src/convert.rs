@@ -1,131 +1,222 @@
 //! Converts the configuration files of other hosts to the syntax of `_redirects` and `_headers`.
 
+mod budget;
+mod exceptions;
 mod fields;
 mod login;
 mod netlify;
 mod site_builder;
+#[cfg(test)]
+mod tests;
+mod text;
 mod vercel;
 mod vercel_pattern;
 
-use std::path::PathBuf;
+use std::{borrow::Cow, collections::BTreeSet, path::PathBuf};
 
 use serde_json::Value;
-use wcdn_site::{HEADERS, REDIRECTS, Reason, Severity, normalize_blanks};
+use wcdn_types::written;
+
+use self::{
+    budget::Budget,
+    text::{plain, string, to_word},
+};
+use crate::{
+    HEADERS, Problem, REDIRECTS, Reason, Severity,
+    ignored::excerpt,
+    ignored_rules, normalize_blanks,
+    unsupported::{ErrorRule, describe_effect},
+    words::parse_status,
+};
+
+/// Maximum size of a configuration file in bytes.
+pub const MAX_CONFIG_BYTES: usize = 1 << 20;
 
 /// The result for one file.
 #[derive(Debug, Default)]
-pub(super) struct Conversion {
-    pub(super) rules: Vec<ConvertedRule>,
+pub struct Conversion {
+    /// The rules in order, with an error rule in place of each unsupported routing rule.
+    pub rules: Vec<ConvertedRule>,
     /// The entries that were not converted, or not exactly.
-    pub(super) problems: Vec<(Severity, String)>,
+    pub problems: Vec<Problem>,
     /// Gitignore patterns of the files that the host did not publish.
-    pub(super) private: Vec<String>,
+    pub private: Vec<String>,
     /// Path patterns of the files that the host did not serve, although no converted rule hides them.
-    pub(super) guarded: Vec<String>,
+    pub guarded: Vec<String>,
     /// Whether an invalid or misspelled part looks like a login redirect.
-    pub(super) may_require_login: bool,
+    pub may_require_login: bool,
     /// Folders whose scripts the host ran as functions.
-    pub(super) function_folders: Vec<String>,
+    pub function_folders: Vec<String>,
     /// The folder that the host published, relative to the file.
-    pub(super) output_folder: Option<PathBuf>,
+    pub output_folder: Option<PathBuf>,
     /// The file and the entry that is being converted, for messages.
     file: String,
     entry: String,
+    budget: Budget,
 }
 
-/// One line of `_redirects`, or a path line and one header for `_headers`. It is not validated.
+/// A rule that edges accept.
 #[derive(Debug)]
-pub(super) struct ConvertedRule {
-    pub(super) place: String,
-    pub(super) rule_file: &'static str,
-    pub(super) text: String,
+pub struct ConvertedRule {
+    /// The entry that it comes from, as in [`Problem::place`].
+    pub place: String,
+    /// [`REDIRECTS`] or [`HEADERS`].
+    pub rule_file: &'static str,
+    /// One line of `_redirects`, or a path line and one header for `_headers`.
+    pub text: String,
+}
+
+/// Why an entry cannot be converted, and the error rules that take its place.
+struct Skipped {
+    reason: String,
+    errors: Vec<ErrorRule>,
+}
+
+impl From<String> for Skipped {
+    fn from(reason: String) -> Self {
+        Self { reason, errors: Vec::new() }
+    }
+}
+
+impl From<&str> for Skipped {
+    fn from(reason: &str) -> Self {
+        reason.to_owned().into()
+    }
 }
 
 impl Conversion {
-    /// Converts the text of `file`. Its name decides the format, or else its content.
-    pub(super) fn new(file: &str, text: &str) -> Self {
-        let mut conversion = Self { file: file.to_owned(), ..Self::default() };
+    /// Converts the configuration file called `name`. Its name decides the format, or else its content.
+    ///
+    /// `files` has the paths of the deploy. They affect only the rules and warnings of `ws-resources.json`, so a caller that needs
+    /// only exclusions or access rules can pass none.
+    pub fn new(name: &str, content: &[u8], files: &BTreeSet<&str>) -> Self {
+        let mut conversion = Self { file: name.to_owned(), ..Self::default() };
+        let error = if content.len() > MAX_CONFIG_BYTES {
+            format!("the file is larger than {MAX_CONFIG_BYTES} bytes; remove some of its rules")
+        } else {
+            let text: Cow<'_, str> =
+                written::text(content).unwrap_or_else(|_| String::from_utf8_lossy(content));
+            conversion.convert(name, &text, files);
+            if !conversion.budget.is_exhausted() {
+                return conversion;
+            }
+            "the file expands to too many rules; use fewer entries or simpler patterns".to_owned()
+        };
+        let place = name.to_owned();
+        let problem = Problem { severity: Severity::Invalid, place, message: error };
+        Self { rules: Vec::new(), problems: vec![problem], ..conversion }
+    }
+
+    /// The parsers of both formats limit the depth of nesting.
+    fn convert(&mut self, name: &str, text: &str, files: &BTreeSet<&str>) {
         let lines: Vec<_> =
             text.lines().flat_map(|line| line.split('\r')).map(normalize_blanks).collect();
-        let is_json = lines.concat().trim_start().starts_with('{') || file.ends_with(".json");
-        let parse = |text: &str| match is_json {
-            true => serde_json::from_str::<Value>(text).map_err(|error| error.to_string()),
+        let text = lines.join("\n");
+        let is_json = text.trim_start().starts_with('{') || name.ends_with(".json");
+        let parsed = match is_json {
+            true => serde_json::from_str::<Value>(&text).map_err(|error| error.to_string()),
             // The error's own text would quote the line, which may have a password.
-            false => toml::from_str(text).map_err(|error| {
+            false => toml::from_str::<Value>(&text).map_err(|error| {
                 let before =
                     error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
                 format!("{} at line {}", error.message(), before.split('\n').count())
             }),
         };
-        match parse(&lines.join("\n")) {
+        match parsed {
             Ok(config) if !config.is_object() => {
-                conversion.skip_text(&config.to_string(), "the file must be one JSON object");
+                self.skip(&config.to_string(), "the file must be one JSON object".into());
             }
-            Ok(config) if !is_json => netlify::convert(&config, &mut conversion),
+            Ok(config) if !is_json => netlify::convert(&config, self),
             Ok(config)
-                if file.ends_with("ws-resources.json")
-                    || !file.ends_with("vercel.json") && site_builder::is_format(&config) =>
+                if name.ends_with("ws-resources.json")
+                    || !name.ends_with("vercel.json") && site_builder::is_format(&config) =>
             {
-                site_builder::convert(&config, &mut conversion);
+                site_builder::convert(&config, files, self);
             }
-            Ok(config) => vercel::convert(&config, &mut conversion),
+            Ok(config) => vercel::convert(&config, self),
             Err(error) => {
-                conversion.may_require_login =
-                    login::has_condition(text) && login::is_mentioned(text);
+                self.may_require_login = login::has_condition(&text) && login::is_mentioned(&text);
                 let active = lines.iter().filter(|line| !line.trim_start().starts_with('#'));
-                conversion.skip_text(
+                self.skip(
                     &active.cloned().collect::<Vec<_>>().join(" "),
-                    &format!("the file is invalid: {error}"),
+                    format!("the file is invalid: {error}").into(),
                 );
             }
         }
-        conversion
     }
 
     fn place(&self) -> String {
-        format!("{} {}", self.file, self.entry).trim_end().to_owned()
+        match self.entry.as_str() {
+            "" => self.file.clone(),
+            entry => format!("{}: {entry}", self.file),
+        }
     }
 
-    /// Converts each entry of a list or a map. `convert` gets its key and its value, and returns the reason if it skips the entry.
-    fn for_each(
+    /// Converts each entry of a list or a map. `convert` gets its key, which is empty in a list, and its value.
+    fn for_each<'c>(
         &mut self,
-        config: &Value,
+        config: &'c Value,
         section: &str,
-        mut convert: impl FnMut(&mut Self, &str, &Value) -> Result<(), String>,
+        mut convert: impl FnMut(&mut Self, &'c str, &'c Value) -> Result<(), Skipped>,
     ) {
-        let entries: Vec<(String, &Value)> = match &config[section] {
-            Value::Null => Vec::new(),
-            Value::Array(list) => {
-                (1..).zip(list).map(|(n, entry)| (format!("#{n}"), entry)).collect()
-            }
-            Value::Object(map) => map.iter().map(|(key, entry)| (key.clone(), entry)).collect(),
-            other => vec![(String::new(), other)],
+        let entries: Vec<(&str, &Value)> = match &config[section] {
+            Value::Object(map) => map.iter().map(|(key, entry)| (key.as_str(), entry)).collect(),
+            other => text::list(other).iter().map(|entry| ("", entry)).collect(),
         };
-        for (key, entry) in entries {
-            let source =
-                string(entry, &["from", "for", "source", "src"]).map(|it| format!(" ({it:.60})"));
-            self.entry = format!("{section} {key}{}", source.unwrap_or_default());
-            if let Err(reason) = convert(self, &key, entry) {
-                self.skip_text(&format!("{key}={entry}"), &reason);
+        for (index, (key, entry)) in entries.into_iter().enumerate() {
+            if self.budget.is_exhausted() {
+                break;
+            }
+            self.entry = match (key, string(entry, &["from", "for", "source", "src"])) {
+                ("", Ok(source)) => format!("{section}[{index}] ({})", excerpt(&to_word(source))),
+                ("", Err(_)) => format!("{section}[{index}]"),
+                (key, _) => format!("{section}[{:?}]", excerpt(key)),
+            };
+            if let Err(skipped) = convert(self, key, entry) {
+                self.skip(&format!("{key}={entry}"), skipped);
             }
         }
         self.entry.clear();
     }
 
+    fn report(&mut self, severity: Severity, message: String) {
+        let place = self.place();
+        if self.budget.spend(place.len() + message.len()) {
+            self.problems.push(Problem { severity, place, message });
+        }
+    }
+
     fn warn(&mut self, message: &str) {
-        self.problems.push((Severity::Unsupported, format!("{}: {message}", self.place())));
+        self.report(Severity::Warning, message.to_owned());
     }
 
     fn refuse(&mut self, restriction: &'static str) {
-        self.problems.push((
-            Severity::RestrictsAccess,
-            format!("{}: {}", self.place(), Reason::AccessRule(restriction)),
-        ));
+        self.report(Severity::RestrictsAccess, Reason::AccessRule(restriction).to_string());
     }
 
-    /// Reports TOML or JSON that is not converted. It stops the deploy if one of its keys restricts access.
-    fn skip_text(&mut self, text: &str, reason: &str) {
+    /// Reports an entry whose effect is lost, and adds its error rules.
+    fn unsupported(&mut self, Skipped { reason, errors }: Skipped) {
+        let effect = describe_effect(&errors);
+        self.report(Severity::Unsupported, format!("not converted: {reason}; {effect}"));
+        for error in errors {
+            self.push(REDIRECTS, error.text());
+        }
+    }
+
+    /// Reports TOML or JSON whose effect is lost.
+    fn skip(&mut self, text: &str, skipped: Skipped) {
+        self.unsupported(skipped);
+        self.refuse_restrictions(text);
+    }
+
+    /// Reports TOML or JSON that had no effect on the previous host either.
+    fn ignore(&mut self, text: &str, reason: &str) {
         self.warn(&format!("not converted: {reason}"));
+        self.refuse_restrictions(text);
+    }
+
+    /// Stops the deploy if a key in text that is not converted restricts access.
+    fn refuse_restrictions(&mut self, text: &str) {
         let text = text.to_ascii_lowercase().replace(['"', '\''], "").replace([':', '='], " = ");
         let words: Vec<_> =
             text.split([' ', ',', '{', '}', '.']).filter(|word| !word.is_empty()).collect();
@@ -148,67 +239,58 @@ impl Conversion {
 
     /// Adds a line of `_redirects`.
     fn redirect<'a>(&mut self, words: impl IntoIterator<Item = &'a str>) {
-        let text = words.into_iter().map(to_word).collect::<Vec<_>>().join(" ");
-        self.rules.push(ConvertedRule { place: self.place(), rule_file: REDIRECTS, text });
+        self.add(REDIRECTS, words.into_iter().map(to_word).collect::<Vec<_>>().join(" "));
     }
 
     fn header(&mut self, path: &str, name: &str, value: &Value) {
+        if self.budget.is_exhausted() {
+            return;
+        }
         let value =
             normalize_blanks(&plain(value)).split_whitespace().collect::<Vec<_>>().join(" ");
         // A name that would be read as a comment, a path or a removal becomes an invalid one.
         let name = normalize_blanks(name).replace(['#', '/', '!', ':'], "?");
-        let text = format!("{}\n  {}: {value}", to_word(path), name.trim());
-        self.rules.push(ConvertedRule { place: self.place(), rule_file: HEADERS, text });
+        self.add(HEADERS, format!("{}\n  {}: {value}", to_word(path), name.trim()));
     }
 
     /// Adds the headers in a map of names and values.
-    fn headers(&mut self, path: &str, values: &Value) -> Result<(), String> {
+    fn headers(&mut self, path: &str, values: &Value) -> Result<(), Skipped> {
         for (name, value) in values.as_object().ok_or("it has no map of headers")? {
             self.header(path, name, value);
         }
         Ok(())
     }
-}
 
-/// Returns the first of these fields that is a string.
-fn string<'a>(entry: &'a Value, names: &[&str]) -> Result<&'a str, String> {
-    names
-        .iter()
-        .find_map(|name| entry[name].as_str())
-        .ok_or_else(|| format!("it has no string {:?}", names[0]))
-}
+    /// Adds a rule if edges accept it, and reports it otherwise.
+    fn add(&mut self, rule_file: &'static str, text: String) {
+        if !self.budget.spend(text.len()) {
+            return;
+        }
+        let reasons = ignored_rules(rule_file, text.as_bytes()).into_iter().map(|it| it.reason);
+        let Some(reason) = reasons.min_by_key(|it| it.severity() != Severity::RestrictsAccess)
+        else {
+            return self.push(rule_file, text);
+        };
+        let severity = match &reason {
+            Reason::FileTooLarge { .. } => Severity::Invalid,
+            // The entry is incomplete, so it had no effect on the previous host either.
+            Reason::NoTarget | Reason::NoValue(_) => Severity::Warning,
+            Reason::Target(word) if parse_status(word).is_some() => Severity::Warning,
+            // The line is ours, so the entry may well be valid on the previous host.
+            _ if reason.severity() == Severity::Invalid => Severity::Unsupported,
+            _ => reason.severity(),
+        };
+        if severity != Severity::Unsupported {
+            return self.report(severity, format!("not converted: {reason}"));
+        }
+        let error = (rule_file == REDIRECTS).then(|| ErrorRule::for_line(&text, &reason));
+        self.unsupported(Skipped { reason: reason.to_string(), errors: Vec::from_iter(error) });
+    }
 
-/// Returns the items of a list. A value without brackets is one item, so that a condition or an exclusion is never lost.
-fn list(value: &Value) -> &[Value] {
-    match value {
-        Value::Null => &[],
-        Value::Array(items) => items,
-        item => std::slice::from_ref(item),
+    fn push(&mut self, rule_file: &'static str, text: String) {
+        let place = self.place();
+        if self.budget.spend(place.len() + text.len()) {
+            self.rules.push(ConvertedRule { place, rule_file, text });
+        }
     }
 }
-
-/// Formats a value without quotes, and a list with commas.
-fn plain(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        Value::Array(items) => items.iter().map(plain).collect::<Vec<_>>().join(", "),
-        other => other.to_string(),
-    }
-}
-
-/// Encodes text so that it is one word of a rule, and not a comment.
-fn to_word(text: &str) -> String {
-    let word = normalize_blanks(text).trim().replace(' ', "%20");
-    word.strip_prefix('#').map(|rest| format!("%23{rest}")).unwrap_or(word)
-}
-
-/// Adds the leading slash that other hosts do not require.
-fn rooted(path: &str) -> String {
-    let path = path.trim_matches(wcdn_site::is_blank).trim_start_matches("./");
-    let has_scheme = path.split(['/', '?']).next().is_some_and(|start| start.find(':') > Some(0));
-    if path.starts_with('/') || has_scheme { path.to_owned() } else { format!("/{path}") }
-}
-
-#[cfg(test)]
-mod tests;

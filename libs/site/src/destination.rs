@@ -5,6 +5,8 @@ use percent_encoding::{
 };
 use wcdn_types::normalize_nfc;
 
+use crate::origin::to_ascii_host;
+
 /// A target URL with placeholders, such as `/blog/:splat` or `https://example.com/:year`. It is either a local path
 /// with one leading slash, or has a scheme and host that no request path can change.
 #[derive(Debug)]
@@ -43,7 +45,15 @@ const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
 impl RedirectTarget {
     /// Parses a rule's target. Returns `None` unless it is a local path or an HTTP(S) URL.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let url = utf8_percent_encode(text, TARGET_ENCODE_SET).to_string();
+        let url = match text.split_once("://") {
+            Some((scheme @ ("http" | "https"), rest)) => {
+                let (host, rest) =
+                    rest.split_at(rest.find([':', '/', '?', '#']).unwrap_or(rest.len()));
+                let rest = utf8_percent_encode(rest, TARGET_ENCODE_SET);
+                format!("{scheme}://{}{rest}", to_ascii_host(host)?)
+            }
+            _ => utf8_percent_encode(text, TARGET_ENCODE_SET).to_string(),
+        };
         let is_local = url.starts_with('/') && !url.starts_with("//");
         (is_local || is_external_url(&url)).then(|| Self(url.into()))
     }
@@ -167,6 +177,7 @@ mod tests {
             "https://:splat/",
             "https://example.com:splat",
             "https://user@example.com/",
+            "https://example.com\u{ff0f}.example.org/",
             "https://example.com\\@example.org/",
         ] {
             assert!(RedirectTarget::parse(text).is_none(), "{text}");

@@ -107,6 +107,16 @@ pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
         && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
 }
 
+/// Returns whether a reserved header only describes the transfer, or configures the cache of another CDN. Edges do both
+/// themselves, so a site works the same without its rule for that header.
+pub(super) fn is_managed_by_edge(name: &str) -> bool {
+    TRANSFER_HEADERS.contains(&name) && name != "location"
+        || EDGE_CONTROLLED_HEADERS.contains(&name)
+        || name == "edge-control"
+        || name.starts_with("surrogate-")
+        || name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
+}
+
 /// Returns whether a Walrus Site may set this header. It has an origin of its own, so it may set more than other sites,
 /// but nothing that affects sibling host names, as cookies do.
 pub(super) fn is_allowed_on_own_host(name: &HeaderName) -> bool {

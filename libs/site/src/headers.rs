@@ -32,6 +32,20 @@ pub(super) struct HeaderRules {
     pub(super) has_encodings: bool,
     /// Whether any block has credentials.
     pub(super) has_passwords: bool,
+    /// Whether any block matches the served file.
+    has_file_blocks: bool,
+    locks: Locks,
+}
+
+/// The paths that the `Basic-Auth` rules of a website vault cover.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Locks {
+    #[default]
+    None,
+    /// Those of the locked blocks.
+    Blocks,
+    /// All, because a rule has no supported path.
+    All,
 }
 
 /// The headers under one path line.
@@ -42,6 +56,11 @@ pub(super) struct HeaderBlock {
     added: Vec<(HeaderName, HeaderValue)>,
     media: Option<MediaType>,
     credentials: Vec<Credential>,
+    /// Whether the block has a `Basic-Auth` rule in a website vault.
+    is_locked: bool,
+    /// Whether the path matches the name of the served file instead of the requested path. Of such blocks, only the last
+    /// one that matches applies.
+    matches_file: bool,
     /// Whether the path starts with a host name.
     has_host: bool,
     /// Total size of the block's lines in bytes.
@@ -49,6 +68,9 @@ pub(super) struct HeaderBlock {
     /// Line number of the block's path.
     pub(super) line: usize,
 }
+
+/// The line that makes a block match the served file.
+pub(super) const MATCH_FILE: &str = "WCDN-Match: file";
 
 /// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
 pub(super) const MAX_RULE_BLOCKS_PER_FILE: usize = 1_000;
@@ -95,7 +117,10 @@ impl HeaderRules {
             if passwords::is_rule(line) {
                 let result = match host {
                     HostKind::Own => headers.add_passwords(line, path_error.is_none(), &mut pairs),
-                    HostKind::Shared => Err(Reason::AccessRule("Basic-Auth")),
+                    HostKind::Shared => {
+                        headers.lock(path_error.is_none() && !is_path);
+                        Err(Reason::AccessRule("Basic-Auth"))
+                    }
                 };
                 ignored.extend(result.err().map(|reason| Ignored { line: Some(number), reason }));
                 if is_path {
@@ -122,7 +147,8 @@ impl HeaderRules {
         }
         let has_encodings = (headers.blocks.iter().flat_map(|(_, block)| &block.added))
             .any(|(name, _)| name == CONTENT_ENCODING);
-        (Self { has_encodings, ..headers }, ignored)
+        let has_file_blocks = headers.blocks.iter().any(|(_, block)| block.matches_file);
+        (Self { has_encodings, has_file_blocks, ..headers }, ignored)
     }
 
     fn begin_block(&mut self, line: usize, path: &str, host: HostKind) -> Result<(), Reason> {
@@ -167,6 +193,28 @@ impl HeaderRules {
         Ok(())
     }
 
+    /// Locks the open block, or else every path.
+    fn lock(&mut self, has_path: bool) {
+        match self.blocks.last_mut().filter(|_| has_path) {
+            Some(block) => {
+                block.is_locked = true;
+                self.locks = self.locks.max(Locks::Blocks);
+            }
+            None => self.locks = Locks::All,
+        }
+    }
+
+    /// Returns whether a path is locked, or is a name or a compressed copy of a page that is.
+    pub(super) fn is_locked(&self, path: &str) -> bool {
+        if self.locks != Locks::Blocks {
+            return self.locks == Locks::All;
+        }
+        let original = [".br", ".gz", ".zst"].into_iter().find_map(|it| path.strip_suffix(it));
+        with_clean_urls(path)
+            .chain(original.into_iter().flat_map(with_clean_urls))
+            .any(|path| self.blocks.matching(path.into()).any(|(_, block)| block.is_locked))
+    }
+
     /// Returns the credentials for a path, or for the clean URL of the page that it names.
     pub(super) fn credentials(&self, url: RequestUrl<'_>) -> Option<&[Credential]> {
         if !self.has_passwords {
@@ -196,7 +244,8 @@ impl HeaderRules {
             let path = pattern.example_path();
             let preceding =
                 self.blocks.matching((&path).into()).take_while(|(_, it)| it.line <= block.line);
-            preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_HEADER_BYTES_PER_PATH
+            let combined = preceding.filter(|(_, it)| !it.matches_file || it.line == block.line);
+            combined.map(|(_, it)| it.bytes).sum::<usize>() > MAX_HEADER_BYTES_PER_PATH
         });
         oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: HEADERS_TOO_LARGE })
     }
@@ -219,10 +268,28 @@ impl HeaderRules {
         move |path: &str| patterns.iter().any(|pattern| pattern.matches(path))
     }
 
-    /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
+    /// Returns the blocks for a URL that serves the file `name`. The block for the file comes last.
+    fn matching(&self, url: RequestUrl<'_>, name: &str) -> impl Iterator<Item = &HeaderBlock> {
+        let for_file = if self.has_file_blocks { self.file_block(url, name) } else { None };
+        let for_path = self.blocks.matching(url).map(|(_, block)| block);
+        for_path.filter(|block| !block.matches_file).chain(for_file)
+    }
+
+    fn file_block(&self, url: RequestUrl<'_>, name: &str) -> Option<&HeaderBlock> {
+        let is_folder = name.is_empty() || name.ends_with('/');
+        let name = format!("{name}{}", if is_folder { "index.html" } else { "" });
+        let blocks = self.blocks.matching(RequestUrl { path: &name, ..url });
+        blocks.map(|(_, block)| block).filter(|block| block.matches_file).last()
+    }
+
     pub(super) fn for_path(&self, url: RequestUrl<'_>) -> HeaderMap {
+        self.for_file(url, url.path)
+    }
+
+    /// Merges the headers of all blocks that match. The last block wins, except for multi-value headers.
+    pub(super) fn for_file(&self, url: RequestUrl<'_>, name: &str) -> HeaderMap {
         let (mut headers, mut remaining_bytes) = (HeaderMap::new(), MAX_HEADER_BYTES_PER_PATH);
-        for (_, block) in self.blocks.matching(url) {
+        for block in self.matching(url, name) {
             let Some(left) = remaining_bytes.checked_sub(block.bytes) else { break };
             remaining_bytes = left;
             for name in &block.replaced {
@@ -236,11 +303,11 @@ impl HeaderRules {
     }
 
     pub(super) fn media_type(&self, url: RequestUrl<'_>) -> Option<&MediaType> {
-        let mut media = None;
-        for (_, block) in self.blocks.matching(url) {
-            media = block.media.as_ref().or(media);
-        }
-        media
+        self.media_type_of_file(url, url.path)
+    }
+
+    pub(super) fn media_type_of_file(&self, url: RequestUrl<'_>, name: &str) -> Option<&MediaType> {
+        self.matching(url, name).filter_map(|block| block.media.as_ref()).last()
     }
 }
 
@@ -250,6 +317,10 @@ impl HeaderBlock {
         self.bytes = Some(self.bytes + line.len())
             .filter(|bytes| *bytes <= MAX_HEADER_BYTES_PER_PATH)
             .ok_or(HEADERS_TOO_LARGE)?;
+        if line.eq_ignore_ascii_case(MATCH_FILE) {
+            self.matches_file = true;
+            return Ok(());
+        }
         if let Some(name) = line.strip_prefix('!') {
             let name = parse_header_name(name)?;
             if !host.allows(&name, "") {

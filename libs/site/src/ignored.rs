@@ -1,6 +1,20 @@
 //! Why a line of `_redirects` or `_headers` has no effect.
 
-use crate::words::{is_url, parse_status};
+use crate::{
+    header_names::is_managed_by_edge,
+    words::{is_url, parse_status},
+};
+
+/// A finding about a rule.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Problem {
+    /// The effect on a deploy.
+    pub severity: Severity,
+    /// Where the rule is, such as `_redirects line 3` or `vercel.json: rewrites[2] (/api/:path*)`.
+    pub place: String,
+    /// The cause. For an unsupported rule, it also says what accepting the rule does.
+    pub message: String,
+}
 
 /// A line, or a whole file, that edges ignore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,6 +33,11 @@ impl Ignored {
             *bytes = usize::try_from(size).unwrap_or(usize::MAX).max(*bytes);
         }
         self
+    }
+
+    /// Names the line in the file called `name`.
+    pub(crate) fn place(&self, name: &str) -> String {
+        self.line.map_or_else(|| name.to_owned(), |number| format!("{name} line {number}"))
     }
 }
 
@@ -44,9 +63,7 @@ pub enum Reason {
     Path(String),
     #[error("the redirect rule has no target; write FROM TO [STATUS]")]
     NoTarget,
-    #[error(
-        "unsupported target {0:?}; use a path that starts with /, or an http(s) URL with an ASCII (Punycode) host name"
-    )]
+    #[error("unsupported target {0:?}; use a path that starts with /, or an http(s) URL")]
     Target(String),
     #[error(
         "unsupported status {0:?}; use 200, 301, 302, 303, 307, 308, or an error status such as 404"
@@ -57,8 +74,10 @@ pub enum Reason {
          other condition"
     )]
     Condition(String),
-    #[error("proxying to another host is not supported; use a redirect status such as 302")]
+    #[error("proxying to another host is not supported; send these requests to that host directly")]
     Proxy,
+    #[error("the rule serves a function, and WCDN runs no functions")]
+    Function,
     #[error(
         "the header has no valid path line above it; put a URL path such as /assets/* before the header"
     )]
@@ -111,9 +130,11 @@ pub enum Reason {
 }
 
 /// The effect of an ignored line on a deploy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Severity {
-    /// The rule is valid on another host and protects nothing. The deploy proceeds.
+    /// The rule is harmless, such as one that matches nothing. The deploy proceeds.
+    Warning,
+    /// The rule has an effect on another host that edges cannot reproduce. The deploy proceeds only if the caller accepts that.
     Unsupported,
     /// The line is malformed, or the file exceeds a limit.
     Invalid,
@@ -129,19 +150,19 @@ impl Reason {
             | Self::MalformedPassword
             | Self::PasswordWithoutPath
             | Self::TooManyPasswords => Severity::RestrictsAccess,
+            Self::Shadowed | Self::UnknownHost(_) | Self::MissingTarget(_) => Severity::Warning,
+            Self::ReservedHeader(name) if is_managed_by_edge(name) => Severity::Warning,
             Self::Status(word) if parse_status(word).is_some() => Severity::Unsupported,
             Self::Target(word) if is_url(word) => Severity::Unsupported,
             Self::Condition(word) if word.contains('=') => Severity::Unsupported,
             Self::Path(_)
             | Self::Proxy
+            | Self::Function
             | Self::ReservedHeader(_)
             | Self::NotAscii(_)
             | Self::MediaType(_)
             | Self::Encoding(_)
-            | Self::Shadowed
-            | Self::IgnoredPath
-            | Self::UnknownHost(_)
-            | Self::MissingTarget(_) => Severity::Unsupported,
+            | Self::IgnoredPath => Severity::Unsupported,
             _ => Severity::Invalid,
         }
     }

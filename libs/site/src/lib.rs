@@ -5,6 +5,7 @@
 //! [`walrus`] does the same for Walrus Sites, which have their rules on chain.
 
 pub mod checks;
+pub mod convert;
 pub mod deploy;
 mod destination;
 pub mod fingerprint;
@@ -16,6 +17,7 @@ pub mod immutable;
 mod lines;
 mod matched;
 pub mod media_type;
+pub mod merge;
 mod origin;
 pub mod passwords;
 mod pattern;
@@ -26,6 +28,7 @@ mod search;
 mod table;
 #[cfg(test)]
 mod tests;
+mod unsupported;
 pub mod walrus;
 mod words;
 
@@ -39,15 +42,20 @@ pub use self::search::Search;
 pub use self::{
     folder_object::file_name_of_key,
     headers::REMOVABLE_HEADERS,
-    ignored::{Ignored, Reason, Severity},
+    ignored::{Ignored, Problem, Reason, Severity},
     lines::{is_blank, normalize_blanks},
     matched::MatchedRule,
+    merge::{MergedRules, RuleSources, merge},
     passwords::Credential,
     request::{RequestUrl, merge_slashes, remove_dot_segments},
     search::{PathResolution, Step, candidate_names},
+    unsupported::UnsupportedCause,
 };
 use self::{
-    header_names::HostKind, headers::HeaderRules, media_type::MediaType, redirects::Redirects,
+    header_names::HostKind,
+    headers::HeaderRules,
+    media_type::MediaType,
+    redirects::{Redirects, RuleAction},
 };
 
 /// Name of the redirect rules file in a vault.
@@ -125,6 +133,30 @@ impl Rules {
         self.headers.for_path(path.into())
     }
 
+    /// Like [`Self::headers`], for a URL that a rewrite, a clean URL or a 404 page resolves to the file `name`.
+    pub fn headers_of_file(&self, url: RequestUrl<'_>, name: &str) -> HeaderMap {
+        self.headers.for_file(url, name)
+    }
+
+    /// Returns why a path that resolves to nothing must get status 501 instead of 404: its rule is one that edges cannot apply.
+    /// The arguments are those of a [`PathResolution`].
+    pub fn unsupported_rule<'u>(
+        &self,
+        path: impl Into<RequestUrl<'u>>,
+        query: Option<&str>,
+    ) -> Option<UnsupportedCause> {
+        match self.redirects.first_match(path.into(), query)? {
+            (RuleAction::Unsupported(cause), _) => Some(cause),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a `Basic-Auth` rule of a website vault covers a path or a file name. Edges check no passwords there, so
+    /// they must not serve it to anonymous viewers. As for [`Self::credentials`], the caller checks both.
+    pub fn is_locked(&self, path: &str) -> bool {
+        self.headers.is_locked(path)
+    }
+
     /// Returns whether a forced rule applies to a path, even if it has a file. The arguments are those of a
     /// [`PathResolution`].
     pub fn is_forced<'u>(&self, path: impl Into<RequestUrl<'u>>, query: Option<&str>) -> bool {
@@ -163,12 +195,22 @@ impl Rules {
     pub fn media_type<'u>(&self, path: impl Into<RequestUrl<'u>>) -> Option<&MediaType> {
         self.headers.media_type(path.into())
     }
+
+    /// Like [`Self::media_type`], for a URL that resolves to the file `name`.
+    pub fn media_type_of_file(&self, url: RequestUrl<'_>, name: &str) -> Option<&MediaType> {
+        self.headers.media_type_of_file(url, name)
+    }
 }
 
 /// Lists what an edge ignores in the vault file called `name`, in line order. Empty unless `name` is [`REDIRECTS`] or
 /// [`HEADERS`].
 pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
     ignored_on(HostKind::Shared, name, file)
+}
+
+/// Like [`ignored()`], for a rule file of a deploy.
+pub fn ignored_rules(name: &str, file: &[u8]) -> Vec<Ignored> {
+    ignored_on(HostKind::Own, name, file)
 }
 
 fn ignored_on(host: HostKind, name: &str, file: &[u8]) -> Vec<Ignored> {

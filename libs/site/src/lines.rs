@@ -2,13 +2,16 @@
 
 use crate::ignored::Reason;
 
-/// Returns the trimmed lines with their numbers, without empty lines and comments. LF, CRLF and CR each end a line.
-pub(super) fn numbered_lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+/// Returns all lines. LF, CRLF and CR each end a line.
+pub(super) fn split_lines(file: &[u8]) -> impl Iterator<Item = &[u8]> {
     let file = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
-    let lines = file
-        .split(|byte| *byte == b'\n')
-        .flat_map(|line| line.strip_suffix(b"\r").unwrap_or(line).split(|byte| *byte == b'\r'));
-    let lines = (1..).zip(lines.map(|line| {
+    file.split(|byte| *byte == b'\n')
+        .flat_map(|line| line.strip_suffix(b"\r").unwrap_or(line).split(|byte| *byte == b'\r'))
+}
+
+/// Returns the trimmed lines with their numbers, without empty lines and comments.
+pub(super) fn numbered_lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+    let lines = (1..).zip(split_lines(file).map(|line| {
         str::from_utf8(line)
             .map_or(line.trim_ascii(), |text| text.trim_matches(is_blank).as_bytes())
     }));

@@ -9,7 +9,7 @@ use crate::{RequestUrl, Rules, lines::numbered_lines, redirects::RuleAction, to_
 pub struct MatchedRule {
     /// The line number, from 1.
     pub line: usize,
-    /// The location of a redirect, or the decoded path of a rewrite without its leading slash.
+    /// The location of a redirect, or the decoded path of a rewrite without its leading slash. Empty for an unsupported rule.
     pub target: String,
     /// The response status.
     pub status: StatusCode,
@@ -20,9 +20,12 @@ pub struct MatchedRule {
 impl Rules {
     /// Returns the rule that a [`PathResolution`](crate::PathResolution) with these arguments uses.
     pub fn matching_rule(&self, url: RequestUrl<'_>, query: Option<&str>) -> Option<MatchedRule> {
-        let (action, rule) = self.redirects.first_rule(url, query)?;
-        let (RuleAction::Redirect { to: target, status }
-        | RuleAction::Rewrite { path: target, status }) = action;
+        let rule = self.redirects.first_rule(url, query)?;
+        let (target, status) = match rule.action {
+            RuleAction::Redirect { to, status } => (to, status),
+            RuleAction::Rewrite { path, status } => (path, status),
+            RuleAction::Unsupported(_) => (String::new(), StatusCode::NOT_IMPLEMENTED),
+        };
         Some(MatchedRule { line: rule.line, target, status, is_forced: rule.is_forced })
     }
 }

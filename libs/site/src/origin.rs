@@ -15,7 +15,9 @@ impl OriginPattern {
         let is_https = scheme.eq_ignore_ascii_case("https");
         let (host, path) = rest.find('/').map_or((rest, "/"), |at| rest.split_at(at));
         let without_port = host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
-        let host = without_port.map_or(host, |(host, _)| host).trim_end_matches('.');
+        let host = without_port.map_or(host, |(host, _)| host);
+        let host = to_ascii_host(host)?;
+        let host = host.trim_end_matches('.');
         let is_label = |(at, label): (usize, &str)| {
             let name = label.strip_prefix(':').unwrap_or(label);
             (at, label) == (0, "*")
@@ -37,4 +39,16 @@ impl OriginPattern {
         self.host.rsplit('.').all(matches)
             && (self.host.starts_with('*') || labels.next().is_none())
     }
+}
+
+/// Converts the Unicode labels of a host name to Punycode, in which browsers send them. Other labels may be patterns, and are unchanged.
+pub(super) fn to_ascii_host(host: &str) -> Option<String> {
+    // Some characters map to delimiters, such as a full-width slash.
+    let is_name =
+        |text: &String| text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+    let convert = |label: &str| match label.is_ascii() {
+        true => Some(label.to_owned()),
+        false => idna::domain_to_ascii(label).ok().filter(is_name),
+    };
+    Some(host.split('.').map(convert).collect::<Option<Vec<_>>>()?.join("."))
 }

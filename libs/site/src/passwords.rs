@@ -37,7 +37,7 @@ pub fn first_rule_line(file: &[u8]) -> Option<usize> {
 
 /// Returns a `_headers` file as UTF-8, with each password replaced by the result of `hash`. Rules in comments are removed.
 ///
-/// The file must have passed [`crate::checks::ignored_rules`]. `hash` is called once for each different pair, and must
+/// The file must have passed [`crate::ignored_rules`]. `hash` is called once for each different pair, and must
 /// return an existing hash unchanged.
 ///
 /// # Errors
@@ -99,7 +99,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{HEADERS, MAX_CREDENTIALS, Rules, Severity, checks::ignored_rules};
+    use crate::{HEADERS, MAX_CREDENTIALS, Rules, Severity, ignored_rules};
 
     fn fake_hash(_password: &str) -> String {
         format!("{HASH_PREFIX}{}", "x".repeat(73))

@@ -90,6 +90,14 @@ impl PathPattern {
         }
     }
 
+    /// Returns the text before the first placeholder or wildcard.
+    pub(super) fn literal_prefix(&self) -> &str {
+        match self.pieces.first() {
+            Some(PatternToken::Literal(text)) => text,
+            _ => "",
+        }
+    }
+
     /// Returns one path that matches.
     pub(super) fn example_path(&self) -> String {
         let start = self.pieces.iter().flat_map(|piece| match piece {

@@ -13,13 +13,15 @@ use super::{
     merge_slashes,
     pattern::PathPattern,
     table::RuleTable,
-    words::{condition_name, is_url, parse_status},
+    unsupported::{ErrorRule, UnsupportedCause},
+    words::{condition_name, is_url, parse_status, words},
 };
 
 /// Rules in file order.
 #[derive(Debug, Default)]
 pub(super) struct Redirects {
     pub(super) rules: RuleTable<Redirect>,
+    errors: RuleTable<ErrorEntry>,
     /// Whether any rule is forced.
     pub(super) has_forced: bool,
 }
@@ -34,6 +36,30 @@ pub(super) struct Redirect {
     pub(super) is_forced: bool,
 }
 
+/// A line whose paths get an error instead of the result of a later rule.
+#[derive(Debug)]
+struct ErrorEntry {
+    line: usize,
+    cause: UnsupportedCause,
+    origin: ErrorOrigin,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ErrorOrigin {
+    /// The line is an error rule.
+    Rule { is_forced: bool },
+    /// The line is an unsupported rule of a website vault, which may have been serving its pages for a long time.
+    IgnoredLine,
+}
+
+/// The rule that applies to a URL.
+pub(super) struct RuleMatch<'r> {
+    pub(super) action: RuleAction,
+    pub(super) pattern: &'r PathPattern,
+    pub(super) line: usize,
+    pub(super) is_forced: bool,
+}
+
 /// The action of a rule that matches a path.
 #[derive(Debug, Clone)]
 pub(super) enum RuleAction {
@@ -41,11 +67,16 @@ pub(super) enum RuleAction {
     Redirect { to: String, status: StatusCode },
     /// Serve the file at this path.
     Rewrite { path: String, status: StatusCode },
+    /// Return an error, because edges cannot apply the rule.
+    Unsupported(UnsupportedCause),
 }
+
+/// The target of a rule that only keeps its paths from later rules. No site has this file, so they get the 404 page.
+pub(super) const NOT_FOUND_TARGET: &str = "/.not-found";
 
 /// Limits on rules per file and characters per line.
 const MAX_RULES: usize = 2_000;
-const MAX_LINE_CHARS: usize = 1_000;
+pub(super) const MAX_LINE_CHARS: usize = 1_000;
 
 /// Limit on the rules of a site on its own host. Those with a placeholder or wildcard are still limited to [`MAX_RULES`].
 const MAX_SITE_RULES: usize = 10_000;
@@ -53,44 +84,65 @@ const MAX_SITE_RULES: usize = 10_000;
 impl Redirects {
     /// Parses a file, and lists the lines that it ignores.
     pub(super) fn parse(file: &[u8], host: HostKind) -> (Self, Vec<Ignored>) {
-        let (mut rules, mut ignored) = (RuleTable::default(), Vec::new());
+        let mut redirects = Self::default();
+        let mut ignored = Vec::new();
         let limit = if host == HostKind::Own { MAX_SITE_RULES } else { MAX_RULES };
+        let mut count = 0;
+        let mut pattern_count = 0;
         for (number, line) in numbered_lines(file) {
-            let parsed = check_count_below_limit(rules.len(), limit, "rules").and_then(|()| {
-                let text = decode_line(line, MAX_LINE_CHARS)?;
-                let rule = match parse_rule(&normalize_blanks(text), number, host) {
-                    // The path or the target itself may contain a non-ASCII space.
-                    Err(error)
-                        if error.severity() == Severity::Invalid && has_space_inside_word(text) =>
-                    {
-                        parse_rule(text, number, host).map_err(|_| error)
-                    }
-                    parsed => parsed,
-                }?;
+            let parsed = check_count_below_limit(count, limit, "rules").and_then(|()| {
+                let rule = parse_line(line, number, host)?;
                 if rule.0.exact_path().is_none() {
-                    check_count_below_limit(
-                        rules.pattern_count(),
-                        MAX_RULES,
-                        "rules with a placeholder or *",
-                    )?;
+                    let unit = "rules with a placeholder or *";
+                    check_count_below_limit(pattern_count, MAX_RULES, unit)?;
                 }
                 Ok(rule)
             });
             match parsed {
-                Ok((from, redirect)) => rules.add(from, redirect),
-                Err(reason) => ignored.push(Ignored {
-                    line: Some(number),
-                    reason: access_rule(line, &reason).unwrap_or(reason),
-                }),
+                Ok((from, redirect)) => {
+                    count += 1;
+                    pattern_count += usize::from(from.exact_path().is_none());
+                    redirects.add(from, redirect);
+                }
+                Err(reason) => {
+                    // A new deploy has error rules instead, and an older one must not change.
+                    if host == HostKind::Shared && reason.severity() == Severity::Unsupported {
+                        redirects.add_ignored(line, number, &reason);
+                    }
+                    let reason = access_rule(line, &reason).unwrap_or(reason);
+                    ignored.push(Ignored { line: Some(number), reason });
+                }
             }
         }
-        let has_forced = rules.iter().any(|(_, redirect)| redirect.is_forced);
-        (Self { rules, has_forced }, ignored)
+        (redirects, ignored)
+    }
+
+    fn add(&mut self, from: PathPattern, redirect: Redirect) {
+        let Redirect { line, status, is_forced, .. } = redirect;
+        self.has_forced |= is_forced;
+        match UnsupportedCause::from_target(redirect.to.as_str()) {
+            Some(cause) if status == StatusCode::NOT_IMPLEMENTED => {
+                let origin = ErrorOrigin::Rule { is_forced };
+                self.errors.add(from, ErrorEntry { line, cause, origin });
+            }
+            _ => self.rules.add(from, redirect),
+        }
+    }
+
+    fn add_ignored(&mut self, text: &[u8], line: usize, reason: &Reason) {
+        if self.errors.len() >= MAX_RULES {
+            return;
+        }
+        let ErrorRule { source, cause, .. } =
+            ErrorRule::for_line(&String::from_utf8_lossy(text), reason);
+        if let Some(from) = PathPattern::parse(&source).filter(|it| it.origin.is_none()) {
+            self.errors.add(from, ErrorEntry { line, cause, origin: ErrorOrigin::IgnoredLine });
+        }
     }
 
     /// Returns the number of rules.
     pub(super) fn len(&self) -> usize {
-        self.rules.len()
+        self.rules.len() + self.errors.len()
     }
 
     /// Returns the result of the first rule that matches a path, and whether that rule is forced.
@@ -99,7 +151,7 @@ impl Redirects {
         url: RequestUrl<'_>,
         query: Option<&str>,
     ) -> Option<(RuleAction, bool)> {
-        self.first_rule(url, query).map(|(action, rule)| (action, rule.is_forced))
+        self.first_rule(url, query).map(|rule| (rule.action, rule.is_forced))
     }
 
     /// Returns the first rule that matches a path, with its result.
@@ -107,7 +159,23 @@ impl Redirects {
         &self,
         url: RequestUrl<'_>,
         query: Option<&str>,
-    ) -> Option<(RuleAction, &Redirect)> {
+    ) -> Option<RuleMatch<'_>> {
+        let later = self.first_supported(url, query);
+        let end = later.as_ref().map_or(usize::MAX, |rule| rule.line);
+        let error = self
+            .errors
+            .matching(url)
+            .take_while(|(_, error)| error.line < end)
+            .find(|(pattern, error)| error.replaces(pattern, later.as_ref()));
+        let Some((pattern, error)) = error else { return later };
+        // An error must not reveal a file that the later rule hides.
+        let is_forced = error.origin == ErrorOrigin::Rule { is_forced: true }
+            || later.is_some_and(|rule| rule.is_forced);
+        let action = RuleAction::Unsupported(error.cause);
+        Some(RuleMatch { action, pattern, line: error.line, is_forced })
+    }
+
+    fn first_supported(&self, url: RequestUrl<'_>, query: Option<&str>) -> Option<RuleMatch<'_>> {
         let (requested, offsets) = (url, LazyCell::new(|| url.raw_offsets()));
         let raw_part = |start: usize, end: usize| {
             offsets.as_ref().and_then(|at| url.raw_path.get(at[start]..at[end]))
@@ -124,17 +192,39 @@ impl Redirects {
                         ),
                     )
                 });
-                Some((
-                    redirect.action_for(&values.collect::<Vec<_>>(), requested, query)?,
-                    redirect,
-                ))
+                let action = redirect.action_for(&values.collect::<Vec<_>>(), requested, query)?;
+                let Redirect { line, is_forced, .. } = *redirect;
+                Some(RuleMatch { action, pattern: from, line, is_forced })
             })
         };
         let decoded = find(url, false);
         // A placeholder also matches `a%2Fb`, but no spelling of a path may evade a forced rule.
-        let is_forced = decoded.as_ref().is_some_and(|(_, rule)| rule.is_forced);
+        let is_forced = decoded.as_ref().is_some_and(|rule| rule.is_forced);
         let raw = url.with_raw_segments().filter(|_| !is_forced).and_then(|url| find(url, true));
-        decoded.into_iter().chain(raw).min_by_key(|(_, rule)| rule.line)
+        decoded.into_iter().chain(raw).min_by_key(|rule| rule.line)
+    }
+}
+
+impl ErrorEntry {
+    /// Returns whether the error applies instead of `later`, the next rule that matches.
+    fn replaces(&self, pattern: &PathPattern, later: Option<&RuleMatch<'_>>) -> bool {
+        let Some(RuleMatch {
+            action: RuleAction::Rewrite { status, .. },
+            pattern: from,
+            is_forced,
+            ..
+        }) = later
+        else {
+            return self.origin != ErrorOrigin::IgnoredLine;
+        };
+        match self.origin {
+            // A rule that denies access returns an error too.
+            ErrorOrigin::Rule { .. } => !(*is_forced && status.is_client_error()),
+            // If the line covered all paths of the rewrite, the error would take down every page that the rewrite serves.
+            ErrorOrigin::IgnoredLine => {
+                status.is_success() && !pattern.matches(&from.example_path())
+            }
+        }
     }
 }
 
@@ -154,6 +244,21 @@ impl Redirect {
         let is_other_path =
             page.is_none_or(|page| page != path && merge_slashes(page.into()) != path);
         is_other_path.then(|| RuleAction::Redirect { to: with_query(url, query), status })
+    }
+}
+
+fn parse_line(
+    line: &[u8],
+    number: usize,
+    host: HostKind,
+) -> Result<(PathPattern, Redirect), Reason> {
+    let text = decode_line(line, MAX_LINE_CHARS)?;
+    match parse_rule(&normalize_blanks(text), number, host) {
+        // The path or the target itself may contain a non-ASCII space.
+        Err(error) if error.severity() == Severity::Invalid && has_space_inside_word(text) => {
+            parse_rule(text, number, host).map_err(|_| error)
+        }
+        parsed => parsed,
     }
 }
 
@@ -183,7 +288,9 @@ fn parse_rule(text: &str, line: usize, host: HostKind) -> Result<(PathPattern, R
     if !matches!(status.as_u16(), 200 | 301..=303 | 307 | 308 | 400..) {
         return Err(invalid_status());
     }
-    let pattern = PathPattern::parse_for_target(from, to)
+    // An error rule no longer has the target that showed where the names of its placeholders end.
+    let original_target = if UnsupportedCause::from_target(to).is_some() { "" } else { to };
+    let pattern = PathPattern::parse_for_target(from, original_target)
         .filter(|it| host == HostKind::Own || it.origin.is_none());
     let from = pattern.ok_or_else(|| Reason::Path(excerpt(from)))?;
     let to = RedirectTarget::parse(to).ok_or_else(|| Reason::Target(excerpt(to)))?;
@@ -200,10 +307,6 @@ fn has_space_inside_word(line: &str) -> bool {
             .split(|c: char| c.is_whitespace() && !c.is_ascii())
             .skip(1)
             .all(|rest| rest.starts_with(char::is_alphabetic))
-}
-
-fn words(line: &str) -> impl Iterator<Item = &str> {
-    line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'))
 }
 
 /// Returns the restriction that a line expresses, given the reason why it is ignored.
@@ -231,76 +334,4 @@ fn access_rule(line: &[u8], reason: &Reason) -> Option<Reason> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// What rules say of a path.
-    fn found(file: &str, path: &str) -> String {
-        let (redirects, _) = Redirects::parse(file.as_bytes(), HostKind::Shared);
-        match redirects.first_match(path.into(), Some("q=1")).map(|(found, _)| found) {
-            Some(RuleAction::Redirect { to, status }) => format!("{} {to}", status.as_u16()),
-            Some(RuleAction::Rewrite { path, status }) => format!("{} [{path}]", status.as_u16()),
-            None => "nothing".into(),
-        }
-    }
-
-    #[test]
-    fn rule_has_a_source_a_target_and_a_status() {
-        for (line, path, expected) in [
-            ("/a /b", "a", "301 /b?q=1"),
-            ("/a /b 302", "a/", "302 /b?q=1"),
-            ("/a\t\t/b#c   308!  # why", "a", "308 /b?q=1#c"),
-            ("/a /?p=a 303", "a", "303 /?p=a"),
-            ("/a https://example.com 307", "a", "307 https://example.com?q=1"),
-            ("/* /new/:splat", "a b", "301 /new/a%20b?q=1"),
-            ("/* /index.html 200", "a/b", "200 [index.html]"),
-            ("/:a/:b /%C3%BC/:b?x#y 200!", "1/2 3", "200 [\u{fc}/2 3]"),
-            ("/a /gone.html 410", "a", "410 [gone.html]"),
-            ("/a /law.html 451", "a", "451 [law.html]"),
-        ] {
-            assert_eq!(found(line, path), expected, "{line}");
-        }
-    }
-
-    #[test]
-    fn rule_with_unsupported_syntax_is_ignored() {
-        for line in [
-            "/a",
-            "/a 301",
-            "/a /b 300",
-            "/a /b 301 Country=ch",
-            "/a /b Language=de",
-            "/a id=:id /b/:id 301",
-            "/a?id=1 /b",
-            "/a https://example.com/ 200",
-            "/a https://example.com/404.html 404!",
-            "/a //example.com/",
-            "https://old.example.com/a /b",
-            "[[redirects]]",
-        ] {
-            assert_eq!(found(&format!("{line}\n/a /last"), "a"), "301 /last?q=1", "{line}");
-            assert_eq!(Redirects::parse(line.as_bytes(), HostKind::Shared).1.len(), 1, "{line}");
-        }
-    }
-
-    #[test]
-    fn first_rule_that_does_not_redirect_to_itself_wins() {
-        let slashes = "/a /a/\n/b/ /b\n/* /c";
-        assert_eq!(found(slashes, "a"), "301 /a/?q=1");
-        assert_eq!(found(slashes, "a/"), "301 /c?q=1");
-        assert_eq!(found(slashes, "b/"), "301 /b?q=1");
-        assert_eq!(found(slashes, "c"), "nothing");
-        assert_eq!(found("/a /1\n/a /2 302!", "a"), "301 /1?q=1", "forcing does not reorder rules");
-    }
-
-    #[test]
-    fn rules_beyond_the_limits_are_ignored_and_counted() {
-        let long = format!("/long /{}\n", "x".repeat(MAX_LINE_CHARS));
-        let rules: String = (0..MAX_RULES + 3).map(|n| format!("/{n} /to/{n}\n")).collect();
-        let file = long + &rules;
-        assert_eq!(Redirects::parse(file.as_bytes(), HostKind::Shared).1.len(), 4);
-        assert_eq!(found(&file, "long"), "nothing");
-        assert_eq!(found(&file, "1999"), "301 /to/1999?q=1");
-        assert_eq!(found(&file, "2000"), "nothing");
-    }
-}
+mod tests;

@@ -54,7 +54,7 @@ pub enum Step {
         /// The redirect status.
         status: StatusCode,
     },
-    /// No file matches, and there is no 404 page.
+    /// No file matches, and there is no 404 page or the path has an [unsupported rule](Rules::unsupported_rule).
     Nothing,
 }
 
@@ -170,6 +170,10 @@ impl<'r> PathResolution<'r> {
             RuleAction::Rewrite { path, status } => {
                 (self.stage, self.is_fallback) = (SearchStage::NotFound, true);
                 self.candidates = serve_candidates(candidate_names(&path), status).into_iter();
+                None
+            }
+            RuleAction::Unsupported(_) => {
+                self.stage = SearchStage::End;
                 None
             }
         }

@@ -25,11 +25,6 @@ impl<T> RuleTable<T> {
         self.rules.len()
     }
 
-    /// Returns the number of rules with a placeholder or wildcard.
-    pub(super) fn pattern_count(&self) -> usize {
-        self.patterns.len()
-    }
-
     pub(super) fn add(&mut self, pattern: PathPattern, rule: T) {
         let at = self.rules.len();
         match pattern.exact_path() {

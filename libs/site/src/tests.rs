@@ -308,7 +308,7 @@ proptest! {
             prop_assert!(status.is_redirection());
             prop_assert!(to.bytes().all(|byte| (b'!'..=b'~').contains(&byte)), "{to:?}");
             let is_here = to.starts_with('/') && !to.starts_with("//");
-            prop_assert!(is_here || to.starts_with("https://a.b"), "{to:?}");
+            prop_assert!(is_here || to.starts_with("https://a."), "{to:?}");
         }
     }
 }

@@ -7,7 +7,7 @@
 
 mod headers;
 mod path;
-mod pattern;
+pub(crate) mod pattern;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -2,6 +2,11 @@
 
 use http::StatusCode;
 
+/// Returns the words of a line, up to its comment.
+pub(super) fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'))
+}
+
 /// Parses a status, and returns whether it is forced with `!`.
 pub(super) fn parse_status(word: &str) -> Option<(StatusCode, bool)> {
     let digits = word.strip_suffix('!');

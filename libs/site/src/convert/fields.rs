@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::{Conversion, login, plain};
+use super::{Conversion, login, text::plain};
+use crate::ignored::excerpt;
 
 /// The fields of an object: each type, with the space-separated names that have it.
 pub(super) type Schema = [(FieldType, &'static str)];
@@ -44,17 +45,19 @@ impl FieldType {
 
 /// Reports the fields of `object` that `schema` does not list, and those of the wrong type.
 pub(super) fn check_fields(object: &Value, schema: &Schema, out: &mut Conversion) {
+    let mut has_unknown_condition = false;
     for (name, value) in object.as_object().into_iter().flatten() {
         // JSON has no comments, so users write them as fields.
         let is_comment = name.starts_with("//") || name.trim_matches(['_', '$']) == "comment";
         let is_known = schema.iter().flat_map(|(_, names)| names.split(' ')).any(|it| it == name);
         if !is_known && !is_comment {
-            let reason = format!("the field {name:?}; correct its spelling or remove it");
-            out.skip_text(&format!("{name}={value}"), &reason);
-            out.may_require_login |= login::has_condition(&value.to_string())
-                && login::is_mentioned(&object.to_string());
+            let reason =
+                format!("the field {:?}; correct its spelling or remove it", excerpt(name));
+            out.ignore(&format!("{name}={value}"), &reason);
+            has_unknown_condition |= login::has_condition(&value.to_string());
         }
     }
+    out.may_require_login |= has_unknown_condition && login::is_mentioned(&object.to_string());
     check_types(object, schema, out);
 }
 

@@ -5,9 +5,13 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::{
-    Conversion,
+    Conversion, Skipped,
     fields::{FieldType, Schema, check_fields, check_types},
-    plain, rooted, string,
+    text::{plain, rooted, string, to_word},
+};
+use crate::{
+    ignored::excerpt,
+    unsupported::{ErrorRule, UnsupportedCause},
 };
 
 const CONFIG: &Schema = &[
@@ -32,6 +36,8 @@ const HEADER_RULE: &Schema = &[(FieldType::Any, "for values")];
 
 pub(super) fn convert(config: &Value, out: &mut Conversion) {
     check_fields(config, CONFIG, out);
+    // Netlify runs edge functions before it applies redirects.
+    out.for_each(config, "edge_functions", |_, _, function| Err(skip_edge_function(function)));
     out.for_each(config, "redirects", |out, _, rule| convert_redirect(rule, out));
     out.for_each(config, "headers", |out, _, rule| {
         check_fields(rule, HEADER_RULE, out);
@@ -43,16 +49,19 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
         }
         out.headers(&rooted(string(rule, &["for"])?), &rule["values"])
     });
-    out.for_each(config, "edge_functions", |_, _, _| Err("WCDN runs no functions".into()));
     for (name, section) in
         config["context"].as_object().into_iter().chain(config.as_object()).flatten()
     {
         for rules in [&section["redirects"], &section["headers"]] {
             if !rules.is_null() {
                 let reason = format!(
-                    "the rules under {name:?}; only top-level [[redirects]] and [[headers]] apply"
+                    "the rules under {:?}; only top-level [[redirects]] and [[headers]] apply",
+                    excerpt(name)
                 );
-                out.skip_text(&rules.to_string(), &reason);
+                match name.as_str() {
+                    "production" => out.skip(&rules.to_string(), reason.into()),
+                    _ => out.ignore(&rules.to_string(), &reason),
+                }
             }
         }
     }
@@ -69,16 +78,28 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
         .map(|it| Path::new(&plain(&build["base"])).join(it.trim_start_matches('/')));
 }
 
-fn convert_redirect(rule: &Value, out: &mut Conversion) -> Result<(), String> {
+fn skip_edge_function(function: &Value) -> Skipped {
+    // A function for every path is middleware, which passes requests on to the site.
+    let path = function["path"].as_str().filter(|path| *path != "/*");
+    let error = path.map(|path| ErrorRule::new(&to_word(path), UnsupportedCause::Function));
+    Skipped { reason: "WCDN runs no functions".to_owned(), errors: Vec::from_iter(error) }
+}
+
+fn convert_redirect(rule: &Value, out: &mut Conversion) -> Result<(), Skipped> {
+    let from = rooted(string(rule, &["from", "origin"])?);
     if ["conditions", "query"].iter().any(|field| rule.get(field).is_some_and(|it| !it.is_object()))
     {
-        return Err("its conditions or query are not a table".into());
+        let errors = vec![ErrorRule::new(&to_word(&from), UnsupportedCause::Condition)];
+        return Err(Skipped {
+            reason: "its conditions or query are not a table".to_owned(),
+            errors,
+        });
     }
     let pairs = |fields: &[&str]| -> Vec<String> {
         let entries = fields.iter().filter_map(|field| rule[field].as_object()).flatten();
         entries.map(|(name, value)| format!("{name}={}", plain(value).replace(' ', ""))).collect()
     };
-    let mut words = vec![rooted(string(rule, &["from", "origin"])?)];
+    let mut words = vec![from];
     words.extend(pairs(&["query", "params", "parameters"]));
     words.extend(string(rule, &["to", "destination"]).map(rooted));
     let status = rule.get("status").map_or_else(|| "301".to_owned(), plain);

@@ -3,10 +3,14 @@ use serde_json::json;
 
 use super::*;
 
+fn convert(file: &str, text: &str) -> Conversion {
+    Conversion::new(file, text.as_bytes(), &BTreeSet::from(["a.html", "b.html", "index.html"]))
+}
+
 fn converted(file: &str, text: &str) -> (String, Vec<Severity>) {
-    let Conversion { rules, problems, .. } = Conversion::new(file, text);
+    let Conversion { rules, problems, .. } = convert(file, text);
     let rules: Vec<_> = rules.iter().map(|rule| rule.text.replace("\n ", "")).collect();
-    (rules.join("; "), problems.into_iter().map(|(severity, _)| severity).collect())
+    (rules.join("; "), problems.into_iter().map(|problem| problem.severity).collect())
 }
 
 #[test]
@@ -24,18 +28,19 @@ fn vercel_patterns_are_converted_or_reported() {
             "/de/a https://a.test/de 308!; /fr/a https://a.test/fr 308!",
         ),
         ("/a(/.*)?", "/b$1", "/a/* /b/:splat 308!; /a /b 308!"),
-        ("/:id(\\d+)", "/b", ""),
-        ("/((?!b).*)", "/b", ""),
-        ("/(.*)/a/(.*)", "/$2", ""),
+        ("/a/post-:id(\\d+)", "/b", "/a/post-* /.unsupported/pattern 501"),
+        ("/:lang([a-z]{2})/docs", "/b", "/*/docs /.unsupported/pattern 501"),
+        ("/((?!b).*)", "/b", "/* /.unsupported/pattern 501"),
+        ("/(.*)/a/(.*)", "/$2", "/*/a/* /.unsupported/target 501"),
         ("/(.*)/", "/$1", ""),
     ] {
         let config = json!({"redirects": [{"source": source, "destination": destination}]});
         let (rules, problems) = converted("vercel.json", &config.to_string());
-        assert_eq!(
-            (&*rules, problems.len()),
-            (expected, usize::from(expected.is_empty())),
-            "{source}"
-        );
+        let severity = match expected {
+            "" => Some(Severity::Warning),
+            _ => expected.ends_with("501").then_some(Severity::Unsupported),
+        };
+        assert_eq!((&*rules, problems), (expected, Vec::from_iter(severity)), "{source}");
     }
 }
 
@@ -57,7 +62,8 @@ fn each_format_keeps_its_order_and_statuses() {
             "renamed.json",
             r#"{"routes": {"/*": "/a.html", "/b/*": "/b.html"}, "redirects": {"/c/*": {"location": "/d", "status_code": 307}},
                 "headers": {"/index.html": {"A": "1", "Content-Encoding": "identity"}}}"#,
-            "/c/:any /d 307; /b/* /b.html 200; /* /a.html 200; / A: 1; /index.html A: 1",
+            "/b /a.html 200!; /index /a.html 200!; /c/:any /d 307; /b/:any/* /b.html 200; \
+             /* /a.html 200; /index.html WCDN-Match: file; /index.html A: 1",
         ),
     ] {
         assert_eq!(converted(file, text), (expected.to_owned(), vec![]));
@@ -85,8 +91,9 @@ fn a_restriction_is_found_in_what_cannot_be_converted() {
 }
 
 fn assert_reports(file: &str, text: &str, expected: &str) {
-    let problems = Conversion::new(file, text).problems;
-    assert!(problems.iter().any(|(_, it)| it.contains(expected)), "{text}: {problems:?}");
+    let problems = convert(file, text).problems;
+    let has_text = |it: &Problem| format!("{}: {}", it.place, it.message).contains(expected);
+    assert!(problems.iter().any(has_text), "{text}: {problems:?}");
 }
 
 #[test]
@@ -96,12 +103,12 @@ fn a_mistyped_redirect_is_reported_and_not_made_permanent_or_unconditional() {
         ("statusCode", json!("found"), "/a /b 307!"),
         ("status", json!(302), "/a /b 307!"),
         ("permanent", json!("false"), "/a /b 307!"),
-        ("has", json!({"type": "query", "key": "q"}), ""),
+        ("has", json!({"type": "query", "key": "q"}), "/a /.unsupported/condition 501"),
     ] {
         let rule = json!({"source": "/a", "destination": "/b", field: value});
         let text = json!({"redirects": [rule]}).to_string();
         assert_eq!(converted("vercel.json", &text).0, expected);
-        assert_reports("vercel.json", &text, "redirects #1 (/a): ");
+        assert_reports("vercel.json", &text, "vercel.json: redirects[0] (/a): ");
         assert_reports("vercel.json", &text, &format!("the field {field:?}"));
     }
 }
@@ -123,7 +130,7 @@ fn each_format_reports_unknown_fields_and_wrong_types() {
         assert_reports(file, text, &format!("the field {field:?}"));
     }
     assert_reports("vercel.json", "[]", "one JSON object");
-    assert_eq!(Conversion::new("ws-resources.json", r#"{"ignore": "/a"}"#).private, ["/a"]);
+    assert_eq!(convert("ws-resources.json", r#"{"ignore": "/a"}"#).private, ["/a"]);
 }
 
 #[test]
@@ -134,6 +141,34 @@ fn build_settings_and_comments_are_not_reported() {
         ("ws-resources.json", r#"{"site_name": "a", "metadata": {}, "object_id": "0x1"}"#),
     ] {
         assert!(converted(file, text).1.is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn a_costly_file_is_rejected() {
+    let alternatives = format!("/(a|b)(a|b)(a|b)(a|b)(a|b)(a|b)(a|b){}", "x".repeat(900));
+    let rewrite = json!({"source": alternatives, "destination": "/"});
+    let headers = vec![json!({"key": "A", "value": "1"}); 20_000];
+    for text in [
+        " ".repeat(MAX_CONFIG_BYTES + 1),
+        json!({"rewrites": vec![rewrite; 1_000]}).to_string(),
+        json!({"headers": [{"source": alternatives, "headers": headers}]}).to_string(),
+        json!({"rewrites": vec![0; 400_000]}).to_string(),
+    ] {
+        assert_eq!(converted("vercel.json", &text), (String::new(), vec![Severity::Invalid]));
+    }
+}
+
+#[test]
+fn deep_nesting_is_reported() {
+    let source = format!("/{}a{}", "(".repeat(490), ")".repeat(490));
+    for (file, text) in [
+        ("vercel.json", "[".repeat(100_000)),
+        ("netlify.toml", format!("a={}", "[".repeat(100_000))),
+        ("netlify.toml", format!("{}a=1", "a.".repeat(100_000))),
+        ("vercel.json", json!({"rewrites": [{"source": source, "destination": "/"}]}).to_string()),
+    ] {
+        assert_eq!(converted(file, &text).1, [Severity::Unsupported], "{text:.40}");
     }
 }
 

@@ -3,11 +3,19 @@
 use serde_json::Value;
 
 use super::{
-    Conversion,
+    Conversion, Skipped, exceptions,
     fields::{FieldType, Schema, check_fields},
-    list, login, plain, rooted, string,
-    vercel_pattern::{Pattern, Syntax, expand},
+    login,
+    text::{list, plain, rooted, string, to_word},
+    vercel_pattern::{Pattern, Syntax, covering_path, expand},
 };
+use crate::{
+    ignored::excerpt,
+    unsupported::{ErrorRule, UnsupportedCause},
+};
+
+/// Maximum length of a host condition in bytes.
+const MAX_HOST_BYTES: usize = 500;
 
 const CONFIG: &Schema = &[
     (FieldType::List, "redirects rewrites headers routes"),
@@ -55,6 +63,11 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
         let status = number(&rule["statusCode"]).unwrap_or(if is_permanent { 308 } else { 307 });
         add_redirect(rule, string(rule, &["destination"])?, &format!("{status}!"), out)
     });
+    if !config["functions"].is_null() {
+        let errors = vec![ErrorRule::new("/api/*", UnsupportedCause::Function)];
+        out.entry = "functions".to_owned();
+        out.unsupported(Skipped { reason: "WCDN runs no functions".to_owned(), errors });
+    }
     out.for_each(config, "rewrites", |out, _, rule| {
         check_fields(rule, RULE, out);
         let status = number(&rule["statusCode"]).unwrap_or(200).to_string();
@@ -68,8 +81,7 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
                 out.warn("the field \"value\" of each header must be a string");
             }
         }
-        // Header rules for HTTPS apply to both schemes.
-        for (from, _) in sources(rule, &["https"], false)? {
+        for from in header_paths(rule, out)? {
             for header in rule["headers"].as_array().ok_or("it has no list of headers")? {
                 out.header(&from, string(header, &["key"])?, &header["value"]);
             }
@@ -83,18 +95,24 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
             if phase == "filesystem" {
                 Ok(())
             } else {
-                Err(format!("the phase {phase:?} is not supported"))
+                Err(format!("the phase {:?} is not supported", excerpt(phase)).into())
             }
         }
         None => convert_route(route, is_after_files, out),
     });
+    exceptions::reorder(out);
+    for (field, reason) in [
+        ("services", "WCDN runs no services"),
+        ("bulkRedirectsPath", "move those redirects to _redirects"),
+    ] {
+        if !config[field].is_null() {
+            out.unsupported(format!("{field}; {reason}").into());
+        }
+    }
     for (field, reason) in [
         ("cleanUrls", "pages are served both with and without .html"),
         ("trailingSlash", "URLs of folders end with a slash, and other URLs do not"),
-        ("functions", "WCDN runs no functions"),
         ("crons", "WCDN runs no functions"),
-        ("services", "WCDN runs no services"),
-        ("bulkRedirectsPath", "move those redirects to _redirects"),
     ] {
         if !config[field].is_null() {
             out.warn(&format!(
@@ -107,10 +125,10 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
 }
 
 /// Converts an entry of the older `routes` list.
-fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> Result<(), String> {
+fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> Result<(), Skipped> {
     check_fields(route, ROUTE, out);
     if route["methods"].is_array() && !list(&route["methods"]).contains(&"GET".into()) {
-        out.warn("not converted: sites accept only GET, HEAD and OPTIONS");
+        out.unsupported("sites return 405 for methods other than GET, HEAD and OPTIONS".into());
         return Ok(());
     }
     let status = number(&route["status"]).or(number(&route["statusCode"])).unwrap_or(200);
@@ -125,7 +143,7 @@ fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> R
         add_redirect(route, target, &format!("{status}{}", if is_forced { "!" } else { "" }), out)?;
     }
     if location.is_none() && (target.is_none() || !route["headers"].is_null()) {
-        for (from, _) in sources(route, &["https"], false)? {
+        for from in header_paths(route, out)? {
             out.headers(&from, &route["headers"])?;
         }
     }
@@ -142,22 +160,33 @@ fn add_redirect(
     target: &str,
     status: &str,
     out: &mut Conversion,
-) -> Result<(), String> {
+) -> Result<(), Skipped> {
     let is_gate = login::is_page(target);
     let is_credential =
         |condition: &Value| is_gate || login::is_credential(&plain(&condition["key"]));
-    let sources = sources(rule, &["https", "http"], status == "200");
+    let sources = sources(rule, &["https", "http"], status == "200", out);
     if list(&rule["missing"]).iter().any(is_credential)
         || sources.is_err() && ["404!", "410!"].contains(&status)
     {
         out.refuse("a rule that denies requests");
     }
-    for (mut from, pattern) in sources? {
-        let to = rooted(&pattern.target(target)?);
+    let sources = sources?;
+    let mut targets = Vec::new();
+    for (_, pattern) in &sources {
+        let Some(to) = pattern.target(target, &mut out.budget) else {
+            let paths = sources.iter().map(|(origin, pattern)| url(origin, &pattern.path()));
+            let reason = "its destination is too long, or uses a second wildcard";
+            return Err(skipped(reason, UnsupportedCause::Target, paths));
+        };
+        targets.push(rooted(&to));
+    }
+    for ((origin, pattern), to) in sources.iter().zip(targets) {
+        let mut from = url(origin, &pattern.path());
         if status.starts_with('3')
             && from.trim_end_matches('/') == to.replace(":splat", "*").trim_end_matches('/')
         {
-            return Err("edges add or remove a trailing slash according to the files".into());
+            out.warn("not converted: edges add or remove a trailing slash according to the files");
+            continue;
         }
         if is_gate
             && !rule["src"].is_null()
@@ -173,35 +202,69 @@ fn add_redirect(
         if pattern.widens_parameter() {
             out.warn("a parameter inside a segment became *, which also matches slashes");
         }
-        if pattern.ignores_exceptions {
-            out.warn("the pattern's exceptions are not converted, so the rewrite applies to them too if they have no file");
+        for path in pattern.exception_paths() {
+            exceptions::add(&url(origin, &path), out);
         }
         out.redirect([&*from, &to, status]);
     }
     Ok(())
 }
 
-/// Returns the paths or URLs that a rule matches. If `may_widen` is set, they may match more than the rule does.
+/// Returns the paths or URLs of a header rule.
+fn header_paths(rule: &Value, out: &mut Conversion) -> Result<Vec<String>, String> {
+    // Header rules for HTTPS apply to both schemes.
+    let sources = sources(rule, &["https"], false, out).map_err(|skipped| skipped.reason)?;
+    Ok(sources.iter().map(|(origin, pattern)| url(origin, &pattern.path())).collect())
+}
+
+/// Returns the patterns that a rule matches, each with its scheme and host, or with an empty string.
 fn sources(
     rule: &Value,
     schemes: &[&str],
-    may_widen: bool,
-) -> Result<Vec<(String, Pattern)>, String> {
-    let origins = match (list(&rule["has"]), list(&rule["missing"])) {
-        ([], []) => vec![String::new()],
-        ([has], []) if has["type"] == "host" => {
-            let host = string(has, &["value"])?.replace(['\\', '^', '$'], "");
+    allows_exceptions: bool,
+    out: &mut Conversion,
+) -> Result<Vec<(String, Pattern)>, Skipped> {
+    let source = string(rule, &["source", "src"])?;
+    let conditions = list(&rule["has"]);
+    let host = conditions
+        .iter()
+        .filter(|condition| condition["type"] == "host")
+        .find_map(|condition| condition["value"].as_str())
+        .filter(|host| host.len() <= MAX_HOST_BYTES);
+    let origins: Vec<String> = match host {
+        None => vec![String::new()],
+        Some(host) => {
+            let host = host.replace(['\\', '^', '$'], "");
             schemes.iter().map(|scheme| format!("{scheme}://{host}")).collect()
         }
-        _ => return Err("rules cannot match headers, cookies or query parameters".into()),
     };
+    let unsupported_pattern = "its regular expression has no equivalent with placeholders and *";
     let syntax = if rule["src"].is_null() { Syntax::Path } else { Syntax::Regex };
-    let patterns = expand(string(rule, &["source", "src"])?, syntax)
-        .filter(|all| may_widen || all.iter().all(|it| !it.ignores_exceptions));
-    let patterns =
-        patterns.ok_or("its regular expression has no equivalent with placeholders and *")?;
-    let on_origin = |origin| {
-        patterns.iter().map(move |it| (format!("{origin}{}", rooted(&it.path())), it.clone()))
+    let Some(patterns) = expand(source, syntax, &mut out.budget) else {
+        let path = covering_path(source, syntax);
+        let paths = origins.iter().map(|origin| url(origin, &path));
+        return Err(skipped(unsupported_pattern, UnsupportedCause::Pattern, paths));
     };
-    Ok(origins.iter().flat_map(on_origin).collect())
+    let mut sources = Vec::new();
+    for origin in &origins {
+        sources.extend(patterns.iter().map(|pattern| (origin.clone(), pattern.clone())));
+    }
+    let paths = sources.iter().map(|(origin, pattern)| url(origin, &pattern.path()));
+    if conditions.len() > usize::from(host.is_some()) || !list(&rule["missing"]).is_empty() {
+        let reason = "rules cannot match headers, cookies or query parameters";
+        return Err(skipped(reason, UnsupportedCause::Condition, paths));
+    }
+    if !allows_exceptions && patterns.iter().any(Pattern::has_exceptions) {
+        return Err(skipped(unsupported_pattern, UnsupportedCause::Pattern, paths));
+    }
+    Ok(sources)
+}
+
+fn url(origin: &str, path: &str) -> String {
+    format!("{origin}{}", rooted(path))
+}
+
+fn skipped(reason: &str, cause: UnsupportedCause, paths: impl Iterator<Item = String>) -> Skipped {
+    let errors = paths.map(|path| ErrorRule::new(&to_word(&path), cause)).collect();
+    Skipped { reason: reason.to_owned(), errors }
 }

@@ -2,8 +2,12 @@
 
 use std::ops::Range;
 
-/// Limits on the length of a source, and on the patterns that its alternatives expand to.
+use super::budget::Budget;
+
+/// Limits on the length of a source or a destination, on its parentheses and parameters, and on the patterns that its
+/// alternatives expand to. The second also limits the depth of recursion.
 const MAX_SOURCE_BYTES: usize = 1_000;
+const MAX_GROUPS: usize = 32;
 const MAX_PATTERNS: usize = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,17 +34,42 @@ pub(super) struct Pattern {
     tokens: Vec<Token>,
     /// The references that a target can use, such as `$1` and `:slug`, with the tokens that they capture.
     captures: Vec<(String, Range<usize>)>,
-    /// Whether it also matches paths that the source excludes, such as with a negative lookahead.
-    pub(super) ignores_exceptions: bool,
+    /// What the rest of the path must not be, after this many tokens. A negative lookahead adds such exceptions.
+    exceptions: Vec<(usize, Vec<Token>)>,
+    /// Whether it has a `$`.
+    is_anchored: bool,
 }
 
 /// Returns the alternatives of a source, or `None` if it cannot be expressed.
-pub(super) fn expand(source: &str, syntax: Syntax) -> Option<Vec<Pattern>> {
-    let mut parser =
-        Parser { rest: source.trim().trim_start_matches('^').trim_end_matches('$'), groups: 0 };
-    (source.len() <= MAX_SOURCE_BYTES)
-        .then(|| parser.alternatives(syntax))?
-        .filter(|_| parser.rest.is_empty())
+pub(super) fn expand(source: &str, syntax: Syntax, budget: &mut Budget) -> Option<Vec<Pattern>> {
+    if source.len() > MAX_SOURCE_BYTES {
+        return None;
+    }
+    let mut parser = Parser { rest: without_anchors(source), groups: 0, openings: 0, budget };
+    let patterns = parser.alternatives(syntax).filter(|_| parser.rest.is_empty())?;
+    // After a wildcard, the position of an exception is ambiguous.
+    let is_ambiguous = |pattern: &Pattern| {
+        pattern.exceptions.iter().any(|(at, _)| pattern.tokens[..*at].contains(&Token::Wildcard))
+    };
+    (!patterns.iter().any(is_ambiguous)).then_some(patterns)
+}
+
+/// Returns a path with one `*` that matches every path of a source that cannot be expressed.
+pub(super) fn covering_path(source: &str, syntax: Syntax) -> String {
+    let is_special = |c: char| "():[]{}*+?\\|".contains(c) || c == '.' && syntax == Syntax::Regex;
+    let source = without_anchors(source);
+    let (start, rest) = source.split_at(source.find(is_special).unwrap_or(source.len()));
+    let mut start = start.to_owned();
+    // A quantifier can make the character before it optional.
+    if rest.starts_with(['?', '*', '{']) {
+        start.pop();
+    }
+    let end = rest.rsplit_once(')').map(|(_, end)| end).filter(|end| !end.contains(is_special));
+    format!("{start}*{}", end.unwrap_or_default())
+}
+
+fn without_anchors(source: &str) -> &str {
+    source.trim().trim_start_matches('^').trim_end_matches('$')
 }
 
 impl Pattern {
@@ -48,20 +77,43 @@ impl Pattern {
         Self { tokens: tokens.to_vec(), ..Self::default() }
     }
 
-    fn join(&self, next: &Self) -> Self {
-        let shift = |(name, part): &(String, Range<usize>)| {
-            (name.clone(), part.start + self.tokens.len()..part.end + self.tokens.len())
-        };
-        Self {
-            tokens: [&self.tokens[..], &next.tokens].concat(),
-            captures: self
-                .captures
-                .iter()
-                .cloned()
-                .chain(next.captures.iter().map(shift))
-                .collect(),
-            ignores_exceptions: self.ignores_exceptions || next.ignores_exceptions,
+    fn append(&mut self, next: &Self) {
+        let offset = self.tokens.len();
+        self.tokens.extend(&next.tokens);
+        for (name, part) in &next.captures {
+            self.captures.push((name.clone(), part.start + offset..part.end + offset));
         }
+        for (at, tokens) in &next.exceptions {
+            self.exceptions.push((at + offset, tokens.clone()));
+        }
+        self.is_anchored |= next.is_anchored;
+    }
+
+    /// Estimates the cost of copying the pattern.
+    fn cost(&self) -> usize {
+        let names = self.captures.iter().map(|(name, _)| 1 + name.len());
+        let exceptions = self.exceptions.iter().map(|(at, tokens)| 1 + *at + tokens.len());
+        1 + self.tokens.len() + names.chain(exceptions).sum::<usize>()
+    }
+
+    pub(super) fn has_exceptions(&self) -> bool {
+        !self.exceptions.is_empty()
+    }
+
+    /// Returns the patterns of the paths that the source excludes.
+    pub(super) fn exception_paths(&self) -> impl Iterator<Item = String> {
+        self.exceptions.iter().map(|(at, rest)| {
+            let mut tokens = [&self.tokens[..*at], &rest[..]].concat();
+            // `/api/*` would also match `/api`.
+            if let [folder @ .., SLASH, Token::Wildcard] = &tokens[..]
+                && !folder.is_empty()
+                && !folder.contains(&Token::Wildcard)
+            {
+                tokens.pop();
+                tokens.extend([Token::Segment, SLASH, Token::Wildcard]);
+            }
+            Self::of(&tokens).path()
+        })
     }
 
     /// Returns the text of each token. A placeholder must start a segment and precede every `*`.
@@ -98,9 +150,13 @@ impl Pattern {
         self.words().concat()
     }
 
-    /// Rewrites the references in a destination.
-    pub(super) fn target(&self, mut rest: &str) -> Result<String, &'static str> {
-        let (mut words, mut target) = (self.words(), String::new());
+    /// Rewrites the references in a destination. Returns `None` if it is too long, or uses a wildcard other than the first.
+    pub(super) fn target(&self, mut rest: &str, budget: &mut Budget) -> Option<String> {
+        if rest.len() > MAX_SOURCE_BYTES || !budget.spend(rest.len() * (1 + self.captures.len())) {
+            return None;
+        }
+        let mut words = self.words();
+        let mut target = String::new();
         if let Some(first) = words.iter_mut().find(|word| *word == "*") {
             ":splat".clone_into(first);
         }
@@ -110,9 +166,8 @@ impl Pattern {
                 .iter()
                 .filter_map(|(name, part)| Some((rest.strip_prefix(name)?, &words[part.clone()])));
             match references.min_by_key(|(after, _)| after.len()) {
-                Some((_, words)) if words.iter().any(|word| word == "*") => {
-                    return Err("its destination uses a second wildcard");
-                }
+                Some((_, words)) if words.iter().any(|word| word == "*") => return None,
+                _ if target.len() > MAX_SOURCE_BYTES => return None,
                 Some((after, words)) => {
                     target += &words.concat();
                     rest = after.strip_prefix(['*', '+']).unwrap_or(if after == "?" {
@@ -127,13 +182,17 @@ impl Pattern {
                 }
             }
         }
-        Ok(target)
+        Some(target)
     }
 }
 
 struct Parser<'a> {
     rest: &'a str,
+    /// Number of capturing groups so far.
     groups: usize,
+    /// Number of parentheses and parameters so far.
+    openings: usize,
+    budget: &'a mut Budget,
 }
 
 impl Parser<'_> {
@@ -170,24 +229,43 @@ impl Parser<'_> {
             if all.len() + current.len() * options.len() > MAX_PATTERNS {
                 return None;
             }
-            current = current
-                .iter()
-                .flat_map(|start| options.iter().map(|next| start.join(next)))
-                .collect();
+            current = self.combine(current, &options)?;
         }
         all.append(&mut current);
         // An omitted optional segment leaves two slashes.
         all.iter().all(|it| !it.tokens.windows(2).any(|pair| pair == [SLASH; 2])).then_some(all)
     }
 
+    /// Returns each start followed by each option.
+    fn combine(&mut self, starts: Vec<Pattern>, options: &[Pattern]) -> Option<Vec<Pattern>> {
+        let (last, others) = options.split_last()?;
+        let mut combined = Vec::new();
+        for mut start in starts {
+            for option in others {
+                let mut copy = start.clone();
+                copy.append(option);
+                self.budget.spend(copy.cost()).then_some(())?;
+                combined.push(copy);
+            }
+            start.append(last);
+            self.budget.spend(last.cost()).then_some(())?;
+            combined.push(start);
+        }
+        Some(combined)
+    }
+
     fn atom(&mut self, syntax: Syntax) -> Option<Vec<Pattern>> {
+        self.openings += usize::from(self.rest.starts_with(['(', ':']));
+        if self.openings > MAX_GROUPS {
+            return None;
+        }
         let token = match (syntax, self.next_char()?) {
             (Syntax::Path, ':') => {
                 let name = self.name();
                 let has_body = self.eat("(");
                 return self.group(&name, has_body, syntax);
             }
-            (_, '(') if self.eat("?!") => return self.skip_lookahead(),
+            (_, '(') if self.eat("?!") => return self.lookahead(),
             (_, '(') if self.eat("?:") => {
                 return self.alternatives(Syntax::Regex).filter(|_| self.eat(")"));
             }
@@ -197,16 +275,20 @@ impl Parser<'_> {
                 return self.group(&name, true, syntax);
             }
             (_, '\\') => Token::Literal(self.next_char().filter(|c| !c.is_ascii_alphanumeric())?),
-            (Syntax::Regex, '$') => return Some(vec![Pattern::default()]),
+            (Syntax::Regex, '$') => {
+                return Some(vec![Pattern { is_anchored: true, ..Pattern::default() }]);
+            }
             (Syntax::Regex, '.') if ["*?", "*", "+?", "+"].iter().any(|it| self.eat(it)) => {
                 Token::Wildcard
             }
             (Syntax::Regex, '[') if self.eat("^/]+") || self.eat("^/]*") => Token::Segment,
             (Syntax::Regex, '[') if self.eat("^.]+") || self.eat("^.]*") => {
-                return Some(vec![Pattern {
-                    ignores_exceptions: true,
-                    ..Pattern::of(&[Token::Wildcard])
-                }]);
+                // The exception covers the rest of the path, so nothing may follow.
+                let is_last = self.rest.trim_start_matches([')', '$']).is_empty();
+                let exceptions =
+                    vec![(0, vec![Token::Wildcard, Token::Literal('.'), Token::Wildcard])];
+                let pattern = Pattern { exceptions, ..Pattern::of(&[Token::Wildcard]) };
+                return is_last.then(|| vec![pattern]);
             }
             (_, '*' | '+' | '?' | '{') | (Syntax::Regex, '[' | '^') => return None,
             (_, c) => Token::Literal(c),
@@ -247,16 +329,19 @@ impl Parser<'_> {
         Some(options)
     }
 
-    fn skip_lookahead(&mut self) -> Option<Vec<Pattern>> {
-        let mut depth = 1;
-        while depth > 0 {
-            match self.next_char()? {
-                '(' => depth += 1,
-                ')' => depth -= 1,
-                '\\' => drop(self.next_char()),
-                _ => {}
+    /// Parses a negative lookahead after its opening.
+    fn lookahead(&mut self) -> Option<Vec<Pattern>> {
+        let options = self.alternatives(Syntax::Regex).filter(|_| self.eat(")"))?;
+        let mut exceptions = Vec::new();
+        for Pattern { mut tokens, exceptions: nested, is_anchored, .. } in options {
+            if !nested.is_empty() {
+                return None;
             }
+            if !is_anchored && tokens.last() != Some(&Token::Wildcard) {
+                tokens.push(Token::Wildcard);
+            }
+            exceptions.push((0, tokens));
         }
-        Some(vec![Pattern { ignores_exceptions: true, ..Pattern::default() }])
+        Some(vec![Pattern { exceptions, ..Pattern::default() }])
     }
 }

@@ -49,6 +49,8 @@ fn redirects_match_hosts_and_keep_the_encoding_of_captures() {
         ("http://a.test:8080 /b", "http://a.test/", "301 /b"),
         ("https://*.a.test/* /b", "https://x.y.a.test/", "301 /b"),
         ("https://*.a.test/* /b", "https://a.test/", "none"),
+        ("https://*.B\u{fc}cher.de./* /b", "https://a.xn--bcher-kva.de/", "301 /b"),
+        ("/a https://b\u{fc}cher.de:81/\u{fc}", "/a", "301 https://xn--bcher-kva.de:81/%C3%BC"),
     ] {
         assert_eq!(ignored_rules(REDIRECTS, file.as_bytes()), [], "{file}");
         let rules = Rules::parse_for_site(file.as_bytes(), b"");
@@ -70,6 +72,8 @@ fn only_malformed_lines_and_access_rules_stop_a_deploy() {
         assert_eq!(found.last().map(|it| it.reason.severity()), Some(expected), "{file}");
         assert!(found.iter().all(|it| !it.reason.to_string().contains("secret")), "{file}");
     };
+    check(HEADERS, "/*\nETag: 1", Warning);
+    check(HEADERS, "/*\n! ETag", Warning);
     for (severity, redirects, headers) in [
         (
             Unsupported,
@@ -82,8 +86,7 @@ fn only_malformed_lines_and_access_rules_stop_a_deploy() {
                 "/a /b 304",
             ][..],
             &[
-                "ETag: 1",
-                "! ETag",
+                "Location: /a",
                 "Set-Cookie: a=1; Domain=a.test",
                 "Clear-Site-Data: \"*\"",
                 "X-Accel-Redirect: /a",
@@ -138,20 +141,5 @@ fn a_site_sets_the_headers_of_its_own_origin_but_never_sends_a_password() {
     assert_eq!(
         names(&Rules::parse(b"", file.as_bytes()), "https://x.a.test/"),
         "content-security-policy"
-    );
-}
-
-#[test]
-fn valid_rules_without_an_effect_are_reported() {
-    let file = b"https://b.test/* /\n/a /missing 200\n/ /a\nhttps://a.test/ /a 301!\n/b / 200";
-    let found = ineffective_rules(REDIRECTS, file, &["a.test".into()], |name| name == "index.html");
-    let reasons: Vec<_> = found.into_iter().map(|it| it.reason).collect();
-    assert_eq!(
-        reasons,
-        [
-            Reason::UnknownHost("b.test".into()),
-            Reason::MissingTarget("/missing".into()),
-            Reason::Shadowed
-        ]
     );
 }

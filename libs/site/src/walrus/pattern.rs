@@ -9,7 +9,7 @@ const REGEX_CHARS: [char; 12] = ['(', ')', '[', ']', '{', '}', '+', '?', '^', '$
 
 /// A valid pattern.
 #[derive(Debug)]
-pub(super) struct Pattern {
+pub(crate) struct Pattern {
     text: Box<str>,
     syntax: Syntax,
     precedence: Precedence,
@@ -28,7 +28,7 @@ enum Syntax {
 
 impl Pattern {
     /// Parses a glob. It may have one `*` per segment, and one segment that is `**`.
-    pub(super) fn glob(text: &str) -> Option<Self> {
+    pub(crate) fn glob(text: &str) -> Option<Self> {
         let double_stars = text.split('/').filter(|segment| *segment == "**").count();
         let is_valid = text.len() <= MAX_PATH_BYTES
             && double_stars <= 1
@@ -51,7 +51,7 @@ impl Pattern {
     }
 
     /// Parses a route in the legacy syntax. That allows two stars at most, so a route with more is read as a glob.
-    pub(super) fn legacy_route(text: &str) -> Option<Self> {
+    pub(crate) fn legacy_route(text: &str) -> Option<Self> {
         let precedence = (Reverse(text.encode_utf16().count()), 0);
         if count_stars(text) > 2 {
             return Some(Self { precedence, ..Self::glob(text)? });
@@ -60,11 +60,15 @@ impl Pattern {
         is_valid.then(|| Self { text: text.into(), syntax: Syntax::Legacy, precedence })
     }
 
-    pub(super) fn text(&self) -> &str {
+    pub(crate) fn text(&self) -> &str {
         &self.text
     }
 
-    pub(super) fn precedence(&self) -> Precedence {
+    pub(crate) fn is_glob(&self) -> bool {
+        self.syntax == Syntax::Glob
+    }
+
+    pub(crate) fn precedence(&self) -> Precedence {
         self.precedence
     }
 
@@ -74,7 +78,7 @@ impl Pattern {
     }
 
     /// Returns the cost of the search that the text between two stars needs, in passes over the path.
-    pub(super) fn search_cost(&self) -> usize {
+    pub(crate) fn search_cost(&self) -> usize {
         match (self.syntax, count_stars(&self.text)) {
             (Syntax::Legacy, 2) => {
                 let middle = self.text.split('*').nth(1).filter(|it| it.contains('.'));
@@ -85,7 +89,7 @@ impl Pattern {
     }
 
     /// Matches a whole path. `segments` caches the split path for the next glob.
-    pub(super) fn matches<'a>(&self, path: &'a str, segments: &OnceCell<Vec<&'a str>>) -> bool {
+    pub(crate) fn matches<'a>(&self, path: &'a str, segments: &OnceCell<Vec<&'a str>>) -> bool {
         match self.syntax {
             Syntax::Glob => {
                 matches_glob(&self.text, segments.get_or_init(|| path.split('/').collect()))
