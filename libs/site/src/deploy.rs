@@ -5,8 +5,9 @@
 use http::StatusCode;
 
 use crate::{
-    MatchedRule, PathResolution, RequestUrl, Rules, Step, candidate_names,
+    PathResolution, RequestUrl, Rules, Step, candidate_names,
     fingerprint::{Confidence, HashedNames, confidence_by_name, is_page},
+    redirects::{NOT_FOUND_TARGET, RuleAction, RuleMatch},
 };
 
 /// The outcome for a path in one deploy.
@@ -52,7 +53,7 @@ pub fn may_be_kept<'u, T>(
     let url = path.into();
     confidence_by_name(url.path) >= Confidence::Possible
         && candidate_names(url.path).iter().all(|name| find(name).is_none())
-        && rules.matching_rule(url, query).is_none_or(|rule| is_catch_all(rules, url, &rule))
+        && rules.redirects.first_rule(url, query).is_none_or(|rule| is_catch_all(&rule))
 }
 
 /// Like [`select`], but a catch-all does not serve a page in place of a hashed file. A browser would fail to parse that page,
@@ -78,13 +79,18 @@ pub fn select_on_site<'u, T>(
 }
 
 /// Returns whether a rule is meant for paths that nothing else serves: it is `/*`, or it rewrites a pattern to a page, as an
-/// app below a base path does. Any other rule states what its paths return.
-fn is_catch_all(rules: &Rules, url: RequestUrl<'_>, rule: &MatchedRule) -> bool {
-    let found = rules.redirects.rules.matching(url).find(|(_, it)| it.line == rule.line);
-    found.is_some_and(|(pattern, _)| {
-        let serves_page = rule.status.is_success() && is_page(&rule.target);
-        !rule.is_forced && pattern.exact_path().is_none() && (serves_page || pattern.matches(""))
-    })
+/// app below a base path does, or it is an exception to such a rewrite. Any other rule states what its paths return.
+fn is_catch_all(rule: &RuleMatch<'_>) -> bool {
+    let is_fallback = match &rule.action {
+        RuleAction::Rewrite { path, status } if status.is_success() => is_page(path),
+        RuleAction::Rewrite { path, .. } => {
+            NOT_FOUND_TARGET.strip_prefix('/') == Some(path.as_str())
+        }
+        RuleAction::Redirect { .. } | RuleAction::Unsupported(_) => false,
+    };
+    !rule.is_forced
+        && rule.pattern.exact_path().is_none()
+        && (is_fallback || rule.pattern.matches(""))
 }
 
 /// Applies the deploy's files and rules to a decoded path without its leading slash.

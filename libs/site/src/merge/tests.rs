@@ -131,6 +131,16 @@ fn a_vercel_rewrite_skips_its_exceptions() {
 }
 
 #[test]
+fn an_exception_keeps_the_hashed_files_of_earlier_deploys() {
+    let config = json!({"rewrites": [{"source": "/((?!assets/).*)", "destination": "/"}]});
+    let merged = merged("/api/* https://b.test 200", "", &[("vercel.json", &config.to_string())]);
+    let rules = Rules::parse_for_site(&merged.redirects, b"");
+    let may_be_kept = |path: &str| crate::deploy::may_be_kept(&rules, path, None, |_| None::<()>);
+    assert!(may_be_kept("assets/index-BM1CCf_G.js"));
+    assert!(!may_be_kept("api/index-BM1CCf_G.js"));
+}
+
+#[test]
 fn harmless_rules_are_only_warnings() {
     let vercel = r#"{"cleanUrls": true, "trailingSlash": false, "newSetting": 1}"#;
     let netlify = "[[redirects]]\nfrom='/b'\n[[context.staging.headers]]\nfor='/*'";

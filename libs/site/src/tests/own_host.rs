@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 
-use crate::{checks::*, deploy::*, *};
+use crate::{deploy::*, *};
 
 fn with_url<T>(url: &str, f: impl FnOnce(RequestUrl<'_>) -> T) -> T {
     let (scheme, rest) =
