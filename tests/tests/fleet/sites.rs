@@ -14,6 +14,8 @@ mod order_model;
 mod passwords;
 #[path = "sites/protection_model.rs"]
 mod protection_model;
+#[path = "sites/unsupported_rules.rs"]
+mod unsupported_rules;
 #[path = "sites/version_skew.rs"]
 mod version_skew;
 

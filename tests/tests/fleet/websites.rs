@@ -2,6 +2,8 @@
 
 #[path = "websites/content_types.rs"]
 mod content_types;
+#[path = "websites/ignored_rules.rs"]
+mod ignored_rules;
 #[path = "websites/signed_url_scope.rs"]
 mod signed_url_scope;
 

@@ -84,6 +84,9 @@ pub(super) fn pass(
             request.is_preflight = true;
         }
         Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &request.headers).into()))),
+        _ if request.site.is_some() && head.method != Method::CONNECT => {
+            request.rejected_method = Some(Box::new(head.method.clone()));
+        }
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
     if request.site.is_some() || request.vault_host.is_some() {
@@ -175,7 +178,7 @@ pub(super) fn preflight(edge: &Edge, headers: &HeaderMap) -> Response<Body> {
     response
 }
 
-fn method_not_allowed(method: &Method) -> ServeError {
+pub(super) fn method_not_allowed(method: &Method) -> ServeError {
     ServeError::new(
         Code::MethodNotAllowed,
         format!("method {method} is not allowed; an edge accepts GET, HEAD and OPTIONS"),

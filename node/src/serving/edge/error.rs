@@ -108,6 +108,8 @@ codes! {
     Blocked = UNAVAILABLE_FOR_LEGAL_REASONS, "FORBIDDEN_BLOB", "UNAVAILABLE_FOR_LEGAL_REASONS";
     /// A route of the aggregator that the edge does not have.
     NotOffered = NOT_IMPLEMENTED, "NOT_OFFERED", "UNIMPLEMENTED";
+    /// The site's rule for the path is one that edges cannot apply.
+    UnsupportedRule = NOT_IMPLEMENTED, "UNSUPPORTED_RULE", "UNIMPLEMENTED";
     /// The client does too much.
     RateLimited = TOO_MANY_REQUESTS, "RATE_LIMITED", "RESOURCE_EXHAUSTED";
     /// The edge has no room now.

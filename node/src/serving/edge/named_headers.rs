@@ -73,13 +73,10 @@ pub(super) enum ServedFile {
 }
 
 impl HeaderOverrides {
-    /// Returns the overrides that the rules set for `path`, if any.
-    pub(super) fn for_path<'u>(
-        rules: &Rules,
-        path: impl Into<RequestUrl<'u>>,
-    ) -> Option<Box<Self>> {
-        let path = path.into();
-        let (mut headers, media) = (rules.headers(path), rules.media_type(path).cloned());
+    /// Returns the overrides that the rules set for a URL that serves the file `name`, if any.
+    pub(super) fn for_file(rules: &Rules, url: RequestUrl<'_>, name: &str) -> Option<Box<Self>> {
+        let mut headers = rules.headers_of_file(url, name);
+        let media = rules.media_type_of_file(url, name).cloned();
         if media.is_none() && headers.is_empty() {
             return None;
         }

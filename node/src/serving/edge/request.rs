@@ -51,6 +51,8 @@ pub(super) struct Request {
     /// The URI's authority, if any. Set only for a site, and for a request with a referrer.
     pub(super) authority: Option<Authority>,
     pub(super) is_preflight: bool,
+    /// The method, if no file accepts it. Such a request to a deployed site is routed only to choose its error.
+    pub(super) rejected_method: Option<Box<Method>>,
     /// Whether the request only explains a URL, and must not fetch content.
     pub(super) is_dry_run: bool,
     /// Whether a control plane sent the request for an unsigned S3 client. See [`wcdn_types::relay`].
@@ -99,6 +101,7 @@ impl Request {
             vault_host: None,
             authority: None,
             is_preflight: false,
+            rejected_method: None,
             is_dry_run: false,
             is_relayed: viewer.is_some(),
             client,

@@ -321,6 +321,22 @@ async fn broken_site_urls_are_repaired() {
 }
 
 #[tokio::test]
+async fn rules_that_edges_cannot_apply_are_explained() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let operator = &network.operator;
+    let proxy = "/api/* https://api.example/:splat 200";
+    operator.host("shop", &[("index.html", "home"), ("_redirects", proxy)]).await;
+    let found = check(&network, &format!("{SHOP}/api/mint"), 501, "RULE_STATUS").await;
+    assert_mentions(&found, proxy);
+
+    operator.rest.has_vault(json!({"name": "www"})).await;
+    operator.store("www", "_headers", "/staff/*\n  Basic-Auth: ann:sesame").await;
+    operator.store("www", "staff/plan.html", "plan").await;
+    operator.run("vaults update www --website --wait").await;
+    repair(&network, &format!("{EDGE}/cdn/n/www/staff/plan"), 403, "BASIC_AUTH_RULE").await;
+}
+
+#[tokio::test]
 async fn passwords_are_explained() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;

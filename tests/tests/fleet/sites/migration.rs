@@ -195,7 +195,7 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
         .write("netlify.toml", "[[redirects]]\nfrom='/:x'\nto='/second'\n[[redirects]]\nfrom='/b'");
     let output =
         ann.run("deploy dist --site blog --allow dist/demo.key --rules netlify.toml --spa").await;
-    assert!(output.contains("warning: netlify.toml redirects #2 (/b): not converted"), "{output}");
+    assert!(output.contains("warning: netlify.toml: redirects[1] (/b): not converted"), "{output}");
     ann.run("sites download blog").await;
     let folder = ann.cli.home.path().join("blog");
     assert_eq!(folder.read_dir().unwrap().count(), 3);

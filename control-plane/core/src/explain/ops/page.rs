@@ -230,7 +230,11 @@ pub(super) fn explain_rewrite(
         return;
     }
     if !status.is_success() {
-        report.cause("RULE_STATUS", format!("A rule returns status {status} for this path."));
+        match report.routed.code.as_str() {
+            "UNSUPPORTED_RULE" => report.cause_from_edge("RULE_STATUS"),
+            _ => report
+                .cause("RULE_STATUS", format!("A rule returns status {status} for this path.")),
+        }
         suggest_rule_change(report, &format!("Remove line {line} of {REDIRECTS}"));
     } else if !has_target {
         let text = format!("A rule rewrites the path to {target:?}, which does not exist.");

@@ -97,7 +97,14 @@ impl Explainer<'_> {
         self.explain_limits(report, &vault).await?;
         self.explain_content_policy(report).await;
         report.note_referrers(&vault.settings.delivery.allowed_referrers);
-        let is_denied = explain_access(report, parts);
+        let is_locked = vault.settings.is_site
+            && vault.settings.access == VaultAccessPolicy::Public
+            && parts.link.is_none()
+            && report.routed.code == "ACCESS_DENIED";
+        if is_locked {
+            report.cause_from_edge("BASIC_AUTH_RULE");
+        }
+        let is_denied = !is_locked && explain_access(report, parts);
         let found = match vault.settings.is_site {
             true => Box::pin(self.find_website_file(report, &vault, parts)).await?,
             false => self.find_file(&vault, &file_name_of_key(&parts.name)).await?,
@@ -109,7 +116,9 @@ impl Explainer<'_> {
             return Box::pin(self.explain_unknown_file(report, &vault, &parts.name)).await;
         };
         self.explain_version(report, &vault, &found, parts.requested_file_version()).await?;
-        if is_denied {
+        if is_locked {
+            suggest_signed_url(report, "Share the file", &vault_path(&vault, found.name.as_str()));
+        } else if is_denied {
             suggest_file(report, "Share the file", &vault, found.name.as_str());
         }
         Ok(())
@@ -315,8 +324,7 @@ impl Explainer<'_> {
 
 /// Suggests a file's named URL, or the command that signs one if the vault is not public.
 pub(super) fn suggest_file(report: &mut Report, text: &str, vault: &Vault, name: &str) {
-    let segment = if vault.name.contains('/') { vault.id.as_str() } else { vault.name.as_str() };
-    let path = format!("{segment}/{name}");
+    let path = vault_path(vault, name);
     if vault.settings.access == VaultAccessPolicy::Public {
         let url = match report.is_on_vault_domain {
             true => report.with_path(name),
@@ -324,12 +332,22 @@ pub(super) fn suggest_file(report: &mut Report, text: &str, vault: &Vault, name:
         };
         report.suggest_url(text, url);
     } else {
-        let command = format!("wcdn links create {}", last_argument(&path));
-        let text = format!(
-            "{text}. This command prints a new signed URL, valid for 1 hour unless you add --expires DURATION"
-        );
-        report.suggest_command(text, command);
+        suggest_signed_url(report, text, &path);
     }
+}
+
+fn suggest_signed_url(report: &mut Report, text: &str, path: &str) {
+    let command = format!("wcdn links create {}", last_argument(path));
+    let text = format!(
+        "{text}. This command prints a new signed URL, valid for 1 hour unless you add --expires DURATION"
+    );
+    report.suggest_command(text, command);
+}
+
+/// Returns `VAULT/NAME`.
+fn vault_path(vault: &Vault, name: &str) -> String {
+    let segment = if vault.name.contains('/') { vault.id.as_str() } else { vault.name.as_str() };
+    format!("{segment}/{name}")
 }
 
 /// Explains why the edge denied access, and returns whether it did.

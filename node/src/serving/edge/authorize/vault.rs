@@ -2,22 +2,24 @@
 //!
 //! Access is checked before any file lookup, so that unauthorized clients cannot learn whether a file exists.
 
+mod denied;
+
 use std::{borrow::Cow, ops::ControlFlow};
 
 use http::HeaderValue;
-use jiff::Timestamp;
 use wcdn_types::{
     KeyId,
     link::{Link, LinkRefused, LinkSecret, LinkToken, SignedLink, SignedUrlRequest},
     pb::edge::v1::Access,
 };
 
+pub(in crate::edge) use self::denied::AccessDenied;
 use super::referrer;
 use crate::{
     edge::{
         api_key,
         context::Edge,
-        error::{Code, ServeError},
+        error::ServeError,
         named_path::{NamedUrlPath, version_from_query},
         request::Request,
     },
@@ -33,82 +35,6 @@ pub(in crate::edge) enum ResponseAudience {
     AllowedReferrers,
     /// Only the requesting client, until this Unix time in milliseconds.
     PrivateUntil(u64),
-}
-
-/// Reason that access was denied.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(in crate::edge) enum AccessDenied {
-    /// The request has no credentials.
-    #[error(
-        "this vault requires authentication; send an API key with read access in the x-api-key header, or use a \
-        signed URL"
-    )]
-    NoKey,
-    /// The request has no signed URL, and the vault does not accept API keys.
-    #[error(
-        "this vault is private and requires a signed URL; request one from the vault's owner, or create one with \
-        `wcdn links create VAULT/NAME`"
-    )]
-    NoLink,
-    /// The key may not read the vault.
-    #[error("this API key does not have read access to the vault")]
-    Key,
-    /// The signed URL was rejected.
-    #[error(transparent)]
-    Link(LinkRefused),
-    /// The signed URL has a valid signature, but expired at this time.
-    #[error("the signed URL expired at {0}; request a new one")]
-    Expired(Timestamp),
-    /// The embedding page is not on the vault's referrer list.
-    #[error(
-        "the page in the Referer header may not embed this file; the file's owner can add the page's host to the \
-        allowed referrers"
-    )]
-    Referrer,
-    /// The vault has an access mode that this version does not support.
-    #[error(
-        "this edge does not support the vault's access mode; the operator must upgrade the edge"
-    )]
-    Nobody,
-}
-
-impl AccessDenied {
-    /// Returns the kind of credential presented, as a metric label.
-    fn credential_label(self) -> &'static str {
-        match self {
-            Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
-            Self::Key => "key",
-            Self::Referrer => "referrer",
-            Self::Link(_) | Self::Expired(_) => "link",
-        }
-    }
-
-    /// Adds the expiry time if the request was rejected because its signed URL, `link`, has expired.
-    fn with_expiry(self, link: Option<&str>) -> Self {
-        let expiry = || {
-            let until_s = LinkToken::unverified(link?)?.link.until_s;
-            Timestamp::from_second(until_s.try_into().ok()?).ok()
-        };
-        match self {
-            Self::Link(LinkRefused::Ended) => expiry().map_or(self, Self::Expired),
-            _ => self,
-        }
-    }
-}
-
-impl From<AccessDenied> for ServeError {
-    fn from(denial: AccessDenied) -> Self {
-        let code = match denial {
-            AccessDenied::NoKey => Code::Unauthenticated,
-            AccessDenied::NoLink
-            | AccessDenied::Key
-            | AccessDenied::Link(_)
-            | AccessDenied::Expired(_)
-            | AccessDenied::Referrer
-            | AccessDenied::Nobody => Code::AccessDenied,
-        };
-        Self::new(code, denial.to_string())
-    }
 }
 
 impl ResponseAudience {
@@ -239,6 +165,20 @@ pub(in crate::edge) fn authorize_vault(
     }))
 }
 
+/// Authorizes a request for a path that a `Basic-Auth` rule of a website vault covers. Even in a public vault, it needs a
+/// valid signed URL or an API key. Returns `Break` as [`authorize_vault`] does.
+pub(in crate::edge) fn authorize_locked_path(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+    access: VaultAccess,
+) -> Result<ControlFlow<KeyId, VaultAccess>, ServeError> {
+    if !access.0.is_anonymous() {
+        return Ok(ControlFlow::Continue(access));
+    }
+    Ok(require_credentials(url, vault, Access::Key, AccessDenied::Locked)?
+        .map_continue(VaultAccess))
+}
+
 fn requests_version(request: &Request) -> bool {
     request.site.is_none() && version_from_query(request.path_and_query().query()).is_some()
 }
@@ -267,7 +207,7 @@ fn check_credentials(
     url: &VaultRequest<'_>,
     vault: &VaultSettings,
 ) -> Result<ControlFlow<KeyId, ResponseAudience>, ServeError> {
-    let VaultRequest { edge, request, path, .. } = url;
+    let VaultRequest { edge, path, .. } = url;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access_mode(), Access::Public | Access::Key)
         && let Err(denial) = check_signed_for_vault(url, vault, path)?
@@ -279,12 +219,24 @@ fn check_credentials(
     if vault.access_mode() == Access::Public {
         return Ok(ControlFlow::Continue(ResponseAudience::Public));
     }
+    require_credentials(url, vault, vault.access_mode(), AccessDenied::NoKey)
+}
+
+/// Like [`check_credentials`], for a mode that is not public. `no_key` is the denial if an API key would be accepted, and there is none.
+fn require_credentials(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+    mode: Access,
+    no_key: AccessDenied,
+) -> Result<ControlFlow<KeyId, ResponseAudience>, ServeError> {
+    let VaultRequest { edge, request, path, .. } = url;
     let link = path.link.as_deref().map(|link| verify_signed_url(url, vault, link)).transpose()?;
     let key = || key_permission(url, vault);
-    decide_access(vault.access_mode(), link, key).map_err(|denial| {
+    decide_access(mode, link, key).map_err(|denial| {
         if denial == AccessDenied::NoKey && api_key::may_be_told(edge, &request.headers) {
             return ServeError::unresolved();
         }
+        let denial = if denial == AccessDenied::NoKey { no_key } else { denial };
         edge.names.metrics().record_denied(denial.credential_label());
         denial.with_expiry(path.link.as_deref()).into()
     })

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode, header::ACCEPT};
+use wcdn_site::UnsupportedCause;
 use wcdn_types::pb::edge::v1::{Restriction, WalrusSiteProblem};
 
 use super::{Code, ServeError};
@@ -37,6 +38,15 @@ impl ServeError {
     /// A site has no file, rule or 404 page for the path.
     pub(in crate::edge) fn site_file_not_found() -> Self {
         Self::new(Code::NameNotFound, "this site has no file at this path")
+    }
+
+    /// A site's rule for the path cannot be applied.
+    pub(in crate::edge) fn unsupported_rule(cause: UnsupportedCause) -> Self {
+        let message = format!(
+            "this site's rule for the path {cause}, so the CDN cannot apply it; the site's owner \
+             must change or remove the rule"
+        );
+        Self::new(Code::UnsupportedRule, message)
     }
 
     /// A site's manifest cannot be loaded.

@@ -92,8 +92,8 @@ impl<'a> NamedUrl<'a> {
     pub(super) fn new(edge: &'a Edge, request: &'a Request) -> Result<Self, ServeError> {
         let url = VaultRequest::new(edge, request)?;
         let challenge = match acme_challenge::custom_domain_challenge(request) {
-            Some(_) => Challenge::Unknown,
-            None => Challenge::Absent,
+            Some(_) if request.rejected_method.is_none() => Challenge::Unknown,
+            _ => Challenge::Absent,
         };
         Ok(Self { named: NamedUrlRequest { url, rules: None, manifests: Vec::new() }, challenge })
     }

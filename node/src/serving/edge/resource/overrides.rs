@@ -33,7 +33,7 @@ pub(in crate::edge) fn header_overrides(
     name: &str,
     is_fallback: bool,
 ) -> Option<Box<HeaderOverrides>> {
-    let overrides = HeaderOverrides::for_path(rules, path);
+    let overrides = HeaderOverrides::for_file(rules, path, name);
     let overrides = with_content_encoding(overrides, rules, path, name, is_fallback)?;
     Some(if is_fallback { overrides.for_fallback_page(vault) } else { overrides })
 }

@@ -150,7 +150,10 @@ pub(super) fn route_hosted_request(
             })
         }
         Selection::Redirect { to, status } => authorized.redirect(&to, status, access.audience()),
-        Selection::NotFound => Err(ServeError::site_file_not_found()),
+        Selection::NotFound => Err(match manifest.rules().unsupported_rule(url, query) {
+            Some(cause) => ServeError::unsupported_rule(cause),
+            None => ServeError::site_file_not_found(),
+        }),
     }
 }
 

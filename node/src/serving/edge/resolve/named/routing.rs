@@ -13,8 +13,9 @@ use super::{
 };
 use crate::{
     edge::{
+        admission::method_not_allowed,
         authorize::vault::{VaultRequest, authorize_vault},
-        error::ServeError,
+        error::{Code, ServeError},
         resolve::resolver::{Generated, Resolution},
     },
     hosting::VaultHost,
@@ -23,6 +24,16 @@ use crate::{
 
 /// Routes a request in one step from cached data, so that names and permissions are read at the same moment.
 pub(super) fn next_step(named: &NamedUrlRequest<'_>) -> Result<ResolutionStep, ServeError> {
+    let Some(method) = &named.request.rejected_method else { return route(named) };
+    match route(named) {
+        // The request was meant for a server behind that rule, so the method is not its problem.
+        Err(error) if error.code() == Code::UnsupportedRule => Err(error),
+        Ok(ResolutionStep::Done(_)) | Err(_) => Err(method_not_allowed(method)),
+        Ok(load) => Ok(load),
+    }
+}
+
+fn route(named: &NamedUrlRequest<'_>) -> Result<ResolutionStep, ServeError> {
     let VaultRequest { edge, request, path, view } = &named.url;
     if !edge.names.has_control_plane() {
         return Err(ServeError::untold());

@@ -5,6 +5,7 @@ use std::{ops::ControlFlow, sync::Arc};
 use http::StatusCode;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_site::{candidate_names, file_name_of_key};
+use wcdn_types::pb::edge::v1::FindNamesRequest;
 
 use super::{
     state::{RULE_FILE_NAMES, ResolutionStep, RuleFileKeys, RuleFiles},
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::{
     edge::{
-        authorize::vault::FileAccess, context::Edge, error::ServeError,
+        authorize::vault::authorize_locked_path, context::Edge, error::ServeError,
         named_path::has_empty_segment, read::rule_file::read_rule_file, request::Request,
         resource::overrides::header_overrides, site_rules::RuleFileIds,
     },
@@ -25,14 +26,14 @@ const MAX_FILE_NAME_BYTES: usize = 1_024;
 
 /// Routes a request to a website vault.
 pub(super) fn route_site_request(
-    authorized: AuthorizedRequest<'_>,
+    mut authorized: AuthorizedRequest<'_>,
 ) -> Result<ResolutionStep, ServeError> {
     let named_request = authorized.named_request;
     let query = authorized.named_request.query_string();
-    let audience = authorized.access.audience();
     let Some(path) = &named_request.path.name else {
         // Relative links resolve correctly only after a trailing slash.
         let query = query.map_or_else(String::new, |query| format!("?{query}"));
+        let audience = authorized.access.audience();
         return authorized.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT, audience);
     };
     let mut files = RuleFiles::default();
@@ -58,8 +59,12 @@ pub(super) fn route_site_request(
         }
         return Ok(ResolutionStep::LoadRules(files, keys, authorized.vault.owner()));
     };
+    // The path is checked before any lookup, so that its response does not reveal which files exist.
+    if let Some(lookup) = unlock(&mut authorized, &rules, path)? {
+        return Ok(lookup);
+    }
     let mut search = PathResolution::new(&rules, path, query).with_folder_objects();
-    let mut last: Option<(Arc<FileVersion>, String, FileAccess)> = None;
+    let mut last: Option<(Arc<FileVersion>, String)> = None;
     loop {
         let step = search.next(last.is_some());
         if matches!(step, Step::Nothing | Step::Serve(StatusCode::NOT_FOUND))
@@ -70,12 +75,12 @@ pub(super) fn route_site_request(
         match step {
             Step::Look(name) => {
                 let access = authorized.access.to_file(named_request, &name, search.is_fallback());
-                let Some(access) = access.filter(|_| is_servable_file_name(&name)) else {
+                if access.is_none() || !is_servable_file_name(&name) {
                     last = None;
                     continue;
-                };
+                }
                 last = match named_request.view.find_file(&authorized.vault, &name) {
-                    NameResolution::Found(file) => Some((file, name, access)),
+                    NameResolution::Found(file) => Some((file, name)),
                     NameResolution::NotFound => None,
                     NameResolution::Unknown => {
                         let others =
@@ -87,7 +92,13 @@ pub(super) fn route_site_request(
                 }
             }
             Step::Serve(status) => {
-                let (file, name, access) = last.ok_or_else(ServeError::nameless)?;
+                let (file, name) = last.ok_or_else(ServeError::nameless)?;
+                // Clean URLs and rewrites reach a file by other paths.
+                if let Some(lookup) = unlock(&mut authorized, &rules, &name)? {
+                    return Ok(lookup);
+                }
+                let access = authorized.access.to_file(named_request, &name, search.is_fallback());
+                let access = access.ok_or_else(ServeError::nameless)?;
                 let overrides = header_overrides(
                     &rules,
                     &authorized.vault,
@@ -104,8 +115,35 @@ pub(super) fn route_site_request(
                     has_date: matches!(name.strip_prefix(&**path), Some("" | "index.html")),
                 });
             }
-            Step::Redirect { to, status } => return authorized.redirect(&to, status, audience),
-            Step::Nothing => return Err(ServeError::nameless()),
+            Step::Redirect { to, status } => {
+                return authorized.redirect(&to, status, authorized.access.audience());
+            }
+            Step::Nothing => {
+                let cause = rules.unsupported_rule(path, query);
+                return Err(cause.map_or_else(ServeError::nameless, ServeError::unsupported_rule));
+            }
+        }
+    }
+}
+
+/// Requires credentials if a `Basic-Auth` rule covers `path`. Returns a lookup if the API key's permissions are unknown.
+fn unlock(
+    authorized: &mut AuthorizedRequest<'_>,
+    rules: &Rules,
+    path: &str,
+) -> Result<Option<ResolutionStep>, ServeError> {
+    if !rules.is_locked(path) {
+        return Ok(None);
+    }
+    let named = authorized.named_request;
+    match authorize_locked_path(named, &authorized.vault, authorized.access)? {
+        ControlFlow::Continue(access) => {
+            authorized.access = access;
+            Ok(None)
+        }
+        ControlFlow::Break(key) => {
+            let query = FindNamesRequest { key_id: key.to_string(), ..named.base_lookup() };
+            Ok(Some(ResolutionStep::Lookup(query)))
         }
     }
 }

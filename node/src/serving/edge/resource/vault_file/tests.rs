@@ -108,15 +108,18 @@ fn named_url_hit_has_max_age_etag_and_content_type() {
 #[test]
 fn signed_url_is_not_leaked_as_a_referrer() {
     let rules = Rules::parse(b"", b"/*\n Referrer-Policy: unsafe-url");
-    for said_of_it in [None, HeaderOverrides::for_path(&rules, "a")] {
+    for said_of_it in [None, HeaderOverrides::for_file(&rules, "a".into(), "a")] {
         let lead = lead(ResponseAudience::PrivateUntil(u64::MAX), true, said_of_it);
         let (fields, lines) = said(VaultFile { is_signed_url: true, ..lead });
         assert_eq!(fields[REFERRER_POLICY], "no-referrer");
         let is_said = |lines: &String| lines.contains("\r\nreferrer-policy: no-referrer\r\n");
         assert!(lines.is_none_or(|lines| is_said(&lines)));
     }
-    let (fields, _) =
-        said(lead(ResponseAudience::Public, true, HeaderOverrides::for_path(&rules, "a")));
+    let (fields, _) = said(lead(
+        ResponseAudience::Public,
+        true,
+        HeaderOverrides::for_file(&rules, "a".into(), "a"),
+    ));
     assert_eq!(fields[REFERRER_POLICY], "unsafe-url");
 }
 
@@ -143,7 +146,8 @@ fn site_rules_add_csp_and_override_only_public_cache_control() {
     let rules =
         "/*\n Content-Security-Policy: script-src 'none'\n Cache-Control: max-age=9\n X-A: 1";
     let rules = Rules::parse(b"", rules.as_bytes());
-    let site = |admitted| said(lead(admitted, true, HeaderOverrides::for_path(&rules, "a")));
+    let site =
+        |admitted| said(lead(admitted, true, HeaderOverrides::for_file(&rules, "a".into(), "a")));
     let (fields, lines) = site(ResponseAudience::Public);
     assert_eq!((&fields[CACHE_CONTROL], lines), (&HeaderValue::from_static("max-age=9"), None));
     let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
@@ -165,8 +169,8 @@ fn fallback_page_does_not_inherit_a_long_max_age() {
         let rules = format!("/*\n X-A: 1\n Cache-Control: {said_of_it}");
         let rules = Rules::parse(b"", rules.as_bytes());
         let lead = lead(ResponseAudience::Public, true, None);
-        let stand_in =
-            HeaderOverrides::for_path(&rules, "a").map(|said| said.for_fallback_page(&lead.vault));
+        let stand_in = HeaderOverrides::for_file(&rules, "a".into(), "a")
+            .map(|said| said.for_fallback_page(&lead.vault));
         let (fields, _) = said(VaultFile { overrides: stand_in.map(Arc::from), ..lead });
         assert_eq!(fields[CACHE_CONTROL], expected);
         assert_eq!(fields["x-a"], "1");
@@ -186,7 +190,8 @@ fn a_site_on_its_own_host_has_no_sandbox() {
     assert!(!fields.contains_key(CONTENT_SECURITY_POLICY));
     assert!(!lines.unwrap().contains("content-security-policy"));
     let rules = Rules::parse(b"", b"/*\n Content-Security-Policy: script-src 'self'");
-    let (fields, _) = said(with_vault(hosted(), HeaderOverrides::for_path(&rules, "a")));
+    let (fields, _) =
+        said(with_vault(hosted(), HeaderOverrides::for_file(&rules, "a".into(), "a")));
     let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
     assert_eq!(policies, ["script-src 'self'"]);
 }
@@ -201,7 +206,7 @@ fn compression_needs_the_vault_setting_and_no_rule_against_it() {
     ] {
         let rules = Rules::parse(b"", format!("/*\n {rule}").as_bytes());
         let settings = NamedVault { compress, ..NamedVault::default() };
-        let file = with_vault(settings, HeaderOverrides::for_path(&rules, "a"));
+        let file = with_vault(settings, HeaderOverrides::for_file(&rules, "a".into(), "a"));
         let about = About::Arriving { etag: etag::NONE, media: None };
         let facts = Facts::of_id(about, CacheResult::Hit(Level::Full), Source::Memory);
         assert_eq!(
@@ -232,7 +237,8 @@ fn changing_a_hosted_sites_headers_changes_the_etag() {
     let etag = |headers: &str| {
         let route = Some(SiteRoute::default());
         let vault = NamedVault { id: "vlt_1".to_owned(), route, ..NamedVault::default() };
-        let overrides = HeaderOverrides::for_path(&Rules::parse(b"", headers.as_bytes()), "a");
+        let overrides =
+            HeaderOverrides::for_file(&Rules::parse(b"", headers.as_bytes()), "a".into(), "a");
         let vault = Arc::new(VaultSettings::new(vault).unwrap());
         let file = VaultFile { vault, ..lead(ResponseAudience::Public, true, overrides) };
         let revalidated = file.response_etag(&names(), &HeaderValue::from_static(BLOB));
