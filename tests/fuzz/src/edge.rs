@@ -12,7 +12,7 @@ use wcdn_node::edge::{
     validator::{self, Match},
 };
 
-use wcdn_node::site::{PathResolution, Rules, Step};
+use wcdn_node::site::{PathResolution, RuleSources, Rules, Severity, Step, merge};
 
 use crate::cut;
 
@@ -203,6 +203,7 @@ pub fn site(data: &[u8]) {
         Some((path, query)) => (path, Some(query)),
         None => (asked, None),
     };
+    check_merged_rules(file);
     let rules = Rules::parse(file, file);
     assert!(!rules.headers(path).contains_key(header::SET_COOKIE));
     let names = PathResolution::new(&rules, path, query).names();
@@ -220,6 +221,26 @@ pub fn site(data: &[u8]) {
                 assert!(to.bytes().all(|byte| (b'!'..=b'~').contains(&byte)), "{to:?}");
             }
             Step::Serve(_) | Step::Nothing => {}
+        }
+    }
+}
+
+/// Reads a file in each format of rules. Unless it stops a deploy, the stored rules must be valid and supported.
+fn check_merged_rules(file: &[u8]) {
+    let files = ["index.html", "a.html"].into();
+    let is_valid = |sources: RuleSources<'_>, allowed: &[Severity]| {
+        let merged = merge(sources, &files, &[]);
+        merged.problems.iter().all(|it| allowed.contains(&it.severity)).then_some(merged)
+    };
+    let configs = ["netlify.toml", "vercel.json", "ws-resources.json"].map(|name| (name, file));
+    let empty = RuleSources::default();
+    let own = [RuleSources { redirects: file, ..empty }, RuleSources { headers: file, ..empty }];
+    let converted = configs.chunks(1).map(|configs| RuleSources { configs, ..empty });
+    for sources in own.into_iter().chain(converted) {
+        if let Some(merged) = is_valid(sources, &[Severity::Warning, Severity::Unsupported]) {
+            let stored =
+                RuleSources { redirects: &merged.redirects, headers: &merged.headers, ..empty };
+            assert!(is_valid(stored, &[Severity::Warning]).is_some(), "{merged:?}");
         }
     }
 }
