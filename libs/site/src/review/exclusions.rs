@@ -38,8 +38,12 @@ pub fn is_litter(path: &str) -> bool {
 /// The problem of a pattern that can never match, because the files that it was meant for would be published.
 pub fn add_pattern(builder: &mut GitignoreBuilder, pattern: &str) -> Result<(), String> {
     let invalid = |problem: &str| format!("{pattern:?}: {problem}");
-    if pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}') {
-        return Err(invalid("it has a control character; save the patterns as UTF-8"));
+    // TOML and JSON read the `\t` of "drafts\temp" as a tab.
+    let has_control = pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}');
+    if has_control || pattern.trim_matches(is_blank).contains('\t') {
+        return Err(invalid(
+            "it has a control character; write / between folders, and save the patterns as UTF-8",
+        ));
     }
     // Stray white space is more likely than a file name that has it, so both forms match.
     let visible = normalize_blanks(pattern);
@@ -48,10 +52,11 @@ pub fn add_pattern(builder: &mut GitignoreBuilder, pattern: &str) -> Result<(), 
     if visible != pattern {
         add_pattern(builder, visible)?;
     }
-    let unescaped = pattern.replace("\\\\", "");
-    let mut escaped = unescaped.split('\\').skip(1);
-    if escaped.any(|rest| rest.starts_with(|c: char| c.is_alphanumeric() || "._".contains(c))) {
-        return Err(invalid("write / between folders; \\ only escapes special characters"));
+    if has_windows_separator(pattern) {
+        return Err(invalid(
+            "write / between folders; \\ only escapes a space, #, !, or a pair of brackets or \
+             braces, and [*] matches a literal *",
+        ));
     }
     let pattern = match pattern.strip_prefix("./") {
         Some(rest) => format!("/{rest}"),
@@ -59,6 +64,20 @@ pub fn add_pattern(builder: &mut GitignoreBuilder, pattern: &str) -> Result<(), 
         None => pattern.to_owned(),
     };
     builder.add_line(None, &pattern).map(drop).map_err(|error| invalid(&error.to_string()))
+}
+
+/// Returns whether a backslash may have been meant to separate folders, although gitignore reads it as an escape.
+fn has_windows_separator(pattern: &str) -> bool {
+    pattern.match_indices('\\').any(|(at, _)| {
+        let (before, after) = pattern.split_at(at);
+        let starts_name = before.is_empty() || before.ends_with(['/', '!']);
+        match after.chars().nth(1) {
+            Some('[') => !starts_name && !after.contains("\\]"),
+            Some('{') => !starts_name && !after.contains("\\}"),
+            Some(escaped) => !is_blank(escaped) && !"#!]}".contains(escaped),
+            None => true,
+        }
+    })
 }
 
 impl Exclusions {
@@ -113,7 +132,25 @@ mod tests {
         for path in ["a.txt", "keep.map", "drafts", "a/secret"] {
             assert!(!exclusions.contains(path), "{path}");
         }
-        assert!(Exclusions::new("drafts\\plan.html", &[]).unwrap_err().contains("write /"));
         assert!(Exclusions::new(&"a\n".repeat(MAX_PATTERNS + 1), &[]).is_err());
+    }
+
+    #[test]
+    fn a_backslash_escapes_a_special_character_or_is_rejected() {
+        let separators = r"drafts\plan.html drafts\* drafts\*.md drafts\** drafts\?.md drafts\
+            drafts\\* drafts\[id].html drafts\{a,b} assets\@vite .\drafts";
+        for pattern in separators.split_whitespace().chain(["drafts\temp"]) {
+            assert!(Exclusions::new(pattern, &[]).unwrap_err().contains("write /"), "{pattern}");
+        }
+        for (pattern, path) in [
+            (r"\#*\#", "#a#"),
+            (r"\!a", "!a"),
+            (r"new\ drafts", "new drafts/a"),
+            (r"pages/\[id].html", "pages/[id].html"),
+            (r"page-\[id\].html", "page-[id].html"),
+            ("a[*]", "a*"),
+        ] {
+            assert!(Exclusions::new(pattern, &[]).unwrap().contains(path), "{pattern}");
+        }
     }
 }
