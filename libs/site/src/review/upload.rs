@@ -132,7 +132,8 @@ impl Destination {
         }
     }
 
-    fn is_exposed(self) -> bool {
+    /// Returns whether anyone can read the files, at their URLs or on Walrus.
+    pub fn is_exposed(self) -> bool {
         self.is_public || !self.is_encrypted
     }
 }

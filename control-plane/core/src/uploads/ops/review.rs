@@ -47,7 +47,8 @@ pub async fn review(
     let destination = review_destination(&vault);
     let work = move || review_files(destination, &request, &acceptance);
     let (review, warnings) = to_wire(sites.run_blocking(vault.owner_key(), work).await?);
-    Ok(admin::ReviewUploadResponse { review: Some(review), warnings })
+    let is_exposed = destination.is_exposed();
+    Ok(admin::ReviewUploadResponse { review: Some(review), warnings, is_exposed })
 }
 
 /// Like [`ingest`], for one file of a folder. A file with a risk is rejected before any of it is stored.
