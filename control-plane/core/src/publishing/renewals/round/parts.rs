@@ -25,6 +25,6 @@ impl Round<'_> {
         let mut parts = page.renewals(self.leader.shared.config.epochs);
         parts.retain(|part| self.tier(cohort, part) == tier && visited.insert(part.id));
         let due = parts.into_iter().filter_map(|part| self.if_due(cohort, part));
-        Task::for_blobs(due.collect(), self.encrypts)
+        Task::for_blobs(due.collect(), self.encrypts())
     }
 }
