@@ -190,16 +190,18 @@ pub(crate) enum Command {
     /// Upload files and folders to a vault
     ///
     /// A trailing slash leaves the folder's name out of the uploaded file names: `wcdn upload dist/` creates app.js,
-    /// while `wcdn upload dist` creates dist/app.js. Hidden files are included. Symbolic links to files are followed,
-    /// but links to folders are not.
+    /// while `wcdn upload dist` creates dist/app.js. Hidden files are included, except for system files such as .DS_Store
+    /// and Thumbs.db. Symbolic links to files are followed, but links to folders are not.
     ///
     /// Uploading to an existing file name creates a new version, unless the content is unchanged. To resume an
     /// interrupted upload, run the same command again; any control plane of the network can resume it.
     ///
     /// Anyone can read data on Walrus. Files for an end-to-end encrypted vault are encrypted locally before upload.
-    /// In a vault with server-side encryption, the control plane encrypts them. Uploading
-    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal, and so does a link
-    /// that leaves the folder. A script uploads them with a warning, unless you pass --strict.
+    /// In a vault with server-side encryption, the control plane encrypts them.
+    ///
+    /// If the vault is public or not encrypted, the command first lists its risks, such as .env files, private keys and
+    /// links that leave the folder. A terminal asks once. Otherwise the command stops with exit code 2 before it uploads
+    /// anything, and prints the --allow and --accept flags that accept the risks.
     ///
     /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Unless you
     /// pass --wait, the command delays uploading HTML pages only until --timeout expires or another file has been

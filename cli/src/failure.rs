@@ -133,6 +133,7 @@ impl Failure {
             Self::Unreachable { .. } | Self::Silent { .. } => UNREACHABLE,
             Self::Overdue { .. } => OVERDUE,
             Self::Refused { .. } if self.is_lost_connection() => UNREACHABLE,
+            Self::Refused { .. } if self.is_refused_for("RISKS_NOT_ACCEPTED") => USAGE,
             Self::Refused { status, .. } => match status.code() {
                 Code::Unauthenticated | Code::PermissionDenied => REFUSED,
                 Code::InvalidArgument => USAGE,
@@ -280,6 +281,12 @@ impl Failure {
         matches!(self, Self::Refused { status, .. } if status.code() == Code::Unauthenticated)
     }
 
+    /// Returns whether the control plane is too old to have the call.
+    pub(crate) fn is_unimplemented(&self) -> bool {
+        let Self::Refused { status, .. } = self else { return false };
+        status.code() == Code::Unimplemented && !transport::is_not_grpc(status)
+    }
+
     /// Whether there is no such thing.
     pub(crate) fn is_unknown(&self) -> bool {
         matches!(self, Self::Refused { status, .. } if status.code() == Code::NotFound)
@@ -345,7 +352,8 @@ impl Failure {
                 Code::OutOfRange if *what == EVENTS || self.is_refused_for("LOG_TRUNCATED") => {
                     Some("`wcdn status --verbose` shows the oldest retained sequence number")
                 }
-                Code::Aborted => Some(
+                _ if self.is_refused_for("RISKS_NOT_ACCEPTED") => Some("retry to see the flag"),
+                Code::Aborted if !self.is_refused_for("DEPLOY_CONFLICT") => Some(
                     "another client made a change at the same time; fetch the latest version and try again",
                 ),
                 _ => None,

@@ -50,14 +50,15 @@ pub(crate) fn value_column(line: &str) -> usize {
 
 /// Splits text after each space, except inside a command: a pasted line break would run half of it.
 ///
-/// A command is in backticks, or extends from `: wcdn` to the next semicolon.
+/// A command is in backticks, or extends from `: wcdn` to the next semicolon. So do the flags that accept a risk.
 fn unbreakable_parts(text: &str) -> Vec<String> {
     let (mut parts, mut part) = (Vec::new(), String::new());
     let (mut in_backticks, mut in_command, mut follows_colon) = (false, false, false);
     for word in text.split_inclusive(' ') {
         part.push_str(word);
         in_backticks ^= word.matches('`').count() % 2 == 1;
-        in_command = (in_command || follows_colon && word == "wcdn ") && !word.ends_with("; ");
+        let starts_command = follows_colon && ["wcdn ", "--accept ", "--allow "].contains(&word);
+        in_command = (in_command || starts_command) && !word.ends_with("; ");
         follows_colon = word.ends_with(": ");
         if !in_backticks && !in_command {
             parts.push(mem::take(&mut part));

@@ -329,6 +329,8 @@ pub(crate) struct UploadArgs {
     #[arg(long)]
     pub(crate) force: bool,
     /// List the uploads, exclusions, deletions and risks, estimate the cost and check the size limits, without changing anything
+    ///
+    /// The command fails if a real upload without a terminal would stop.
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
@@ -340,13 +342,16 @@ pub(crate) struct UploadArgs {
     /// Cross-Origin-Resource-Policy and Expires. Edges send them for named and signed URLs.
     #[arg(long = "header", value_name = "HEADER", value_parser = parse_header)]
     pub(crate) headers: Vec<(String, String)>,
-    /// Stop if there is a risk, such as a sensitive file or a link that leaves the folder
+    /// Stop on a warning about a rule or an exclusion, and on a risk even at a terminal
     #[arg(long)]
     pub(crate) strict: bool,
     /// Accept the risks of this file or folder, given by its local path or its name in the vault; can be repeated
     #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) allow: Vec<String>,
-    /// Skip the confirmation prompt, and upload sensitive files such as .env even with --strict
+    /// Upload a website's _redirects or _headers although edges cannot apply one of its rules
+    #[arg(long, value_name = "KIND", value_parser = ["unsupported-rule"])]
+    pub(crate) accept: Vec<String>,
+    /// Never prompt. This accepts no risk; use --allow or --accept for that
     #[arg(long, short)]
     pub(crate) yes: bool,
     /// Tag to add to every uploaded file; can be repeated

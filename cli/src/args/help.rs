@@ -58,8 +58,8 @@ pub(super) const UPLOAD: &str = "\
 JSON output:
   {files: [{id, vault, name, version, blobId, status, problem, size, contentType, urls, served, …}], failed: [{name, problem}]}
   With --delete, the output also has deleted: [{id, name}].
-  With --dry-run: {dryRun, files: [{name, path, size}], excluded: [path], deleted, risks: [{kind, subject, message}]}
-  A real upload has `risks` only if there are any.
+  With --dry-run: {dryRun, files: [{name, path, size}], excluded: [path], deleted, risks: [{kind, subject, message, field, value}]}
+  The flag --FIELD VALUE accepts a risk. A real upload has `risks` only if you accepted any at the prompt.
 
   `wcdn files --help` describes the fields of a file. The summary goes to standard error.";
 

@@ -41,16 +41,17 @@ pub(crate) enum HostingCommand {
     /// run the same command again.
     ///
     /// The folder needs index.html or a rule for /, and can have up to 50,000 files. The rules in its _redirects, _headers,
-    /// netlify.toml, vercel.json and ws-resources.json apply. An unsupported rule gives a warning, unless it restricts
-    /// access. Hidden files are skipped, except for the .well-known folder. Symbolic links to files, and to folders inside
-    /// DIR, are followed.
+    /// netlify.toml, vercel.json and ws-resources.json apply. Hidden files are skipped, except for the .well-known folder,
+    /// and so are system files such as Thumbs.db. Symbolic links to files, and to folders inside DIR, are followed.
     ///
     /// Deployed files are public and cannot be removed from Walrus, unless a Basic-Auth rule or `wcdn sites protect` has
     /// enabled encryption for the site.
     ///
-    /// The command first lists its risks, such as a link that leaves DIR, a mistyped site name or a dropped password
-    /// rule. A terminal asks once, --strict fails, and other scripts get a warning. In a script, source code, server
-    /// code and new files that look sensitive always need --allow or --yes.
+    /// The command first lists its risks, such as a secret, a link that leaves DIR, a mistyped site name, a dropped password
+    /// or an unsupported rule. A terminal asks once. Otherwise the command stops with exit code 2 before it uploads
+    /// anything, and prints the --allow and --accept flags that accept the risks.
+    ///
+    /// Of overlapping deploys, the one that started last ends up live. An overtaken deploy fails with exit code 1.
     ///
     /// The exit code is 5 if the files are not stored before --timeout expires, or if an edge has not confirmed the
     /// deploy. With --quiet, only the deploy ID is printed.
@@ -279,6 +280,16 @@ pub(crate) enum SiteRisk {
     DroppedPasswords,
     /// Drop the single-page fallback of the live deploy
     DroppedFallback,
+    /// Deploy although edges cannot apply a rule, such as a proxy; the paths of such a routing rule return 501
+    UnsupportedRule,
+}
+
+impl SiteRisk {
+    /// Returns the name in flags and in the API.
+    pub(crate) fn name(self) -> String {
+        let value = clap::ValueEnum::to_possible_value(&self).expect("no variant is skipped");
+        value.get_name().to_owned()
+    }
 }
 
 /// A site, given as an argument or with `--site`.

@@ -186,7 +186,6 @@ async fn update(
     let response = client.call(SITE_LABEL, request, rpc).await?;
     let site = client.present(SITE_LABEL, response.site, "no site")?;
     if sets_password {
-        protection::check_support(&site)?;
         protection::warn_about_plain_text(&site);
     }
     propagation::report_change(client, output, response.change, wait, |_| print_site(output, site))

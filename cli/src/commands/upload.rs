@@ -6,6 +6,7 @@ pub(super) mod estimate;
 mod exclude;
 mod inspect;
 pub(super) mod links;
+mod local_file;
 mod pool;
 mod preflight;
 mod print;
@@ -14,9 +15,8 @@ pub(super) mod review;
 pub(super) mod samples;
 mod scan;
 mod sending;
-mod sensitive;
+pub(super) mod sensitive;
 pub(super) mod site_files;
-mod site_rules;
 pub(crate) mod site_scan;
 mod source;
 mod stdin;
@@ -31,9 +31,9 @@ use std::{
 use tokio::{task::spawn_blocking, time::Instant};
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
-pub(super) use self::{exclude::completed_pattern, inspect::inspect_for_secrets, scan::LocalFile};
+pub(super) use self::{exclude::completed_pattern, local_file::LocalFile};
 use self::{
-    inspect::UploadOrderAndWarnings,
+    inspect::Inspection,
     pool::UploadPool,
     prune::RemoteOnlyFile,
     review::Review,
@@ -59,7 +59,7 @@ const SITE_ASSET_STALL_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) struct PreparedUpload {
     args: UploadArgs,
     selection: FileSelection,
-    inspection: UploadOrderAndWarnings,
+    inspection: Inspection,
 }
 
 /// The results so far.
@@ -128,8 +128,9 @@ impl PreparedUpload {
             )?;
         }
         self.check_encryption(client, keys.is_some(), vault.as_ref()).await?;
-        let risks = self.review(keys.is_some(), vault.as_ref());
-        self.decide(&risks, vault.as_ref())?;
+        let (risks, is_encrypted) =
+            Box::pin(self.review(client, keys.is_some(), vault.as_ref())).await?;
+        risks.decide(is_encrypted)?;
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
             settings: UploadSettings {
@@ -170,23 +171,19 @@ impl PreparedUpload {
         let is_encrypted = EncryptionKeys::load_recipients(client, &self.args).await?.is_some();
         let vault = signed::vault(client, &self.args.vault).await.ok();
         self.check_encryption(client, is_encrypted, vault.as_ref()).await?;
-        let risks = self.review(is_encrypted, vault.as_ref());
+        let (risks, _) = Box::pin(self.review(client, is_encrypted, vault.as_ref())).await?;
         let stale = match self.args.delete {
             true => prune::find_stale_files(client, &self.args.vault, &self.selection).await?,
             false => Vec::new(),
         };
-        let estimate = match self.estimate(client, output, is_encrypted).await {
-            // A dry run also works with a key that cannot upload, and with an older control plane.
-            Err(_) if self.args.max_cost.is_none() => Default::default(),
-            estimate => estimate?,
-        };
+        let estimate = self.estimate(client, output, is_encrypted).await?;
         dry_run::print(output, self, &stale, &risks, &estimate)?;
         estimate::check(&estimate, self.args.max_cost)?;
         let files = self.inspection.assets.iter().chain(&self.inspection.pages);
         let names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
         estimate::check_limits(&estimate, &names)?;
         self.check_quota(is_encrypted, vault.as_ref())?;
-        self.decide(&risks, vault.as_ref())?;
+        risks.decide(is_encrypted)?;
         Ok(CommandOutcome::Done)
     }
 
@@ -196,7 +193,7 @@ impl PreparedUpload {
         pool: UploadPool<'_>,
         results: &mut UploadResults,
     ) -> Result<CommandOutcome, Failure> {
-        let UploadOrderAndWarnings { assets, pages, .. } = &self.inspection;
+        let Inspection { assets, pages, .. } = &self.inspection;
         let (progress, mut timeout) = (pool.progress, self.args.timeout.duration());
         pool.upload_files(client, assets, results).await?;
         // No browser loads the files of an encrypted vault.

@@ -48,16 +48,6 @@ pub(crate) fn parent_root() -> Option<PathBuf> {
     locate()?.parent().filter(|root| root.starts_with("..")).map(Path::to_owned)
 }
 
-/// Returns whether the nearest project file, which may be invalid, seems to set `strict` or `require_encryption`.
-pub(crate) fn mentions_safeguard() -> bool {
-    let text = locate().and_then(|path| files::read_text(&path, MAX_FILE).ok());
-    let text = text.unwrap_or_default().to_ascii_lowercase();
-    text.lines()
-        .filter_map(|line| line.trim_start().split('#').next())
-        .filter(|line| !line.starts_with("site") && !line.starts_with("dir"))
-        .any(|line| line.contains("strict") || line.contains("encrypt"))
-}
-
 /// Returns the given site, or else the project's. `argument` is what the error asks for if there is neither.
 pub(crate) fn site_or_default(
     given: Option<String>,

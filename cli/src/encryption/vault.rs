@@ -1,6 +1,5 @@
 //! A vault's keys as the control plane stores them: public keys, and sealed copies of the private keys.
 
-use tonic::Code;
 use wcdn_proto::pb::admin::v1::{ListVaultSecretsRequest, ListVaultSecretsResponse, VaultSecret};
 
 use super::{Identity, PrivateKey, PublicKey, Recipients};
@@ -18,8 +17,7 @@ pub(crate) struct VaultKey {
     pub(crate) key: PrivateKey,
 }
 
-/// Lists a vault's keys, with the copies sealed to `sealed_to`. A control plane that predates encryption yields an
-/// empty list.
+/// Lists a vault's keys, with the copies sealed to `sealed_to`.
 pub(crate) async fn fetch_vault_secrets(
     client: &mut Client,
     vault: &str,
@@ -28,12 +26,7 @@ pub(crate) async fn fetch_vault_secrets(
     let recipient = sealed_to.map(|key| key.as_str().to_owned()).unwrap_or_default();
     let req = ListVaultSecretsRequest { vault: vault.to_owned(), recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.list_vault_secrets(request).await;
-    match client.call(CALL_LABEL, req, rpc).await {
-        Err(Failure::Refused { status, .. }) if status.code() == Code::Unimplemented => {
-            Ok(ListVaultSecretsResponse::default())
-        }
-        result => result,
-    }
+    client.call(CALL_LABEL, req, rpc).await
 }
 
 /// Returns the public keys to encrypt uploads to; `None` if the vault is not encrypted.

@@ -14,12 +14,6 @@ pub(crate) enum SiteError {
         path.display(), if *all_skipped { " that are not hidden or excluded" } else { "" }
     )]
     EmptyFolder { path: PathBuf, all_skipped: bool },
-    #[error(
-        "{} contains {marker}, so it looks like source code, which would be public on Walrus until its storage \
-         expires (--yes publishes it anyway); {}",
-        path.display(), suggest(suggestion.as_deref())
-    )]
-    SourceCode { path: PathBuf, marker: &'static str, suggestion: Option<PathBuf> },
     #[error("{} has no index.html; {}", path.display(), suggest(suggestion.as_deref())
         + if suggestion.is_some() { "" } else { ", or add a rule for / to _redirects" })]
     NoIndex { path: PathBuf, suggestion: Option<PathBuf> },
@@ -30,8 +24,8 @@ pub(crate) enum SiteError {
     TooManyFiles { path: PathBuf, files: usize, limit: usize },
     #[error("found {} in the rule files; nothing was deployed", count(*errors as u64, "error"))]
     InvalidRules { errors: usize },
-    #[error("found {} and --strict is set; nothing was deployed", count(*warnings as u64, "warning"))]
-    Strict { warnings: usize },
+    #[error("{problem}; correct the file, or add --no-saved-options")]
+    InvalidProject { problem: String },
     #[error(
         "site {site} has no live deploy; pass a deploy ID from `wcdn deploys list --site {site}`"
     )]
@@ -42,17 +36,6 @@ pub(crate) enum SiteError {
         "the file was deleted or replaced in the site's vault; to repair the deploy, deploy that build again"
     )]
     FileGone,
-    #[error(
-        "sensitive files would be public on Walrus until their storage expires, so nothing was deployed; \
-         skip them with --exclude or .wcdnignore, publish one with --allow PATH, or publish all with --yes"
-    )]
-    Sensitive,
-    #[error(
-        "pages that {path} protects would be served without a login, so nothing was deployed; protect them with a \
-         Basic-Auth rule in _headers or remove them from the build, then add --allow {}",
-        quoted(path)
-    )]
-    LostLogin { path: String },
     #[error(
         "the list of {files} files exceeds the control plane's limits.max_message ({detail}); deploy fewer files, \
          or ask the operator to raise the limit"
@@ -69,10 +52,6 @@ pub(crate) enum SiteError {
         "deploy {deploy} failed, so nothing was published: {problem}; run the same command again to retry"
     )]
     NotStored { deploy: String, problem: String },
-    #[error(
-        "the control plane does not support passwords for sites; ask the operator to upgrade it"
-    )]
-    PasswordsUnsupported,
     #[error(
         "cannot prompt for the password without a terminal; pass --password-file FILE, or - for standard input"
     )]
@@ -101,6 +80,6 @@ fn suggest(build_folder: Option<&Path>) -> String {
 impl SiteError {
     /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage_error(&self) -> bool {
-        !matches!(self, Self::Changed { .. } | Self::NotStored { .. } | Self::PasswordsUnsupported)
+        !matches!(self, Self::Changed { .. } | Self::NotStored { .. })
     }
 }

@@ -40,6 +40,13 @@ pub(crate) enum UploadError {
     DeleteNeedsFolder,
     #[error("the name of {} is not valid UTF-8; rename the file", path.display())]
     NonUtf8Name { path: PathBuf },
+    #[error(
+        "{} would be named {name}, but a backslash does not separate folders, so the file would \
+         not be found at its URL; rename it, or extract the archive with a tool that converts \
+         Windows paths",
+        path.display()
+    )]
+    Backslash { name: String, path: PathBuf },
     #[error("uploading standard input requires a file name; set one with --name")]
     NoName,
     #[error(
@@ -60,11 +67,18 @@ pub(crate) enum UploadError {
     )]
     UnknownCost,
     #[error(
-        "found {} and --strict is set, so nothing was published; correct each one, or accept it with --allow PATH or \
-         the flag that its warning names",
+        "found {}, so nothing was published; to skip a file, use --exclude or .wcdnignore; to \
+         publish anyway, add: {flags}",
         count(*risks as u64, "risk")
     )]
-    Risks { risks: usize },
+    Risks { risks: usize, flags: String },
+    #[error("found {} and --strict is set; nothing was published", count(*warnings as u64, "warning"))]
+    Strict { warnings: usize },
+    #[error(
+        "the control plane is older than this CLI and cannot review the files, so nothing was \
+         published; try again once the operator has upgraded it"
+    )]
+    NotReviewed,
     #[error(
         "--require-encryption is set, but vault {vault} is not encrypted, so nothing was uploaded; check the name, or \
          run: wcdn vaults update {} --server-side-encryption",
@@ -76,6 +90,6 @@ pub(crate) enum UploadError {
 impl UploadError {
     /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage_error(&self) -> bool {
-        !matches!(self, Self::Changed { .. } | Self::TooExpensive { .. })
+        !matches!(self, Self::Changed { .. } | Self::TooExpensive { .. } | Self::NotReviewed)
     }
 }

@@ -57,6 +57,7 @@ mod links;
 mod members;
 mod origins;
 mod pins;
+mod review;
 mod service;
 mod state;
 mod uploads;

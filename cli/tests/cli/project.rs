@@ -18,6 +18,8 @@ async fn an_invalid_project_file_is_reported_with_its_name_and_key() {
         ("site = 'a'\ndir = ''", "wcdn.toml: `dir` must be"),
         ("strict = 'true'", "wcdn.toml: `strict` must be true or false"),
         ("exclude = 'drafts'", "wcdn.toml: `exclude` must be a list"),
+        ("exclude = ['drafts\\*']", "wcdn.toml: `exclude` has the invalid pattern"),
+        ("exclude = [\"drafts\\temp\"]", "write / between folders"),
         ("max_cost = -1", "wcdn.toml: `max_cost` must be an amount"),
         ("site = 'a'\ndir = '.'\nrules = ['link']", "`rules` (link) is missing or outside"),
         ("endpoint = 'a'", "wcdn.toml: unknown key `endpoint`"),
@@ -106,7 +108,7 @@ async fn an_invalid_project_file_cannot_disable_its_safeguards() {
         ("require-encryption = true", "", "unknown key"),
         ("strict = true\nspa = 'true'", "", "`spa` must be"),
         ("strict = yes", "--no-saved-options", "no API key"),
-        ("site = district\n# strict", "", "no API key"),
+        ("exclude = [drafts]", "", "correct the file, or add --no-saved-options"),
     ] {
         shell.file("wcdn.toml", text);
         let notes = shell.run(&format!("deploy dist {flags} --site a")).await.stderr;
@@ -134,6 +136,22 @@ async fn a_password_file_beside_the_folder_must_move_into_it() {
     }
     shell.file("dist/_headers", "/*\n  Basic-Auth: ann:sesame");
     assert!(shell.run("deploy dist --site a --rules _headers").await.stderr.contains("no API key"));
+}
+
+#[tokio::test]
+async fn a_backslash_between_folders_is_rejected_in_every_source_of_exclusions() {
+    let shell = Shell::bare();
+    shell.file("dist/index.html", "home");
+    for pattern in ["drafts\\*", "drafts\\*.md", "drafts\\**"] {
+        let error = shell.run(&format!("deploy dist --site a --exclude {pattern}")).await.failed(2);
+        assert!(error.contains("write / between folders"), "{error}");
+        for name in [".wcdnignore", "dist/.assetsignore"] {
+            let path = shell.file(name, pattern);
+            let error = shell.run("deploy dist --site a").await.failed(2);
+            assert!(error.contains(&format!("{name} line 1")), "{error}");
+            std::fs::remove_file(path).unwrap();
+        }
+    }
 }
 
 #[tokio::test]

@@ -7,7 +7,9 @@ async fn a_folder_that_is_not_a_website_is_rejected() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     std::fs::create_dir(shell.path("empty")).unwrap();
-    for name in ["hidden/.env", "app/package.json", "app/build/index.html", "docs/a.html"] {
+    for name in
+        ["hidden/.env", "app/package.json", "app/build/index.html", "docs/a.html", "zip/a\\b.js"]
+    {
         shell.file(name, "x");
     }
     for (folder, expected) in [
@@ -16,30 +18,12 @@ async fn a_folder_that_is_not_a_website_is_rejected() {
         ("empty", "empty has no files to deploy; build"),
         ("hidden", "hidden has no files to deploy that are not hidden or excluded"),
         ("docs/", "docs/ has no index.html; pass the folder"),
+        ("zip", "zip/a\\b.js would be named a\\b.js, but a backslash"),
         ("app", "app has no index.html; did you mean app/build?"),
     ] {
         let error = shell.run(&format!("deploy {folder} --site blog")).await.failed(2);
         assert!(error.starts_with(expected), "{error}");
     }
-}
-
-#[tokio::test]
-async fn the_root_of_a_project_needs_confirmation() {
-    let control_plane = ControlPlane::start().await;
-    let shell = Shell::of(&control_plane);
-    for name in ["index.html", "package.json", "dist/index.html", "node_modules/a/index.js"] {
-        shell.file(&format!("app/{name}"), "x");
-    }
-    for (flags, marker) in [("", "node_modules/"), ("--exclude node_modules", "package.json")] {
-        let error = shell.run(&format!("deploy app --site blog {flags}")).await.failed(2);
-        assert!(
-            error.starts_with(&format!("app contains {marker}, so it looks like source")),
-            "{error}"
-        );
-        assert!(error.ends_with("did you mean app/dist?"), "{error}");
-    }
-    // The mock has no site service, so this error shows that the local checks passed.
-    assert!(shell.run("deploy app --site blog --yes").await.failed(1).contains("UNIMPLEMENTED"));
 }
 
 #[tokio::test]

@@ -115,6 +115,7 @@ async fn an_ignore_file_is_read_as_editors_save_it_or_rejected() {
     for (bytes, problem) in [
         (&b"*.map\n\xe9.txt"[..], "dist/.wcdnignore: line 2 is not valid UTF-8 or UTF-16"),
         (b"\nmaps\\a.map", "dist/.wcdnignore line 2: \"maps\\\\a.map\": write / between folders"),
+        (b"maps\\*", "write / between folders"),
         (b"[z-a]", "invalid pattern in dist/.wcdnignore line 1"),
         (b"*", "every file is excluded"),
     ] {
@@ -199,33 +200,59 @@ async fn a_dry_run_creates_no_identity_and_sends_nothing() {
 }
 
 #[tokio::test]
-async fn a_script_uploads_sensitive_files_with_a_warning() {
-    let local = ["dist/.env", "dist/.git/config", "dist/.git/HEAD", "dist/.well-known/a"];
+async fn the_printed_flags_accept_sensitive_names_paths_and_content() {
+    let local = ["dist/.env", "dist/.git/config", "dist/.git/HEAD", "dist/.well-known/a", ".aws/b"];
     let (control_plane, shell) = scene(&[], &local).await;
     shell.file("dist/notes.txt", &format!("-----BEGIN EC {}-----\nMHcCAQ", "PRIVATE KEY"));
-    let ran = shell.run("upload dist/ --vault www -q").await;
-    assert_eq!((ran.code, names(&control_plane).len()), (Some(0), 5));
+    let line = "upload dist/ .aws/ --vault www --prefix v1 -q";
+    let ran = shell.run(line).await;
+    assert_eq!((ran.code, names(&control_plane).len()), (Some(2), 0));
     let listed: Vec<_> =
         ran.stderr.lines().filter_map(|it| it.strip_prefix("wcdn: warning: sensitive: ")).collect();
     let expected = [
-        "dist/.env (environment file)",
-        "dist/.git/ (version control data)",
+        ".aws/ (credentials)",
         "dist/notes.txt (private key)",
+        "v1/.env (environment file)",
+        "v1/.git/ (version control data)",
     ];
     assert_eq!(listed, expected);
+    let (_, flags) = ran.stderr.rsplit_once("add: ").expect("the error ends with flags");
+    shell.run(&format!("{line} {flags}")).await.done();
+    assert_eq!(names(&control_plane).len(), 6);
+}
+
+#[tokio::test]
+async fn litter_is_skipped_and_trashed_only_once_it_is_absent_locally() {
+    let local = ["a.js", "Thumbs.db", "a.js:Zone.Identifier", "x/.DS_Store", "__MACOSX/._a.js"];
+    let local = local.map(|name| format!("dist/{name}"));
+    let remote = ["Thumbs.db", "x/desktop.ini"];
+    let (control_plane, shell) = scene(&remote, &local.each_ref().map(String::as_str)).await;
+    for arguments in ["dist/ --delete", "dist/a.js dist/Thumbs.db"] {
+        shell.run(&format!("upload {arguments} --vault www --strict -q")).await.done();
+        assert_eq!(names(&control_plane), ["a.js"], "{arguments}");
+    }
+    assert_eq!(trashed(&control_plane), ["x/desktop.ini"]);
+    assert_eq!(shell.run("upload dist/Thumbs.db --vault www").await.code, Some(2));
+    shell.run("upload dist/Thumbs.db --vault www --allow Thumbs.db -q").await.done();
 }
 
 #[tokio::test]
 async fn pages_go_last_and_ignored_rules_are_reported() {
     let (control_plane, shell) = scene(&[], &["dist/a.html", "dist/z.js", "dist/x/_headers"]).await;
     shell.file("dist/_redirects", "/a /b\n/old /new 3O1\n");
-    let ran = shell.run("upload dist/ --vault www --jobs 1 -q").await;
+    let line = "upload dist/ --vault www --jobs 1 -q";
+    let ran = shell.run(line).await;
+    let lines: Vec<_> = ran.stderr.lines().collect();
+    assert!(lines[0].starts_with("wcdn: warning: dist/x/_headers: ignored"), "{ran:?}");
+    assert!(lines[1].starts_with("wcdn: warning: dist/_redirects line 2: "), "{ran:?}");
+    assert!(lines[2].ends_with("add: --accept unsupported-rule"), "{ran:?}");
+    for (flag, code) in [("--strict", 2), ("", 0)] {
+        let ran = shell.run(&format!("{line} --accept unsupported-rule {flag}")).await;
+        assert_eq!(ran.code, Some(code), "{ran:?}");
+    }
     let order: Vec<_> =
         control_plane.state().shelf.heads.iter().map(|it| it.name.clone()).collect();
     assert_eq!(order, ["x/_headers", "z.js", "_redirects", "a.html"]);
-    let warnings: Vec<_> = ran.stderr.lines().collect();
-    assert!(warnings[0].starts_with("wcdn: warning: _redirects line 2: ignored"), "{ran:?}");
-    assert!(warnings[1].contains("x/_headers: ignored") && warnings.len() == 2, "{ran:?}");
 }
 
 #[tokio::test]

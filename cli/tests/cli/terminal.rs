@@ -142,7 +142,9 @@ async fn sensitive_files_need_consent_before_anything_is_sent() {
     let shell = Shell::of(&control_plane);
     shell.file("dist/a.js", "code");
     shell.file("dist/.env", "A=1");
-    for (answer, flag, sent) in [("n\n", "", 0), ("y\n", "", 2), ("n\n", "--yes", 4)] {
+    for (answer, flag, sent) in
+        [("n\n", "", 0), ("y\n", "--yes", 0), ("y\n", "", 2), ("n\n", "--allow .env", 4)]
+    {
         let (mut shows, written) = terminal();
         let mut command = shell.command(&format!("upload dist/ --vault www -q {flag}"));
         command.stdin(Stdio::from(written.try_clone().expect("it is open")));

@@ -89,11 +89,11 @@ async fn links_to_files_are_followed_and_links_to_folders_are_not() {
     let folder = inside.parent().expect("it is in a folder");
     symlink(folder, inside.with_file_name("loop")).expect("a link");
     let ran = shell.run("upload dist --vault site -q").await;
-    assert_eq!(ran.code, Some(0));
     let lines: Vec<_> = ran.stderr.lines().collect();
-    assert_eq!(lines.len(), 2, "{ran:?}");
+    assert_eq!((ran.code, lines.len()), (Some(2), 3), "{ran:?}");
     assert_eq!(lines[0], "wcdn: skipped dist/loop: not a regular file or a symbolic link to one");
     assert!(lines[1].starts_with("wcdn: warning: dist/link.txt links to "), "{ran:?}");
+    assert_eq!(shell.run("upload dist --vault site --allow dist/link.txt").await.code, Some(0));
     assert_eq!(names(&control_plane), ["dist/a.txt", "dist/link.txt"]);
     assert_eq!(control_plane.state().shelf.bytes["dist/link.txt"], b"real");
 }
@@ -235,9 +235,16 @@ async fn invalid_sources_are_reported_before_any_upload() {
     let shell = Shell::bare();
     shell.file("a/x", "a");
     shell.file("b/x", "b");
+    shell.file("zip/img\\a.png", "a");
     std::fs::create_dir(shell.file("c", "c").with_file_name("empty")).expect("a folder");
     for (line, expected) in [
         ("upload gone --vault v", "cannot read gone: No such file or directory (os error 2)"),
+        (
+            "upload zip/ --vault v",
+            "zip/img\\a.png would be named img\\a.png, but a backslash does not separate folders, \
+             so the file would not be found at its URL; rename it, or extract the archive with a \
+             tool that converts Windows paths",
+        ),
         ("upload empty --vault v", "no files found in the given paths"),
         (
             "upload a/x b/x --vault v",
@@ -328,22 +335,21 @@ async fn a_file_that_walrus_never_gets_is_named_and_exits_with_5() {
 }
 
 #[tokio::test]
-async fn waiting_for_many_files_takes_one_call_unless_the_control_plane_is_older() {
-    for (ignores_ids, is_few) in [(false, true), (true, false)] {
-        let control_plane = ControlPlane::start().await;
-        let shell = Shell::of(&control_plane);
-        for n in 0..30 {
-            shell.file(&format!("dist/{n}.txt"), "text");
-        }
-        {
-            let shelf = &mut control_plane.state().shelf;
-            (shelf.fate, shelf.ignores_ids) = (VersionState::Certified, ignores_ids);
-            shelf.files.push(file(99, "site", "other.txt", 1));
-        }
-        let table = shell.run("upload dist/ --vault site --wait -q").await.done();
-        assert_eq!(table.matches(" certified ").count(), 30, "{table}");
-        assert_eq!(control_plane.state().calls <= 33, is_few);
+async fn waiting_for_many_files_takes_one_call() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    for n in 0..30 {
+        shell.file(&format!("dist/{n}.txt"), "text");
     }
+    {
+        let shelf = &mut control_plane.state().shelf;
+        shelf.fate = VersionState::Certified;
+        shelf.files.push(file(99, "site", "other.txt", 1));
+    }
+    let table = shell.run("upload dist/ --vault site --wait -q").await.done();
+    assert_eq!(table.matches(" certified ").count(), 30, "{table}");
+    // The vault, its keys and the review precede the uploads.
+    assert!(control_plane.state().calls <= 3 + 30 + 1);
 }
 
 #[tokio::test]

@@ -56,7 +56,7 @@ def test_cli_upload_is_served_with_its_headers(network, alice, public, tmp_path)
     file = tmp_path / "a.txt"
     file.write_text("hallo")
     with network.publisher_down():
-        options = ["--vault", public, "--header", "Content-Language: de", "--yes"]
+        options = ["--vault", public, "--header", "Content-Language: de"]
         options += ["--header", "Cross-Origin-Resource-Policy: same-site"]
         network.cli("upload", file, *options, key=alice.key)
         for url in urls(public, "a.txt"):

@@ -20,11 +20,11 @@ Project file:
     exclude = [\"*.map\"]
 
 JSON output:
-  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}, and `risks` if there are any
+  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}, and `risks` if you accepted any at the prompt
   With --immutable, also `immutable`: {files, reused: [path], overLimit}
-  With --dry-run: {dryRun, files, estimate, risks: [{kind, subject, message}]}
+  With --dry-run: {dryRun, files, estimate, risks: [{kind, subject, message, field, value}]}
 
-  `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. \
+  The flag --FIELD VALUE accepts a risk. `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. \
   `wcdn deploys --help` lists the fields of a deploy.";
 
 pub(super) const HELP: &str = "\
@@ -101,6 +101,8 @@ pub(crate) struct DeployArgs {
     #[arg(long = "immutable", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_immutable: Option<bool>,
     /// List the risks, check the size limits and estimate the cost, without changing anything
+    ///
+    /// The command fails if a real deploy without a terminal would stop.
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
@@ -120,19 +122,19 @@ pub(crate) struct DeployArgs {
     /// Serve index.html, or 200.html if it exists, for paths that have no file or rule, as a single-page app needs
     #[arg(long = "spa", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_spa: Option<bool>,
-    /// Stop if there is a risk, or a warning about a rule or a skipped file
+    /// Stop on a warning about a rule or a skipped file, and on a risk even at a terminal
     #[arg(long = "strict", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_strict: Option<bool>,
     /// Stop unless the deploy will be stored encrypted
     #[arg(long = "require-encryption", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) given_require_encryption: Option<bool>,
-    /// Accept an intended risk, even with --strict; can be repeated
-    #[arg(long, value_name = "RISK", value_delimiter = ',')]
+    /// Accept an intended risk of this kind; can be repeated
+    #[arg(long, value_name = "KIND", value_delimiter = ',')]
     pub(crate) accept: Vec<super::SiteRisk>,
-    /// Publish this file or folder although it looks sensitive or links outside DIR; can be repeated
+    /// Publish this file or folder although it looks like a secret or like code, or links outside DIR; can be repeated
     #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) allow: Vec<String>,
-    /// Skip the confirmation prompt, and publish sensitive files or source code. Other risks still fail --strict
+    /// Never prompt. This accepts no risk; use --allow or --accept for that
     #[arg(long, short)]
     pub(crate) yes: bool,
     /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]

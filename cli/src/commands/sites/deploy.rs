@@ -1,15 +1,14 @@
 //! `wcdn deploy`: sends the manifest, uploads the missing content, waits until it is stored, and publishes it.
 
 mod advice;
+mod create;
 mod dry_run;
 mod immutable;
 mod manifest;
 mod middleware;
-mod preflight;
-mod report;
-mod risks;
 mod rules;
 mod settings;
+mod unapplied;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -19,24 +18,23 @@ use std::{
 
 use blake3::Hash;
 use tokio::time::{Instant, sleep, timeout};
-use tonic::Code;
 use wcdn_proto::pb::admin::v1::{
-    CreateDeployRequest, CreateDeployResponse, Deploy, DeployFile, DeployState, GetDeployRequest,
-    MissingFile, PublishDeployRequest, PublishDeployResponse, Site,
+    Deploy, DeployState, GetDeployRequest, MissingFile, PublishDeployRequest,
+    PublishDeployResponse, Site,
 };
-use wcdn_site::Reason;
 
 use self::{manifest::Manifest, settings::ProjectContext};
-use super::{
-    create_site, fetch_site, protection,
-    published::{Published, UploadSummary},
-};
+use super::published::{Published, UploadSummary};
 use crate::{
     args::sites::DeployArgs,
     client::{Admin, Client},
-    commands::upload::{LocalFile, review::Review, site_files},
+    commands::upload::{
+        LocalFile,
+        review::{Review, ReviewFlags},
+        site_files,
+    },
     config::project::{self, Project},
-    failure::{Failure, SiteError},
+    failure::{Failure, SiteError, UploadError},
     outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
@@ -73,8 +71,20 @@ pub(super) async fn run(
     let context = ProjectContext::apply(&mut args, output)?;
     let edit = || Project::edited(&args.site, &args.folder, context.options_to_save(&args));
     let edited = args.save.then(edit).transpose()?;
-    let deploy = PreparedDeploy::prepare(args, context, output)?;
-    let outcome = Box::pin(deploy.execute(&mut connect().await?, output)).await?;
+    let DeployArgs { dry_run, strict, yes, .. } = args;
+    let mut review = Review::new(ReviewFlags { dry_run, strict, yes });
+    let manifest = match Manifest::read(&mut args, &context, &mut review) {
+        Err(Failure::Upload(UploadError::Changed { path })) => {
+            return Err(SiteError::Changed { path }.into());
+        }
+        manifest => manifest?,
+    };
+    if !output.is_quiet() {
+        manifest.print_notices();
+    }
+    let progress = Progress::new(output.is_quiet());
+    let deploy = PreparedDeploy { args, context, manifest, progress };
+    let outcome = Box::pin(deploy.execute(&mut connect().await?, output, review)).await?;
     if outcome != CommandOutcome::Done {
         return Ok(outcome);
     }
@@ -95,42 +105,13 @@ impl PreparedDeploy {
         &self,
         client: &mut Client,
         output: &Output,
+        mut risks: Review,
     ) -> Result<CommandOutcome, Failure> {
-        let (site, mut risks) = Box::pin(self.check(client, output)).await?;
-        if self.args.dry_run {
+        let Some((site, created)) = Box::pin(self.create(client, output, &mut risks)).await? else {
             return Ok(CommandOutcome::Done);
-        }
-        let site = match site {
-            Some(site) => site,
-            None => {
-                let site = self.create_site(client, output).await?;
-                let is_host = |reason: &Reason| matches!(reason, Reason::UnknownHost(_));
-                self.check_warnings(self.check_rule_targets(&site, is_host)?)?;
-                site
-            }
         };
-        let has_passwords = self.manifest.rules.has_passwords();
-        if has_passwords {
-            protection::check_support(&site)?;
-        }
-        self.note_excluded_live_assets(client, &site).await;
-        client.raise_call_timeout(MIN_CALL_TIMEOUT);
-        let created = self.create_deploy(client).await?;
-        self.review_created(&mut risks, &site, &created)?;
-        // The review has covered dropped passwords, and such a deploy has no other rule to warn about.
-        if !created.drops_passwords {
-            protection::print_rule_warnings(&created.warnings);
-        }
-        if created.is_protected {
-            protection::warn_about_plain_text(&fetch_site(client, &site.name).await?);
-        } else if has_passwords {
-            return Err(SiteError::PasswordsUnsupported.into());
-        }
         self.report_fingerprints(&created, output);
         let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
-        if self.args.branch.is_some() && deploy.branch.is_empty() {
-            complain("warning: the control plane ignored --branch; upgrade it to get branch URLs");
-        }
         let find = |missing: &MissingFile| self.manifest.files.get(&missing.path);
         let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();
         let missing =
@@ -212,83 +193,6 @@ impl PreparedDeploy {
         published.report(client, output, &self.args.wait).await
     }
 
-    /// Runs every check that changes nothing, which is all of a dry run. Returns the site, if it exists, and the risks.
-    async fn check(
-        &self,
-        client: &mut Client,
-        output: &Output,
-    ) -> Result<(Option<Site>, Review), Failure> {
-        let existing = match fetch_site(client, &self.args.site).await {
-            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => None,
-            site => Some(site?),
-        };
-        let site = existing.clone().unwrap_or_default();
-        let warnings = if existing.is_some() || self.args.dry_run {
-            self.check_rule_targets(&site, |_| true)?
-        } else {
-            // The host name of a new site is unknown until it is created.
-            self.check_rule_targets(&site, |reason| !matches!(reason, Reason::UnknownHost(_)))?
-        };
-        let risks = Box::pin(self.review(client, existing.as_ref())).await?;
-        risks.print();
-        self.check_warnings(self.manifest.warnings + warnings)?;
-        if self.args.dry_run || self.args.max_cost.is_some() {
-            Box::pin(self.check_cost(client, output, &site, &risks)).await?;
-        }
-        self.decide(&risks, existing.as_ref())?;
-        Ok((existing, risks))
-    }
-
-    /// Creates the site, or returns it if a concurrent deploy has just created it.
-    async fn create_site(&self, client: &mut Client, output: &Output) -> Result<Site, Failure> {
-        match create_site(client, self.args.site.clone(), String::new()).await {
-            Err(taken) if taken.is_refused_for("SITE_NAME_TAKEN") => {
-                fetch_site(client, &self.args.site).await.map_err(|_other_tenant| taken)
-            }
-            Ok(site) if !output.is_quiet() => {
-                complain(&format!("created site {}", site.name));
-                Ok(site)
-            }
-            created => {
-                created.map_err(|failure| site_name::explain_forbidden(failure, &self.args.site))
-            }
-        }
-    }
-
-    async fn create_deploy(&self, client: &mut Client) -> Result<CreateDeployResponse, Failure> {
-        let Manifest { files, rules, .. } = &self.manifest;
-        let entries = files.iter().map(|(path, (file, hash))| DeployFile {
-            path: path.clone(),
-            digest: hash.as_bytes().to_vec().into(),
-            size: file.size(),
-        });
-        // The user has already allowed these.
-        let bundles: HashSet<_> =
-            files.keys().filter_map(|name| wcdn_site::checks::server_bundle(name)).collect();
-        let request = CreateDeployRequest {
-            allow: bundles.into_iter().map(str::to_owned).collect(),
-            site: self.args.site.clone(),
-            files: entries.collect(),
-            redirects: rules.redirects.content.clone().into(),
-            headers: rules.headers.content.clone().into(),
-            message: self.args.message.clone(),
-            preview: self.args.preview,
-            branch: self.args.branch.clone().unwrap_or_default(),
-            immutable: self.args.immutable,
-        };
-        let rpc = async |admin: &mut Admin, request| admin.sites.create_deploy(request).await;
-        client.call(DEPLOY_LABEL, request, rpc).await.map_err(|failure| match failure {
-            // The gRPC server rejects an oversized message with this code and no details.
-            Failure::Refused { status, .. }
-                if status.code() == Code::OutOfRange && status.details().is_empty() =>
-            {
-                let detail = status.message().to_owned();
-                SiteError::ManifestTooLarge { files: files.len(), detail }.into()
-            }
-            failure => failure,
-        })
-    }
-
     /// Uploads the missing content, and checks that the folder has not changed meanwhile.
     async fn upload(
         &self,
@@ -341,6 +245,7 @@ impl PreparedDeploy {
                     return Err(failed(format!("the site's vault no longer has {files}")).into());
                 }
                 DeployState::Uploading => {}
+                // Publishing an overtaken deploy fails with the reason.
                 _ => break,
             }
             if reported_at.elapsed() >= POLL_INTERVALS[1] {

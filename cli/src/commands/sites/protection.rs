@@ -29,7 +29,6 @@ pub(super) async fn protect(
     args: ProtectSiteArgs,
 ) -> Result<CommandOutcome, Failure> {
     let before = fetch_site(client, &name).await?;
-    check_support(&before)?;
     // The warning precedes the prompt, where the user can still cancel.
     match (before.protection(), args.previews_only) {
         (SiteProtection::Previews, false) => complain(
@@ -80,14 +79,6 @@ pub(super) async fn unprotect(
     Ok(outcome)
 }
 
-/// Fails if the site comes from an older control plane, which would ignore a password.
-pub(super) fn check_support(site: &Site) -> Result<(), SiteError> {
-    match site.protection() {
-        SiteProtection::Unspecified => Err(SiteError::PasswordsUnsupported),
-        _ => Ok(()),
-    }
-}
-
 /// Warns about the files that were published before the site was protected.
 pub(super) fn warn_about_plain_text(site: &Site) {
     if site.plain_text_files > 0 {
@@ -95,13 +86,6 @@ pub(super) fn warn_about_plain_text(site: &Site) {
             "warning: earlier deploys published {} in plain text; that content stays readable on Walrus without a password",
             count(site.plain_text_files, "file")
         ));
-    }
-}
-
-/// Prints the control plane's warnings about `Basic-Auth` rules. The CLI finds its other warnings locally.
-pub(super) fn print_rule_warnings(warnings: &[String]) {
-    for warning in warnings.iter().filter(|it| it.contains("Basic-Auth")) {
-        complain(&format!("warning: {warning}"));
     }
 }
 

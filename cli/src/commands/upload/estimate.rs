@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// Files per request. With the longest names, they still fit into one message.
-const FILES_PER_REQUEST: usize = 6_000;
+pub(super) const FILES_PER_REQUEST: usize = 6_000;
 const SAMPLES_PER_REQUEST: usize = 500;
 
 /// Requests the estimate for files in the order of their upload.

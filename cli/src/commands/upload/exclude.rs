@@ -13,7 +13,10 @@ use ignore::{
     gitignore::{Gitignore, GitignoreBuilder, Glob},
 };
 use wcdn_proto::normalize_nfc;
-use wcdn_site::{is_blank, normalize_blanks};
+use wcdn_site::{
+    is_blank,
+    review::exclusions::{self, ASSETS_IGNORE},
+};
 
 pub(super) use self::list::SuspectedList;
 use crate::{config::project, failure::UploadError, files};
@@ -83,14 +86,14 @@ impl ExclusionRules {
         private: &[String],
     ) -> Result<Self, UploadError> {
         let mut rules = Self::new(folder, patterns)?;
-        let mut builder = read_patterns(&folder.join(".assetsignore"), &mut rules.suspected_lists)?
+        let mut builder = read_patterns(&folder.join(ASSETS_IGNORE), &mut rules.suspected_lists)?
             .unwrap_or_else(|| GitignoreBuilder::new("."));
         // Adapters list the rule files there, because they are not assets.
         let rule_files = wcdn_site::checks::RULE_FILES.map(|name| format!("!/{name}"));
         for pattern in private.iter().chain(&rule_files) {
             add_pattern(&mut builder, &normalize_nfc(pattern), "ws-resources.json")?;
         }
-        rules.private = Some(build_matcher(&builder, ".assetsignore")?);
+        rules.private = Some(build_matcher(&builder, ASSETS_IGNORE)?);
         if let Some(root) = project::parent_root() {
             rules.load_project_files(&root, folder)?;
         }
@@ -207,6 +210,9 @@ fn read_patterns(
     let text = files::read_text(path, MAX_IGNORE_FILE_BYTES).map_err(unreadable)?;
     let mut builder = GitignoreBuilder::new(".");
     for (line, number) in text.lines().zip(1..) {
+        if line.trim_start_matches(is_blank).starts_with('#') {
+            continue;
+        }
         let line = normalize_nfc(line);
         let location = format!("{} line {number}", path.display());
         add_pattern(&mut builder, &line, &location)?;
@@ -221,34 +227,8 @@ fn add_pattern(
     pattern: &str,
     location: &str,
 ) -> Result<(), UploadError> {
-    let invalid = |problem: &str| UploadError::Pattern {
-        place: location.to_owned(),
-        problem: format!("{pattern:?}: {problem}"),
-    };
-    if pattern.trim_start_matches(is_blank).starts_with('#') && location != "--exclude" {
-        return Ok(());
-    }
-    if pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}') {
-        return Err(invalid("it has a control character; save the patterns as UTF-8"));
-    }
-    // Stray white space is more likely than a file name that has it, so both forms match.
-    let visible = normalize_blanks(pattern);
-    let visible =
-        if visible.trim_end().ends_with('\\') { visible.trim_start() } else { visible.trim() };
-    if visible != pattern {
-        add_pattern(builder, visible, location)?;
-    }
-    let unescaped = pattern.replace("\\\\", "");
-    let mut escaped = unescaped.split('\\').skip(1);
-    if escaped.any(|rest| rest.starts_with(|c: char| c.is_alphanumeric() || "._".contains(c))) {
-        return Err(invalid("write / between folders; \\ only escapes special characters"));
-    }
-    let pattern = match pattern.strip_prefix("./") {
-        Some(rest) => format!("/{rest}"),
-        None if pattern.starts_with('#') => format!("\\{pattern}"),
-        None => pattern.to_owned(),
-    };
-    builder.add_line(None, &pattern).map(drop).map_err(|error| invalid(&error.to_string()))
+    let invalid = |problem| UploadError::Pattern { place: location.to_owned(), problem };
+    exclusions::add_pattern(builder, pattern).map_err(invalid)
 }
 
 fn build_matcher(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore, UploadError> {

@@ -1,113 +1,84 @@
-//! Checks of the files before anything is sent: which are pages, which look sensitive, and which rules edges will ignore.
+//! Reads the start of each file before anything is sent, to find the pages and the risks that only the CLI can see.
 
-use std::{collections::BTreeMap, io::Read as _, path::Path};
+use std::{collections::BTreeMap, path::Path};
 
 use wcdn_proto::normalize_nfc;
-use wcdn_site::checks;
+use wcdn_site::review::{PathSet, RiskKind, exclusions::is_litter, sensitive::detect};
 
 use super::{
     links,
-    review::{Review, Risk, RiskKind},
-    scan::LocalFile,
-    sensitive, site_rules,
+    local_file::LocalFile,
+    review::Risk,
+    sensitive::{INSPECTED_BYTES, detect_by_content},
 };
 use crate::args::UploadArgs;
 
-/// Bytes at the start of a file that are inspected.
-const INSPECTED_HEAD_BYTES: u64 = 64 << 10;
-
-/// The files in upload order, and the warnings about them.
-#[derive(Debug, Default)]
-pub(super) struct UploadOrderAndWarnings {
+/// The files in upload order, and the local findings about them.
+#[derive(Debug)]
+pub(super) struct Inspection {
     /// Everything but the pages.
     pub(super) assets: Vec<LocalFile>,
     /// HTML and rule files, which may refer to the assets.
     pub(super) pages: Vec<LocalFile>,
-    /// The risks of making the files public.
-    pub(super) risks: Review,
-    /// A warning for each ignored line of a rule file.
-    pub(super) ignored_rules: Vec<String>,
+    pub(super) allowed: AllowedFiles,
+    /// The risks that apply if anyone can read the vault's files.
+    pub(super) risks: Vec<Risk>,
 }
 
-pub(super) fn inspect_files(
-    files: &BTreeMap<String, LocalFile>,
-    args: &UploadArgs,
-) -> UploadOrderAndWarnings {
-    let normalize = |path: &str| normalize_nfc(path.trim_start_matches("./")).into_owned();
-    let allowed: Vec<String> = args.allow.iter().map(|path| normalize(path)).collect();
-    let is_allowed = |file: &LocalFile| {
-        checks::is_allowed(&normalize(&file.name), &allowed)
-            || checks::is_allowed(&normalize(&file.path.to_string_lossy()), &allowed)
-    };
-    let mut inspection = UploadOrderAndWarnings::default();
+/// The values of `--allow`: local paths, or names in the vault.
+#[derive(Debug)]
+pub(super) struct AllowedFiles(PathSet);
+
+impl AllowedFiles {
+    pub(super) fn contains(&self, file: &LocalFile) -> bool {
+        let contains = |path: &str| self.0.contains(&normalize_nfc(path.trim_start_matches("./")));
+        contains(&file.name) || contains(&file.path.to_string_lossy())
+    }
+}
+
+pub(super) fn inspect_files(files: &BTreeMap<String, LocalFile>, args: &UploadArgs) -> Inspection {
+    let allowed = AllowedFiles(PathSet::new(&args.allow));
     // A link that is the only source was chosen on purpose. Several sources may come from a wildcard.
     let is_only_source = |file: &LocalFile| args.paths == std::slice::from_ref(&file.path);
-    inspection
-        .risks
-        .extend(links::outside_links(files, |file| is_only_source(file) || is_allowed(file)));
-    for local_file in files.values() {
-        let is_rules = is_site_rules_file(&local_file.name);
-        let head = read_file_head(
-            local_file,
-            if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECTED_HEAD_BYTES },
-        );
-        let warnings =
-            site_rules::ignored_rule_warnings(&local_file.name, &head, local_file.size());
-        inspection.ignored_rules.extend(warnings);
-        if local_file.name.rsplit_once('/').is_some_and(|(_, name)| is_site_rules_file(name)) {
-            let problem = "ignored: rule files apply only at the top level of the vault";
-            inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));
+    let risks = links::outside_links(files, |file| is_only_source(file) || allowed.contains(file));
+    let mut inspection = Inspection { assets: Vec::new(), pages: Vec::new(), allowed, risks };
+    for file in files.values() {
+        let head = file.read_start(INSPECTED_BYTES);
+        if !inspection.allowed.contains(file) {
+            inspection.risks.extend(sensitive_file_risk(file, &head));
         }
-        if !is_allowed(local_file) {
-            inspection.risks.extend(sensitive_file_risk(local_file, &head));
-            inspection.risks.extend(ignored_access_rules_risk(local_file, &head));
-        }
-        match is_html_page(&local_file.name, &head) {
-            true => inspection.pages.push(local_file.clone()),
-            false => inspection.assets.push(local_file.clone()),
+        if is_html_page(&file.name, &head) {
+            inspection.pages.push(file.clone());
+        } else {
+            inspection.assets.push(file.clone());
         }
     }
     inspection
 }
 
-/// Reads the start of a file, and returns a risk if the file looks like a secret.
-pub(crate) fn inspect_for_secrets(local_file: &LocalFile) -> Option<Risk> {
-    sensitive_file_risk(local_file, &read_file_head(local_file, INSPECTED_HEAD_BYTES))
-}
-
-/// Reads the start of a file. An unreadable file is reported when it is uploaded.
-fn read_file_head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
-    let mut head = Vec::new();
-    if let Ok(file) = local_file.open(0) {
-        drop(file.take(limit).read_to_end(&mut head));
-    }
-    head
-}
-
-/// Checks the local path, the name in the vault, the targets of symbolic links, and the content.
-fn sensitive_file_risk(local_file: &LocalFile, head: &[u8]) -> Option<Risk> {
-    let path = local_file.path.to_string_lossy();
-    let targets = links::target_names(&local_file.path);
-    let by_target = targets.iter().find_map(|target| sensitive::detect_by_name(target, head));
-    let (location, reason) = sensitive::detect_by_name(&path, head)
-        .or_else(|| sensitive::detect_by_name(&local_file.name, head))
-        .or_else(|| Some((&*path, by_target?.1)))
-        .or_else(|| Some((&*path, sensitive::detect_by_content(head)?)))?;
-    let location = if location == "-" { local_file.name.as_str() } else { location };
-    Some(Risk::of_path(RiskKind::SensitiveFile, location, reason))
-}
-
-fn ignored_access_rules_risk(local_file: &LocalFile, head: &[u8]) -> Option<Risk> {
-    let ignored = wcdn_site::ignored(&local_file.name, head);
-    let restricts =
-        ignored.iter().any(|it| it.reason.severity() == wcdn_site::Severity::RestrictsAccess);
-    let path = local_file.path.to_string_lossy();
-    restricts
-        .then(|| Risk::of_path(RiskKind::SensitiveFile, &path, "access rules that edges ignore"))
-}
-
-fn is_site_rules_file(name: &str) -> bool {
+/// Returns whether a name in the vault is that of a website's rule file.
+pub(super) fn is_site_rules_file(name: &str) -> bool {
     [wcdn_site::REDIRECTS, wcdn_site::HEADERS].contains(&name)
+}
+
+/// Checks the local path, the targets of symbolic links, and the content.
+fn sensitive_file_risk(file: &LocalFile, head: &[u8]) -> Option<Risk> {
+    let size = file.stamp.map(|stamp| stamp.size);
+    let by_name = detect(&file.name, size);
+    // The control plane reports such a name. It gets no litter, which it would skip.
+    if by_name.is_some() && !is_litter(&file.name) {
+        return None;
+    }
+    let path = file.path.to_string_lossy();
+    let path = if size.is_some() { &*path } else { file.name.as_str() };
+    let by_target = || {
+        let targets = links::target_names(&file.path);
+        targets.iter().find_map(|target| Some(detect(target, size)?.1))
+    };
+    let (subject, reason) = by_name
+        .or_else(|| detect(path, size))
+        .or_else(|| Some((path, by_target().or_else(|| detect_by_content(head))?)))?;
+    Some(wcdn_site::review::Risk::of_path(RiskKind::SensitiveFile, subject, reason).into())
 }
 
 fn is_html_page(name: &str, head: &[u8]) -> bool {

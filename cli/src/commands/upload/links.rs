@@ -8,11 +8,7 @@ use std::{
 
 use wcdn_proto::normalize_nfc;
 
-use super::{
-    review::{Risk, RiskKind},
-    scan::LocalFile,
-};
-use crate::text::quoted;
+use super::{local_file::LocalFile, review::Risk};
 
 /// Linux follows at most this many links in a path.
 const MAX_CHAIN_LENGTH: usize = 40;
@@ -31,13 +27,12 @@ pub(crate) fn outside_links(
         regular.iter().filter_map(|file| file.path.canonicalize().ok()).collect();
     let risks = links.into_iter().filter(|link| !is_allowed(link)).filter_map(|link| {
         let target = link.path.canonicalize().ok().filter(|it| !selected.contains(it))?;
-        let subject = link.path.display().to_string();
         let message = format!(
-            "{subject} links to {}, which is outside the folder or excluded; if that is intended, add --allow={}",
-            target.display(),
-            quoted(&link.name)
+            "{} links to {}, which is outside the folder or excluded",
+            link.path.display(),
+            target.display()
         );
-        Some(Risk { kind: RiskKind::OutsideLink, subject, message })
+        Some(Risk::of_path("outside-link", &link.name, message))
     });
     risks.collect()
 }
@@ -58,7 +53,7 @@ pub(super) fn target_names(path: &Path) -> Vec<String> {
 
 /// Resolves `path`, and omits the leading parts that it shares with the absolute path `base`. The folders that contain
 /// a project say nothing about its files.
-pub(crate) fn final_target(path: &Path, base: &Path) -> Option<String> {
+fn final_target(path: &Path, base: &Path) -> Option<String> {
     let target = path.canonicalize().ok()?;
     let rest = base.ancestors().find_map(|folder| target.strip_prefix(folder).ok())?;
     Some(normalize_nfc(&rest.to_string_lossy()).into_owned())

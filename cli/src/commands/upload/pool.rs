@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
     UploadResults,
-    scan::LocalFile,
+    local_file::LocalFile,
     sending::{AcceptedUpload, UploadWorker},
     source::UploadSettings,
 };

@@ -1,19 +1,30 @@
 //! The checks of an upload that depend on its vault.
 
-use wcdn_proto::{ByteSize, pb::admin::v1::Vault};
+use wcdn_proto::{
+    ByteSize, normalize_nfc,
+    pb::admin::v1::{ReviewUploadRequest, ReviewUploadResponse, ReviewedFile, Vault},
+};
+use wcdn_site::{
+    HEADERS, MAX_FILE, REDIRECTS,
+    review::{exclusions::is_litter, upload::Destination},
+};
 
 use super::{
-    PreparedUpload,
-    inspect::UploadOrderAndWarnings,
-    review::{Review, RiskKind},
+    LocalFile, PreparedUpload,
+    estimate::FILES_PER_REQUEST,
+    inspect::is_site_rules_file,
+    review::{Review, ReviewFlags, Risk},
 };
 use crate::{
-    client::Client,
+    args::UploadArgs,
+    client::{Admin, Client},
     commands::files::signed,
     encryption::{FileEncryptor, fetch_vault_secrets},
     failure::{Failure, UploadError},
     output::complain,
 };
+
+const REVIEW_LABEL: &str = "the review";
 
 impl PreparedUpload {
     /// Applies `--require-encryption`. `vault` is `None` if the API key cannot read it.
@@ -68,45 +79,97 @@ impl PreparedUpload {
         }
     }
 
-    /// Prints the ignored rules and the risks, and returns the risks. Files that stay private have none.
-    pub(super) fn review(&self, is_end_to_end: bool, vault: Option<&Vault>) -> Review {
-        let UploadOrderAndWarnings { risks, ignored_rules, .. } = &self.inspection;
+    /// Prints the warnings and the risks. Returns them, and whether the files will be stored encrypted.
+    pub(super) async fn review(
+        &self,
+        client: &mut Client,
+        is_end_to_end: bool,
+        vault: Option<&Vault>,
+    ) -> Result<(Review, bool), Failure> {
+        let UploadArgs { dry_run, strict, yes, .. } = self.args;
+        let mut review = Review::new(ReviewFlags { dry_run, strict, yes });
+        for warning in self.selection.pattern_warnings(&self.args.exclude) {
+            review.warn(&warning);
+        }
+        // Such files have no risks, and the content of their rule files must not leave this host.
         if is_end_to_end {
-            return Review::default();
+            return Ok((review, true));
         }
-        // Only websites have rules.
-        for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
-            complain(&format!("warning: {warning}"));
-        }
-        let exposure = match vault.map(|it| (it.server_side_encryption, it.access())) {
-            Some((true, access)) if signed::is_needed(access) => return Review::default(),
-            Some((true, _)) => "is public, so edges decrypt its files for anyone",
-            Some(_) => {
-                "is not encrypted, so its files are public on Walrus until their storage expires"
+        let files: Vec<&LocalFile> = self.selection.files.values().collect();
+        let mut is_encrypted = false;
+        for page in files.chunks(FILES_PER_REQUEST) {
+            let rpc = async |admin: &mut Admin, request| admin.files.review_upload(request).await;
+            let response = match client.call(REVIEW_LABEL, self.review_request(page), rpc).await {
+                Err(failure) if failure.is_unimplemented() => review_during_upgrade(page, vault)?,
+                response => response?,
+            };
+            for warning in &response.warnings {
+                review.warn(&self.name_local_file(warning));
             }
-            None => {
-                "keeps files public on Walrus until their storage expires, unless it has server-side encryption"
+            let findings = response.review.unwrap_or_default();
+            is_encrypted = findings.is_encrypted;
+            review.extend(findings.risks.into_iter().map(|risk| Risk {
+                message: self.name_local_file(&risk.message),
+                ..Risk::from(risk)
+            }));
+            if response.is_exposed {
+                review.extend(self.inspection.risks.iter().cloned());
             }
-        };
-        risks.print();
-        if risks.has(RiskKind::SensitiveFile) {
-            complain(&format!(
-                "warning: {} {exposure}; skip sensitive files with --exclude or .wcdnignore, or use a private vault",
-                self.args.vault
-            ));
         }
-        risks.clone()
+        review.print_risks();
+        Ok((review, is_encrypted))
     }
 
-    /// Fails unless the flags, or the user's answer, let the upload proceed. A dry run asks nothing.
-    pub(super) fn decide(&self, review: &Review, vault: Option<&Vault>) -> Result<(), Failure> {
-        if self.args.strict {
-            review.check_strict(self.args.yes)?;
+    /// Lists a page of the files, and `_redirects`, whose rules may hide any of them.
+    ///
+    /// `--allow` also takes local paths, so allowed files are omitted instead of being named in `allow`. Litter is omitted
+    /// too: only the user's explicit choice is left of it, which has a local risk.
+    fn review_request(&self, page: &[&LocalFile]) -> ReviewUploadRequest {
+        let files = &self.selection.files;
+        let needs_review = |file: &&LocalFile| {
+            is_site_rules_file(&file.name)
+                || !(self.inspection.allowed.contains(file) || is_litter(&file.name))
+        };
+        let others = page.iter().copied().filter(|file| file.name != REDIRECTS);
+        let listed = others.chain(files.get(REDIRECTS)).filter(needs_review).map(|file| {
+            ReviewedFile { name: file.name.clone(), size: file.stamp.map(|stamp| stamp.size) }
+        });
+        let content = |name: &str| {
+            files.get(name).map(|file| file.read_start(MAX_FILE as u64 + 1)).unwrap_or_default()
+        };
+        ReviewUploadRequest {
+            vault: self.args.vault.clone(),
+            files: listed.collect(),
+            redirects: content(REDIRECTS).into(),
+            headers: content(HEADERS).into(),
+            allow: Vec::new(),
+            accept: self.args.accept.clone(),
         }
-        if self.args.yes || self.args.dry_run {
-            return Ok(());
-        }
-        let is_encrypted = vault.is_some_and(|vault| vault.server_side_encryption);
-        review.ask(is_encrypted, "cancelled; nothing was uploaded")
     }
+
+    /// Replaces the name of a rule file at the start of a message with its local path.
+    fn name_local_file(&self, message: &str) -> String {
+        let name = message.split([' ', ':']).next().unwrap_or_default();
+        let is_rule_file = name.rsplit('/').next().is_some_and(is_site_rules_file);
+        match self.selection.files.get(name).filter(|file| is_rule_file && file.stamp.is_some()) {
+            Some(file) => message.replacen(name, &file.path.to_string_lossy(), 1),
+            None => message.to_owned(),
+        }
+    }
+}
+
+/// Takes the place of a control plane that has not been upgraded yet, if no file can have a risk there.
+fn review_during_upgrade(
+    files: &[&LocalFile],
+    vault: Option<&Vault>,
+) -> Result<ReviewUploadResponse, UploadError> {
+    let destination = Destination {
+        is_public: vault.is_none_or(|vault| !signed::is_needed(vault.access())),
+        is_encrypted: vault.is_some_and(|vault| vault.server_side_encryption),
+        is_website: vault.is_none_or(|vault| vault.site),
+    };
+    if files.iter().any(|file| destination.bytes_to_review(&normalize_nfc(&file.name)).is_some()) {
+        return Err(UploadError::NotReviewed);
+    }
+    Ok(ReviewUploadResponse { is_exposed: destination.is_exposed(), ..Default::default() })
 }

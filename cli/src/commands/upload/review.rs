@@ -1,114 +1,196 @@
-//! The review that precedes `wcdn upload` and `wcdn deploy`: one list of risks, and at most one question.
+//! The findings that precede `wcdn upload` and `wcdn deploy`: one list of risks, and at most one question.
+//!
+//! The control plane finds most risks. The CLI adds those that need the local files, such as links.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use serde::Serialize;
+use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{
-    commands::confirm::confirm,
+    commands::confirm::{ask, can_prompt},
     failure::{Failure, UploadError},
-    output::print_warning,
+    output::{complain, print_warning},
+    text::quoted,
 };
 
-/// Risks of one kind that are printed. JSON output has all of them.
-const MAX_LISTED_RISKS: usize = 50;
-
-/// The kinds of risk, in printed order. Those of the whole site come last, next to the question.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum RiskKind {
-    /// A file whose name or content looks like a secret.
-    SensitiveFile,
-    /// Server code, login middleware, or a file that a rule was meant to hide.
-    PrivateFile,
-    /// A symbolic link to a file that is not published itself.
-    OutsideLink,
-    /// A project's root instead of its build output.
-    SourceCode,
-    /// A `wcdn.toml` whose options cannot be read.
-    InvalidProject,
-    /// A new site whose name may be a mistake.
-    NewSite,
-    /// The live deploy has a single-page fallback that this deploy lacks.
-    DroppedFallback,
-    /// The live deploy has a `Basic-Auth` rule that this deploy lacks.
-    DroppedPasswords,
-}
+/// The most risks of one kind that a real run prints, and the most flags that its error suggests.
+const MAX_LISTED: usize = 50;
 
 /// A sign that the user is about to publish something by mistake.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct Risk {
-    pub(crate) kind: RiskKind,
-    /// The path or the site name.
+    pub(crate) kind: String,
+    /// The path, the site's name, or the location of a rule.
     pub(crate) subject: String,
     pub(crate) message: String,
+    /// The flag that accepts the risk, without its dashes: `allow` or `accept`.
+    pub(crate) field: String,
+    /// The value for that flag.
+    pub(crate) value: String,
 }
 
-/// The risks of one command, without those that `--allow` or `--accept` names.
+/// The flags that decide how a review ends.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct ReviewFlags {
+    pub(crate) dry_run: bool,
+    pub(crate) strict: bool,
+    pub(crate) yes: bool,
+}
+
+/// The findings of one command. Its JSON form is the list of risks.
 #[derive(Debug, Default, Clone, Serialize)]
-pub(crate) struct Review(BTreeSet<Risk>);
+#[serde(transparent)]
+pub(crate) struct Review {
+    /// The risks that neither `--allow` nor `--accept` names.
+    risks: BTreeSet<Risk>,
+    #[serde(skip)]
+    flags: ReviewFlags,
+    /// The lines that were printed. The control plane repeats its warnings in each response.
+    #[serde(skip)]
+    printed: HashSet<String>,
+    #[serde(skip)]
+    warnings: usize,
+}
 
 impl Risk {
-    /// Describes a file or folder that should probably stay private.
-    pub(crate) fn of_path(kind: RiskKind, path: &str, reason: &str) -> Self {
-        Self { kind, subject: path.to_owned(), message: format!("sensitive: {path} ({reason})") }
+    /// Describes a risk that `--allow` accepts with the value `path`.
+    pub(crate) fn of_path(kind: &str, path: &str, message: String) -> Self {
+        Self {
+            kind: kind.to_owned(),
+            subject: path.to_owned(),
+            message,
+            field: "allow".to_owned(),
+            value: path.to_owned(),
+        }
+    }
+
+    pub(crate) fn is_accepted_by_kind(&self) -> bool {
+        self.field == "accept"
+    }
+
+    /// Returns the flag that accepts the risk, quoted for a shell.
+    fn flag(&self) -> String {
+        // A value with a leading dash would be read as a flag.
+        let prefix = if self.value.starts_with('-') { "./" } else { "" };
+        format!("--{} {}", self.field, quoted(&format!("{prefix}{}", self.value)))
+    }
+}
+
+impl From<admin::Risk> for Risk {
+    fn from(admin::Risk { kind, subject, message, field, value }: admin::Risk) -> Self {
+        Self { kind, subject, message, field, value }
+    }
+}
+
+impl From<wcdn_site::review::Risk> for Risk {
+    fn from(risk: wcdn_site::review::Risk) -> Self {
+        let (field, value) = risk.remedy();
+        let field = field.to_owned();
+        let value = value.to_owned();
+        let kind = risk.kind.as_str().to_owned();
+        Self { kind, subject: risk.subject, message: risk.message, field, value }
     }
 }
 
 impl Review {
-    pub(crate) fn add(&mut self, risk: Risk) {
-        self.0.insert(risk);
+    pub(crate) fn new(flags: ReviewFlags) -> Self {
+        Self { flags, ..Self::default() }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.risks.is_empty()
     }
 
-    pub(crate) fn contains(&self, risk: &Risk) -> bool {
-        self.0.contains(risk)
+    pub(crate) fn risks(&self) -> impl Iterator<Item = &Risk> {
+        self.risks.iter()
     }
 
-    pub(crate) fn has(&self, kind: RiskKind) -> bool {
-        self.0.iter().any(|risk| risk.kind == kind)
+    /// Prints a line unless it was printed before, and returns whether it is new.
+    pub(crate) fn note(&mut self, line: &str) -> bool {
+        let is_new = self.printed.insert(line.to_owned());
+        if is_new {
+            complain(line);
+        }
+        is_new
     }
 
-    pub(crate) fn print(&self) {
-        let risks: Vec<&Risk> = self.0.iter().collect();
+    /// Prints a warning, which `--strict` makes fatal.
+    pub(crate) fn warn(&mut self, message: &str) {
+        if self.note(&format!("warning: {message}")) {
+            self.warnings += 1;
+        }
+    }
+
+    pub(crate) fn print_risks(&self) {
+        let limit = if self.flags.dry_run { usize::MAX } else { MAX_LISTED };
+        let risks: Vec<&Risk> = self.risks.iter().collect();
         for group in risks.chunk_by(|one, other| one.kind == other.kind) {
-            for risk in group.iter().take(MAX_LISTED_RISKS) {
+            for risk in group.iter().take(limit) {
                 print_warning(&risk.message);
             }
-            if group.len() > MAX_LISTED_RISKS {
-                print_warning(&format!("and {} more", group.len() - MAX_LISTED_RISKS));
+            if group.len() > limit {
+                print_warning(&format!("and {} more; --dry-run lists all", group.len() - limit));
             }
         }
     }
 
-    /// Applies `--strict`. `--yes` accepts only sensitive content, so that a script which always passes it still stops
-    /// for the other risks.
-    pub(crate) fn check_strict(&self, has_yes: bool) -> Result<(), UploadError> {
-        let content = [RiskKind::SensitiveFile, RiskKind::PrivateFile, RiskKind::SourceCode];
-        match self.0.iter().filter(|risk| !(has_yes && content.contains(&risk.kind))).count() {
-            0 => Ok(()),
-            risks => Err(UploadError::Risks { risks }),
+    /// Applies `--strict` to the warnings so far.
+    pub(crate) fn check_strict(&self) -> Result<(), UploadError> {
+        if self.flags.strict && self.warnings > 0 {
+            return Err(UploadError::Strict { warnings: self.warnings });
         }
+        Ok(())
     }
 
-    /// Asks for confirmation if there is a risk and a terminal.
-    pub(crate) fn ask(&self, is_encrypted: bool, decline_message: &str) -> Result<(), Failure> {
-        if self.is_empty() {
-            return Ok(());
+    /// Fails unless there is no risk, or a user at a terminal accepts the printed ones.
+    pub(crate) fn decide(&self, is_encrypted: bool) -> Result<(), Failure> {
+        if self.risks.is_empty() {
+            return Ok(self.check_strict()?);
         }
-        let consequence = match is_encrypted {
-            true => "These files will be published.",
-            false => "These files will be public, and cannot be removed from Walrus.",
+        let ReviewFlags { dry_run, strict, yes } = self.flags;
+        if dry_run || strict || yes || !can_prompt() {
+            let flags = self.accepting_flags();
+            return Err(UploadError::Risks { risks: self.risks.len(), flags }.into());
+        }
+        let consequence = if is_encrypted {
+            "These files will be published."
+        } else {
+            "These files will be public, and cannot be removed from Walrus."
         };
-        confirm(consequence, decline_message)
+        if !ask(&format!("{consequence} Continue?"))? {
+            return Err(Failure::Declined { told: "cancelled; nothing was published".to_owned() });
+        }
+        Ok(())
+    }
+
+    fn accepting_flags(&self) -> String {
+        let flags: BTreeSet<String> = self.risks.iter().map(Risk::flag).collect();
+        let listed: Vec<&str> = flags.iter().take(MAX_LISTED).map(String::as_str).collect();
+        match flags.len() - listed.len() {
+            0 => listed.join(" "),
+            more => format!("{}; and {more} more, or --allow for their folder", listed.join(" ")),
+        }
     }
 }
 
 impl Extend<Risk> for Review {
     fn extend<T: IntoIterator<Item = Risk>>(&mut self, risks: T) {
-        self.0.extend(risks);
+        self.risks.extend(risks);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_accepting_flag_is_listed_once_and_quoted_for_a_shell() {
+        let mut review = Review::default();
+        for (kind, path) in [("a", "it's $HOME"), ("a", "-rf"), ("a", ".git/"), ("b", ".git/")] {
+            review.extend([Risk::of_path(kind, path, String::new())]);
+        }
+        let expected = r"--allow 'it'\''s $HOME' --allow ./-rf --allow .git/";
+        assert_eq!(review.accepting_flags(), expected);
     }
 }

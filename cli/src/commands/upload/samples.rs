@@ -9,7 +9,7 @@ use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_proto::pb::admin::v1::FileSample;
 
-use super::scan::LocalFile;
+use super::local_file::LocalFile;
 use crate::failure::UploadError;
 
 const PREFIX_BYTES: u64 = 4 << 10;

@@ -2,50 +2,31 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
-    fs::{self, File, Metadata},
-    io::{self, Read, Seek as _, SeekFrom},
-    os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
+    fs,
+    io::Read as _,
+    os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
 
-use tokio::task::spawn_blocking;
 use wcdn_proto::normalize_nfc;
+use wcdn_site::review::exclusions::is_litter;
 
 use super::{
     exclude::{ExclusionRules, IGNORE_FILE, SuspectedList, contains_working_directory},
+    local_file::{FileSizeAndTimestamps, LocalFile, read_metadata},
     stdin::ReplayableStdin,
 };
 use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
 
 /// Files that tools leave in an otherwise empty folder.
-const PLACEHOLDER_FILE_NAMES: [&str; 5] =
-    [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
-
-/// A file, or standard input, to upload.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LocalFile {
-    /// Name in the vault.
-    pub(crate) name: String,
-    /// `-` for standard input.
-    pub(crate) path: PathBuf,
-    /// `None` for standard input, whose length is unknown.
-    pub(crate) stamp: Option<FileSizeAndTimestamps>,
-}
-
-/// Size and timestamps, used to detect that a file has changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct FileSizeAndTimestamps {
-    pub(super) size: u64,
-    /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
-    timestamps: [i64; 4],
-}
+const PLACEHOLDER_FILE_NAMES: [&str; 3] = [".gitkeep", ".keep", ".gitignore"];
 
 /// The result of scanning the sources.
 #[derive(Debug, Default)]
 pub(super) struct FileSelection {
     /// The files to upload, by their names in NFC, as the vault stores them.
     pub(super) files: BTreeMap<String, LocalFile>,
-    /// Paths that a pattern excludes. Those of folders end with a slash.
+    /// Litter, and paths that a pattern excludes. Those of folders end with a slash.
     pub(super) excluded: Vec<PathBuf>,
     /// Names in NFC of the entries that exist locally and are not uploaded.
     pub(super) skipped: BTreeSet<String>,
@@ -91,7 +72,9 @@ pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadEr
         let meta = read_metadata(path)?;
         // Of several sources, a shell may have chosen some with a wildcard.
         let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(meta.is_file()) };
-        if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)? {
+        if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)?
+            || (args.paths.len() > 1 && is_litter(&path.to_string_lossy()))
+        {
             selection.exclude_source(path, folder, meta.is_dir())?;
             continue;
         }
@@ -130,9 +113,6 @@ pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadEr
             "skipped {}{more}: not a regular file or a symbolic link to one",
             first.display()
         ));
-    }
-    for warning in selection.pattern_warnings(&args.exclude) {
-        complain(&format!("warning: {warning}"));
     }
     selection.excluded.sort();
     match selection.files.is_empty() {
@@ -210,7 +190,11 @@ impl FileSelection {
                 let relative =
                     join_folder_and_name(&subfolder, &entry.file_name().to_string_lossy());
                 let full = join_folder_and_name(name, &relative);
-                if entry.file_name() == IGNORE_FILE || rules.excludes(&relative, kind.is_dir()) {
+                // Litter is no pattern, so `--delete` still trashes a copy that is absent locally.
+                if entry.file_name() == IGNORE_FILE
+                    || is_litter(&relative)
+                    || rules.excludes(&relative, kind.is_dir())
+                {
                     self.exclude(&path, &full, kind.is_dir());
                     continue;
                 }
@@ -288,6 +272,9 @@ impl FileSelection {
         stamp: Option<FileSizeAndTimestamps>,
     ) -> Result<(), UploadError> {
         let (name, path) = (join_folder_and_name(folder, &name), path.to_owned());
+        if name.contains('\\') {
+            return Err(UploadError::Backslash { name, path });
+        }
         let key = normalize_nfc(&name).into_owned();
         match self.files.get(&key) {
             // The same file was given twice.
@@ -301,106 +288,6 @@ impl FileSelection {
             }
         }
     }
-}
-
-impl LocalFile {
-    /// Returns the size in bytes; 0 for standard input.
-    pub(crate) fn size(&self) -> u64 {
-        self.stamp.map_or(0, |stamp| stamp.size)
-    }
-
-    /// Whether resuming is pointless: resending the file takes no longer than querying the offset, or it comes from a pipe.
-    pub(super) fn should_skip_resume(&self) -> bool {
-        self.size() <= 1 << 20
-    }
-
-    /// Returns the upload token. It is stable for the same file and options, so that an interrupted upload resumes.
-    pub(super) fn upload_token(&self, args: &UploadArgs) -> String {
-        let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
-        let path = path.as_os_str().as_bytes();
-        match self.stamp {
-            Some(FileSizeAndTimestamps { size, timestamps }) => {
-                let timestamps = timestamps.map(i64::to_le_bytes);
-                self.upload_token_for_content(
-                    args,
-                    &[path, &size.to_le_bytes(), timestamps.as_flattened()],
-                )
-            }
-            None => self.upload_token_for_content(args, &[path]),
-        }
-    }
-
-    /// Returns the upload token for content that `content` identifies.
-    pub(super) fn upload_token_for_content(&self, args: &UploadArgs, content: &[&[u8]]) -> String {
-        let mut hash = blake3::Hasher::new();
-        let mut part = |bytes: &[u8]| {
-            hash.update(&(bytes.len() as u64).to_le_bytes());
-            hash.update(bytes);
-        };
-        for bytes in content {
-            part(bytes);
-        }
-        for text in [&args.vault, &self.name]
-            .into_iter()
-            .chain(&args.tags)
-            .chain(args.headers.iter().flat_map(|(name, value)| [name, value]))
-        {
-            part(text.as_bytes());
-        }
-        part(&args.epochs.to_le_bytes());
-        format!("cli-{}", hash.finalize().to_hex())
-    }
-
-    /// Opens the file at `offset`, after checking that it has not changed.
-    pub(crate) fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
-        if self.stamp.is_none() {
-            return Ok(Box::new(ReplayableStdin::default()));
-        }
-        self.check_unchanged()?;
-        let mut file = File::open(&self.path).map_err(|cause| self.to_upload_read_error(cause))?;
-        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.to_upload_read_error(cause))?;
-        Ok(Box::new(file))
-    }
-
-    /// Hashes the whole file.
-    pub(super) async fn hash(&self) -> Result<blake3::Hash, UploadError> {
-        let mut file = self.open(0)?;
-        let hash = spawn_blocking(move || {
-            let mut hasher = blake3::Hasher::new();
-            hasher.update_reader(&mut file).map(|hasher| hasher.finalize())
-        });
-        let hash = hash.await.expect("reading a file does not panic, and is not aborted");
-        hash.map_err(|cause| self.to_upload_read_error(cause))
-    }
-
-    /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
-    pub(crate) fn to_upload_read_error(&self, cause: io::Error) -> UploadError {
-        let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
-        cause.downcast::<UploadError>().unwrap_or_else(unreadable)
-    }
-
-    /// Checks that the file has not changed since the scan.
-    ///
-    /// # Errors
-    /// [`UploadError::Changed`] if it has.
-    pub(crate) fn check_unchanged(&self) -> Result<(), UploadError> {
-        let Some(stamp) = self.stamp else { return Ok(()) };
-        match FileSizeAndTimestamps::from_metadata(&read_metadata(&self.path)?) == stamp {
-            true => Ok(()),
-            false => Err(UploadError::Changed { path: self.path.clone() }),
-        }
-    }
-}
-
-impl FileSizeAndTimestamps {
-    fn from_metadata(meta: &Metadata) -> Self {
-        let timestamps = [meta.mtime(), meta.mtime_nsec(), meta.ctime(), meta.ctime_nsec()];
-        Self { size: meta.len(), timestamps }
-    }
-}
-
-fn read_metadata(path: &Path) -> Result<Metadata, UploadError> {
-    fs::metadata(path).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
 }
 
 /// Returns the last component of a path.

@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::{
 };
 
 use super::{
-    scan::LocalFile,
+    local_file::LocalFile,
     source::{UploadSettings, UploadSource},
 };
 use crate::{
@@ -64,7 +64,7 @@ pub(super) struct UploadWorker<'a> {
 #[derive(Debug)]
 pub(super) struct AcceptedUpload {
     pub(super) file: File,
-    /// Absent if an earlier command uploaded the file, or if the control plane is older.
+    /// Absent if an earlier command uploaded the file.
     pub(super) terms: Option<UploadTerms>,
     /// Empty if the upload had none.
     pub(super) token: String,

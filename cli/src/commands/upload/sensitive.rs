@@ -1,5 +1,8 @@
 //! Recognition of secrets in the content of a file.
 
+/// Bytes at the start of a file that are searched.
+pub(crate) const INSPECTED_BYTES: u64 = 64 << 10;
+
 const PRIVATE_KEY_REASON: &str = "private key";
 const CREDENTIALS_REASON: &str = "credentials";
 
@@ -15,7 +18,7 @@ const SECRET_MARKERS: [(&str, usize, &str); 7] = [
 ];
 
 /// Returns the reason if the first bytes of a file contain a secret. Code that only mentions a marker does not count.
-pub(super) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
+pub(crate) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
     // Without its zero bytes, UTF-16 reads as ASCII.
     let text = String::from_utf8_lossy(head).replace('\0', "");
     let mut bodies = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----"].into_iter().flat_map(|end| {

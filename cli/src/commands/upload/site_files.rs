@@ -40,6 +40,7 @@ fn default_args() -> UploadArgs {
         yes: false,
         strict: false,
         allow: Vec::new(),
+        accept: Vec::new(),
         require_encryption: false,
         force: false,
         tags: Vec::new(),

@@ -7,9 +7,13 @@ use std::{
 
 use ignore::WalkBuilder;
 use wcdn_proto::normalize_nfc;
-use wcdn_site::{checks::RULE_FILES, media_type::is_subresource};
+use wcdn_site::{
+    checks::RULE_FILES,
+    media_type::is_subresource,
+    review::{exclusions::is_litter, sensitive},
+};
 
-use super::{LocalFile, exclude::ExclusionRules, scan::FileSelection, sensitive};
+use super::{LocalFile, exclude::ExclusionRules, scan::FileSelection};
 use crate::failure::UploadError;
 
 /// The API's limit on the files in a deploy.
@@ -115,7 +119,8 @@ fn follow_links(
 
 /// Names the pages and assets at a hidden path, if it has any. Data files and dot files at the root are usually for tools.
 fn find_web_content(path: &Path, name: &str) -> Option<String> {
-    if sensitive::detect_by_name(&format!("{name}/"), b"").is_some()
+    if is_litter(name)
+        || sensitive::detect(&format!("{name}/"), None).is_some()
         || !path.is_dir() && !name.contains('/')
     {
         return None;
@@ -124,7 +129,7 @@ fn find_web_content(path: &Path, name: &str) -> Option<String> {
         WalkBuilder::new(path).standard_filters(false).build().take(MAX_SEARCHED_ENTRIES).flatten();
     let mut found = entries.filter(|entry| {
         let name = entry.file_name().to_string_lossy();
-        !name.starts_with("._")
+        !is_litter(&name)
             && !name.ends_with(".json")
             && (name.ends_with(".html") || is_subresource(&name))
     });

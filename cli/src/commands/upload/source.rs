@@ -10,7 +10,7 @@ use std::{
 use blake3::{Hash, Hasher};
 use tokio::task::spawn_blocking;
 
-use super::scan::LocalFile;
+use super::local_file::LocalFile;
 use crate::{
     args::UploadArgs,
     client::Client,
@@ -85,7 +85,7 @@ impl EncryptionKeys {
         args: &UploadArgs,
     ) -> Result<Option<Recipients>, Failure> {
         let recipients = match fetch_recipients(client, &args.vault).await {
-            // The upload itself reports the unknown vault, and sends nothing.
+            // The review reports the unknown vault.
             Err(failure) if failure.is_unknown() && !args.encrypt && !args.dry_run => None,
             recipients => recipients?,
         };
@@ -98,9 +98,6 @@ impl EncryptionKeys {
     }
 
     /// Fetches the vault's current keys. A member who holds the previous ones may have been removed since.
-    ///
-    /// # Errors
-    /// [`EncryptionError::NotEncrypted`] if the request reaches a control plane that predates encrypted vaults.
     async fn refresh(&self, client: &mut Client, vault: &str) -> Result<Self, Failure> {
         let recipients = fetch_recipients(client, vault).await?;
         let recipients =

@@ -93,15 +93,13 @@ impl UploadWaiter<'_> {
         client: &mut Client,
         tracked: &RefCell<TrackedFiles<'_>>,
     ) -> Result<(), Failure> {
-        let (mut can_list, mut poll_interval) = (true, POLL_INTERVALS[0]);
+        let mut poll_interval = POLL_INTERVALS[0];
         loop {
             let batch = tracked.borrow().pending_batch();
             let Some((index, id)) = batch.first() else { return Ok(()) };
             let step = match self.tokens {
                 Some(tokens) => poll_by_upload_token(client, tracked, *index, tokens.get(id)).await,
-                None if can_list && batch.len() > 1 => {
-                    poll_batch(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
-                }
+                None if batch.len() > 1 => poll_batch(client, tracked, &batch).await,
                 None => follow_file_stream(client, tracked, *index, id).await,
             };
             match step {
@@ -117,12 +115,12 @@ impl UploadWaiter<'_> {
     }
 }
 
-/// Refreshes many files with one request. Returns false if the control plane is too old to list files by ID.
+/// Refreshes many files with one request.
 async fn poll_batch(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
     batch: &[(usize, String)],
-) -> Result<bool, Failure> {
+) -> Result<(), Failure> {
     let mut index_by_id: HashMap<&String, usize> =
         batch.iter().map(|(index, id)| (id, *index)).collect();
     let request = ListFilesRequest {
@@ -134,8 +132,9 @@ async fn poll_batch(
     let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
     let page = client.call(CALL_LABEL, request, rpc).await?;
     for file in page.files {
-        let Some(index) = index_by_id.remove(&file.id) else { return Ok(false) };
-        tracked.borrow_mut().update(index, file);
+        if let Some(index) = index_by_id.remove(&file.id) {
+            tracked.borrow_mut().update(index, file);
+        }
     }
     // A file that was moved, trashed or deleted meanwhile is not listed.
     if let Some((id, index)) =
@@ -143,7 +142,7 @@ async fn poll_batch(
     {
         follow_file_stream(client, tracked, index, id).await?;
     }
-    Ok(true)
+    Ok(())
 }
 
 /// Follows one file until its stream ends.

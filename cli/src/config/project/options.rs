@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
+use ignore::gitignore::GitignoreBuilder;
 use toml::Value;
 use wcdn_proto::billing::parse_wal;
+use wcdn_site::review::exclusions::add_pattern;
 
 const FROST_PER_WAL: u64 = 1_000_000_000;
 
@@ -36,7 +38,14 @@ impl DeployOptions {
             "require_encryption" => self.require_encryption = flag()?,
             "instant" => self.instant = flag()?,
             "immutable" => self.immutable = flag()?,
-            "exclude" => self.exclude = list()?,
+            "exclude" => {
+                self.exclude = list()?;
+                for pattern in &self.exclude {
+                    add_pattern(&mut GitignoreBuilder::new("."), pattern).map_err(|problem| {
+                        format!("`exclude` has the invalid pattern {problem}")
+                    })?;
+                }
+            }
             "rules" => self.rules = list()?.into_iter().map(PathBuf::from).collect(),
             "allow" => self.allow = list()?,
             "max_cost" => {

@@ -9,10 +9,11 @@ use wcdn_proto::pb::admin::v1::{
     FileResult, GetFileRequest, GetFileResponse, GetUploadRequest, GetUploadResponse,
     ListExposedFilesRequest, ListExposedFilesResponse, ListFilesRequest, ListFilesResponse,
     ListVersionsRequest, ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest,
-    RestoreFilesResponse, RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest,
-    TrashFilesResponse, UpdateFileRequest, UpdateFileResponse, UploadFileRequest,
-    UploadFileResponse, UploadHead, UseVersionRequest, UseVersionResponse, Version, VersionState,
-    WatchFileRequest, WatchFileResponse, file_service_server::FileService,
+    RestoreFilesResponse, RetryUploadsRequest, RetryUploadsResponse, ReviewUploadRequest,
+    ReviewUploadResponse, TrashFilesRequest, TrashFilesResponse, UpdateFileRequest,
+    UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest,
+    UseVersionResponse, Version, VersionState, WatchFileRequest, WatchFileResponse,
+    file_service_server::FileService,
 };
 
 use super::{
@@ -43,8 +44,8 @@ pub(crate) struct Shelf {
     pub(crate) fleeting: String,
     /// What becomes of files that are watched.
     pub(crate) fate: VersionState,
-    /// Whether it is too old to list files by ID.
-    pub(crate) ignores_ids: bool,
+    /// Whether it is too old to review uploads.
+    pub(crate) lacks_review: bool,
 }
 
 /// A file of which this is the only version.
@@ -172,7 +173,7 @@ impl FileService for Service {
         let asked = asked.get_ref();
         let from = asked.page_token.parse().unwrap_or(0);
         let all: Vec<File> = self.state().shelf.files.clone();
-        if !asked.ids.is_empty() && !self.state().shelf.ignores_ids {
+        if !asked.ids.is_empty() {
             let fate = self.state().shelf.fate;
             let files = all.iter().filter(|file| asked.ids.contains(&file.id));
             let files = files.map(|file| in_state(file, fate)).collect();
@@ -283,7 +284,15 @@ impl FileService for Service {
         &self,
         _: Request<EstimateCostRequest>,
     ) -> Result<Response<EstimateCostResponse>, Status> {
-        Err(Status::unimplemented("tested against the real control plane"))
+        Ok(Response::new(EstimateCostResponse::default()))
+    }
+
+    async fn review_upload(
+        &self,
+        request: Request<ReviewUploadRequest>,
+    ) -> Result<Response<ReviewUploadResponse>, Status> {
+        self.admit(&request)?;
+        self.review(request.get_ref()).map(Response::new)
     }
 
     async fn retry_uploads(

@@ -24,23 +24,37 @@ fn write_risky_folder(shell: &Shell) {
 }
 
 #[tokio::test]
-async fn a_strict_upload_fails_until_every_risk_is_accepted() {
+async fn a_script_is_stopped_until_every_risk_is_accepted() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.create_public_vault("www").await;
     write_risky_folder(&shell);
-    let line = "upload dist/ --vault www --strict -q";
+    let line = "upload dist/ --vault www -q";
     let plan = shell.run(&format!("{line} --dry-run --json")).await;
     let document: serde_json::Value = serde_json::from_str(&plan.stdout).unwrap();
-    assert_eq!(document["risks"][0]["kind"], "sensitive-file");
-    assert_eq!(document["risks"][1]["subject"], "dist/link");
+    assert_eq!(document["risks"][0]["subject"], "link");
+    assert_eq!(document["risks"][1]["kind"], "sensitive-file");
+    assert!(plan.stderr.ends_with("add: --allow .env --allow link\n"), "{plan:?}");
     assert_eq!(shell.run(line).await.stderr, plan.stderr);
-    for flags in ["--dry-run", "--yes", "--allow link"] {
+    for flags in ["", "--dry-run", "--yes", "--strict", "--allow link"] {
         assert_eq!(shell.run(&format!("{line} {flags}")).await.code, Some(2), "{flags}");
     }
     assert_eq!(names(&control_plane), [""; 0]);
     shell.run(&format!("{line} --allow link --allow ./dist/.env")).await.done();
     assert_eq!(names(&control_plane), [".env", "link"]);
+}
+
+#[tokio::test]
+async fn a_control_plane_without_the_review_gets_only_files_that_cannot_have_a_risk() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.create_public_vault("www").await;
+    write_risky_folder(&shell);
+    control_plane.state().shelf.lacks_review = true;
+    assert!(shell.run("upload dist/ --vault www").await.failed(1).contains("cannot review"));
+    assert_eq!(shell.run("upload dist/ --vault www --exclude .env").await.code, Some(2));
+    shell.run("upload notes.txt --vault www -q").await.done();
+    assert_eq!(names(&control_plane), ["notes.txt"]);
 }
 
 #[tokio::test]
@@ -73,7 +87,7 @@ async fn the_connection_answers_pings_while_the_question_is_open() {
         asked = question => asked.unwrap(),
         closed = copy_bidirectional(&mut cli, &mut server) => panic!("{closed:?}"),
     };
-    assert!(text.contains("dist/.env") && text.contains("dist/link"), "{text}");
+    assert!(text.contains("sensitive: .env") && text.contains("dist/link"), "{text}");
     cli.write_all(HTTP2_PING).await.unwrap();
     let mut received = Vec::new();
     while !received.ends_with(b"still up") {

@@ -79,10 +79,10 @@ async fn a_project_file_supplies_the_site_and_folder() {
     }
     assert_eq!(user.run("sites delete --yes").await.status.code(), Some(2));
 
-    // A complete command line does not need a valid file, and never publishes it.
+    // A complete command line can ignore an invalid file, and never publishes it.
     user.write("wcdn.toml", "not TOML");
     user.write("index.html", "root");
-    user.succeed("deploy . --site root").await;
+    user.succeed("deploy . --site root --no-saved-options").await;
     assert_eq!(sites::get(&fleet, 0, "root.localhost", "/wcdn.toml").await.status, 404);
 }
 

@@ -57,7 +57,7 @@ async fn a_folder_is_deployed_previewed_rolled_back_and_deleted() {
     let (operator, user) = (Uploader::of(&fleet), User::of(&fleet));
     user.write("dist/index.html", "one");
     user.write("dist/_redirects", "/old /new 302");
-    for name in ["a.js", "copy/a.js", ".well-known/proof", ".env", ".git/config"] {
+    for name in ["a.js", "copy/a.js", ".well-known/proof", ".env", ".git/config", "Thumbs.db"] {
         user.write(&format!("dist/{name}"), "same");
     }
     user.write("dist/empty.css", "");
@@ -71,7 +71,10 @@ async fn a_folder_is_deployed_previewed_rolled_back_and_deleted() {
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
-    assert!(notes.contains("skipped 2 hidden or excluded paths: dist/.env, dist/.git/"), "{notes}");
+    assert!(
+        notes.contains("3 hidden or excluded paths: dist/.env, dist/.git/, dist/Thumbs.db"),
+        "{notes}"
+    );
     assert_home_page(&fleet, "blog.localhost", "one").await;
     for (path, status) in
         [("/old", 302), ("/.well-known/proof", 200), ("/empty.css", 200), ("/.env", 404)]
@@ -127,15 +130,17 @@ async fn a_deploy_that_fails_changes_nothing() {
     user.write("dist/index.html", "one");
     assert!(fail(&user, "deploy dist --site Not_A_Label", 2).await.contains("lowercase"));
     user.write("dist/slides.key", "not a secret");
-    assert!(fail(&user, "deploy dist --site blog", 2).await.contains("sensitive: dist/slides.key"));
+    assert!(fail(&user, "deploy dist --site blog", 2).await.contains("sensitive: slides.key"));
     assert_eq!(run_json(&user, "sites").await, json!({"sites": []}));
 
     // Both deploys create the site. The older one is overtaken if it publishes second.
-    let line = "deploy dist --site blog --yes";
+    let line = "deploy dist --site blog --allow slides.key";
     let outputs: [_; 2] = tokio::join!(user.run(line), user.run(line)).into();
     assert!(outputs.iter().any(|output| output.status.success()), "{outputs:?}");
     for output in outputs.iter().filter(|output| !output.status.success()) {
-        assert!(String::from_utf8_lossy(&output.stderr).contains("DEPLOY_CONFLICT"), "{output:?}");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(error.contains("was overtaken"), "{error}");
+        assert!(error.ends_with("(DEPLOY_CONFLICT)\n"), "{error}");
     }
 
     // The notice about hidden files follows the hashing, and the relay holds back the first request.

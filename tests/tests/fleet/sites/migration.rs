@@ -172,9 +172,9 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
         ("middleware.ts", "status: 401", "", "middleware.ts (may protect"),
         ("dist/_headers.bak", "/*\n Basic-Auth: a:b", "--yes", "Basic-Auth restricts"),
         ("dist/functions/a.js", "export function onRequest() {}", "", "a.js (server code)"),
-        ("dist/_redirects", "/* /no 403!", "", "index.html (a rule denies"),
+        ("dist/_redirects", "/* /no 403!", "", "index.html (a rule hides it"),
         ("dist/_worker.js/index.js", "", "--allow other", "_worker.js (server code)"),
-        ("dist/_redirects", "/a https://a.test 200", "--strict", "line 1: proxying"),
+        ("dist/_redirects", "/a https://a.test 200", "--yes", "line 1: proxying"),
     ] {
         ann.cli.write(name, content);
         ann.assert_fails(&format!("deploy dist --site blog {flags}"), message).await;
@@ -239,7 +239,7 @@ async fn keys_can_be_limited_to_deploys_or_previews() {
         for line in ["deploy dist --site blog", &format!("rollback blog {first}")] {
             assert_eq!(ci.cli.run(line).await.status.success(), may_go_live, "{line}");
         }
-        ci.assert_fails("deploy dist --site other", "cannot create sites").await;
+        ci.assert_fails("deploy dist --site other", "does not exist").await;
         for line in ["sites delete blog", "sites unprotect blog", "sites update blog --force-https"]
         {
             ci.assert_fails(line, "files:write").await;

@@ -117,7 +117,7 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     );
     let (summary, warnings) = user.succeed("deploy dist --site blog").await;
     assert!(
-        summary.contains("3 uploaded") && warnings.contains("1 file in plain text"),
+        summary.contains("3 uploaded") && warnings.contains("stored 1 of the site's files"),
         "{summary}{warnings}"
     );
     assert!(

@@ -64,7 +64,7 @@ impl PreparedDeploy {
         paths: impl Iterator<Item = &'a String>,
     ) -> Vec<PlannedFile> {
         // The first encrypted deploy reuses no file, and a file without a digest counts as new.
-        let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords();
+        let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords;
         let files = paths.map(|path| &self.manifest.files[path]).map(|(file, hash)| PlannedFile {
             name: String::new(),
             size: file.size(),

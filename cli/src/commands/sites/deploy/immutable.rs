@@ -22,10 +22,6 @@ impl PreparedDeploy {
                     complain(&describe(files.files, created.is_protected));
                 }
             }
-            None if self.args.immutable => complain(
-                "warning: --immutable has no effect, because the control plane does not support \
-                 it; ask the operator to upgrade",
-            ),
             None if output.is_quiet() || created.is_protected => {}
             None if self.args.given_immutable.is_some() => {}
             None => self.offer_immutable(),
@@ -34,7 +30,7 @@ impl PreparedDeploy {
 
     fn offer_immutable(&self) {
         let files = self.manifest.files.iter().map(|(path, (file, _))| (&**path, file.size()));
-        let found = immutable::candidates(&self.manifest.rules.parse(), files);
+        let found = immutable::candidates(&self.manifest.rules.merged, files);
         if let Some(example) = found.first() {
             complain(&format!(
                 "found {}, such as {}; add --immutable to let browsers cache such files for a year",

@@ -14,29 +14,36 @@ use std::{
 
 use blake3::{Hash, Hasher};
 use wcdn_proto::normalize_nfc;
-use wcdn_site::checks;
+use wcdn_site::{
+    checks,
+    review::{PathSet, RiskKind, exclusions::ASSETS_IGNORE},
+};
 
 use super::{
     advice,
-    report::Report,
     rules::{SiteRules, read_host_configs},
     settings::ProjectContext,
 };
 use crate::{
     args::sites::DeployArgs,
     commands::upload::{
-        LocalFile, inspect_for_secrets, links,
+        LocalFile, links,
         review::{Review, Risk},
         site_scan::{self, MAX_FILES, SiteScan},
     },
     config::project,
     failure::{Failure, SiteError, UploadError},
+    output::complain,
+    text::count,
 };
 
 const INDEX: &str = "index.html";
 
 /// Folders into which common tools build a website, in order of preference.
 const BUILD_FOLDERS: [&str; 5] = ["dist", "build", "out", "_site", "public"];
+
+/// Skipped paths that the notice lists.
+const MAX_LISTED_SKIPPED_PATHS: usize = 10;
 
 /// The content of a deploy.
 #[derive(Debug)]
@@ -46,19 +53,18 @@ pub(super) struct Manifest {
     pub(super) rules: SiteRules,
     /// Hidden and excluded paths. Those of folders end with a slash.
     pub(super) skipped: Vec<PathBuf>,
-    /// The risks that do not depend on the site.
-    pub(super) risks: Review,
-    /// The first file among the risks that may have required a login on the previous host.
-    pub(super) lost_login: Option<String>,
-    /// The number of warnings that were printed.
-    pub(super) warnings: usize,
-    /// The files that look like secrets and are not allowed, by path. They are risks only if their content is new.
+    /// The files whose content should stay private and that are not allowed, by path. They are risks only if the site lacks
+    /// that content.
     pub(super) sensitive: BTreeMap<String, Risk>,
 }
 
 impl Manifest {
-    /// Reads a folder, and prints its warnings and errors. Adds the project's allowed paths to `args`.
-    pub(super) fn read(args: &mut DeployArgs, context: &ProjectContext) -> Result<Self, Failure> {
+    /// Reads a folder, and adds its warnings and risks to `review`. Adds the project's allowed paths to `args`.
+    pub(super) fn read(
+        args: &mut DeployArgs,
+        context: &ProjectContext,
+        review: &mut Review,
+    ) -> Result<Self, Failure> {
         let folder = args.folder.as_path();
         let path = folder.to_owned();
         let metadata = folder.metadata();
@@ -69,57 +75,63 @@ impl Manifest {
             return Err(SiteError::NotFolder { path }.into());
         }
         let configs = read_host_configs(args)?;
-        let mut private: Vec<_> =
-            configs.iter().flat_map(|(_, config)| config.private.clone()).collect();
-        private.push(format!("/{}", project::FILE_NAME));
-        let in_folder = configs.iter().filter(|(path, _)| path.parent() == Some(folder));
-        let functions: Vec<_> =
-            in_folder.flat_map(|(_, config)| config.function_folders.clone()).collect();
+        let mut private: Vec<_> = configs.iter().flat_map(|it| it.convert().private).collect();
+        private.extend([project::FILE_NAME, ASSETS_IGNORE].map(|name| format!("/{name}")));
         let SiteScan { mut files, skipped, warnings } =
             site_scan::scan(folder, &args.exclude, &private)?;
         if files.is_empty() {
             return Err(SiteError::EmptyFolder { path, all_skipped: !skipped.is_empty() }.into());
         }
         context.add_saved_allow(&files, &mut args.allow);
-        let mut report = Report::default();
         for warning in warnings {
-            report.warn(warning);
+            review.warn(&warning);
         }
-        let mut rules = SiteRules::collect(args, configs, &mut files, &mut report)?;
+        let mut rules = SiteRules::collect(args, configs, &mut files, review)?;
         if files.len() > MAX_FILES {
             return Err(
                 SiteError::TooManyFiles { path, files: files.len(), limit: MAX_FILES }.into()
             );
         }
-        let parsed = rules.parse();
-        let mut risks = advice::private_paths(&files, &parsed, &functions, args, &mut report);
-        let is_allowed =
-            |file: &LocalFile| checks::is_allowed(&normalize_nfc(&file.name), &args.allow);
-        risks.extend(links::outside_links(&files, is_allowed));
-        let logins = advice::lost_logins(&report, &args.allow);
-        let lost_login = logins.first().map(|risk| risk.subject.clone());
-        risks.extend(logins);
-        let warnings = report.print()?;
-        // The configuration in a project's root may cover `/` too.
         let suggestion = find_build_folder(folder).filter(|_| !files.contains_key(INDEX));
-        if suggestion.is_some() && !args.yes
-            || !checks::has_home_page(&parsed, |name| files.contains_key(name))
-        {
+        if !checks::has_home_page(&rules.merged, |name| files.contains_key(name)) {
             return Err(SiteError::NoIndex { path, suggestion }.into());
         }
-        rules.notices.extend(advice::hints(&files, &parsed));
+        let allowed = PathSet::new(&args.allow);
+        // The configuration in a project's root may cover `/` too.
+        let root_risk = suggestion.and_then(|build| project_root_risk(folder, &build));
+        review.extend(root_risk.filter(|risk| !allowed.contains(&risk.value)));
+        review
+            .extend(links::outside_links(&files, |it| allowed.contains(&normalize_nfc(&it.name))));
+        rules.notices.extend(advice::spa_hint(&files, &rules.merged));
         let results = map_in_parallel(&files.values().collect::<Vec<_>>(), |file| {
-            (hash(file), inspect_for_secrets(file))
+            (hash(file), advice::content_risk(&file.name, file))
         });
         let mut hashed = BTreeMap::new();
         let mut sensitive = BTreeMap::new();
         for ((name, file), (hash, risk)) in files.into_iter().zip(results) {
-            if let Some(risk) = risk.filter(|_| !is_allowed(&file)) {
-                sensitive.insert(name.clone(), risk);
+            if let Some(risk) = risk.filter(|_| !allowed.contains(&name)) {
+                sensitive.insert(name.clone(), Risk::from(risk));
             }
             hashed.insert(name, (file, hash?));
         }
-        Ok(Self { files: hashed, rules, skipped, risks, lost_login, warnings, sensitive })
+        Ok(Self { files: hashed, rules, skipped, sensitive })
+    }
+
+    /// Prints the paths that were skipped, and the notices about rules.
+    pub(super) fn print_notices(&self) {
+        let skipped = &self.skipped;
+        if !skipped.is_empty() {
+            let listed = skipped.iter().take(MAX_LISTED_SKIPPED_PATHS);
+            let mut names: Vec<String> = listed.map(|path| path.display().to_string()).collect();
+            if skipped.len() > names.len() {
+                names.push(format!("and {} more", skipped.len() - names.len()));
+            }
+            let paths = count(skipped.len() as u64, "hidden or excluded path");
+            complain(&format!("skipped {paths}: {}", names.join(", ")));
+        }
+        for notice in &self.rules.notices {
+            complain(notice);
+        }
     }
 
     /// Checks that no file has changed since the scan, so that a deploy never mixes two builds.
@@ -136,6 +148,17 @@ impl Manifest {
 pub(super) fn find_build_folder(folder: &Path) -> Option<PathBuf> {
     let mut candidates = BUILD_FOLDERS.iter().map(|name| folder.join(name));
     candidates.find(|candidate| candidate.join(INDEX).is_file())
+}
+
+/// Returns the risk of deploying a folder that has no `index.html`, although its subfolder `build` has one.
+fn project_root_risk(folder: &Path, build: &Path) -> Option<Risk> {
+    let page = site_scan::relative(folder, &build.join(INDEX))?;
+    let message = format!(
+        "{} has no {INDEX}, so it looks like a project's root; did you mean {}?",
+        folder.display(),
+        build.display()
+    );
+    Some(Risk::of_path(RiskKind::SourceCode.as_str(), &page, message))
 }
 
 /// Reads the files with one thread per core, and returns the results in the same order.
@@ -177,7 +200,7 @@ mod tests {
         let matches = DeployArgs::augment_args(Command::new("deploy")).get_matches_from(["deploy"]);
         let defaults = DeployArgs::from_arg_matches(&matches).unwrap();
         let mut args = DeployArgs { folder: folder.to_owned(), ..defaults };
-        Manifest::read(&mut args, &ProjectContext::default()).unwrap()
+        Manifest::read(&mut args, &ProjectContext::default(), &mut Review::default()).unwrap()
     }
 
     #[test]
@@ -199,7 +222,7 @@ mod tests {
             manifest.files.values().all(|(file, hash)| *hash == blake3::hash(file.name.as_bytes()))
         );
         assert_eq!(
-            (manifest.skipped.len(), &manifest.rules.redirects.content[..]),
+            (manifest.skipped.len(), &manifest.rules.to_request().redirects[..]),
             (3, &b"/a /b"[..])
         );
 

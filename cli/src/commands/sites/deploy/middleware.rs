@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use wcdn_site::checks;
-
 /// Locations in Next.js, Astro, Vercel and Cloudflare Pages, without the extension.
 const LOCATIONS: [&str; 4] =
     ["middleware", "src/middleware", "src/middleware/index", "functions/_middleware"];
@@ -14,21 +12,15 @@ const EXTENSIONS: [&str; 8] = ["js", "jsx", "mjs", "cjs", "ts", "tsx", "mts", "c
 const LOGIN_WORDS: &str = "401 403 auth password login logged signin sign-in session jwt bearer oidc saml \
                            clerk cloudflare-access descope kinde okta stytch supabase";
 
-/// Returns the project's middleware files, except for the allowed ones.
-pub(super) fn find(project: &Path, allowed: &[String]) -> Vec<PathBuf> {
+/// Returns the project's middleware files.
+pub(super) fn find(project: &Path) -> Vec<PathBuf> {
     let edge_functions = project.join("netlify/edge-functions").read_dir();
     let mut paths: Vec<PathBuf> =
         edge_functions.into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     for location in LOCATIONS {
         paths.extend(EXTENSIONS.map(|extension| project.join(location).with_extension(extension)));
     }
-    let is_allowed = |path: &Path| {
-        let path = path.to_string_lossy();
-        checks::is_allowed(path.trim_start_matches('/').trim_start_matches("./"), allowed)
-    };
-    paths.retain(|path| {
-        path.is_file() && !is_allowed(path) && !path.strip_prefix(project).is_ok_and(is_allowed)
-    });
+    paths.retain(|path| path.is_file());
     paths
 }
 

@@ -1,365 +1,240 @@
-//! Finds, validates and merges the rule files of a deploy.
-
-mod source;
+//! Finds and reads the rule files of a deploy. The control plane converts and merges them.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet, HashSet},
+    fs::File,
+    io::Read as _,
     path::{Path, PathBuf},
 };
 
+use wcdn_proto::pb::admin::v1::{self as admin, CreateDeployRequest};
 use wcdn_site::{
-    HEADERS, Ignored, REDIRECTS, Reason, Rules, Severity,
-    checks::{self, HOST_CONFIG_FILES, RULE_FILES},
-    passwords::first_rule_line,
+    HEADERS, MergedRules, Problem, REDIRECTS, RuleSources, Rules, Severity,
+    checks::HOST_CONFIG_FILES, convert::Conversion, passwords::first_rule_line,
+    review::hints::intended_rule_file,
 };
 
-use self::source::{decode, intended_name, is_same_file, native_name, read};
-use super::{
-    convert::{Conversion, ConvertedRule},
-    middleware,
-    report::Report,
-    settings::project_folders,
-};
+use super::unapplied::UnappliedFiles;
 use crate::{
-    args::sites::DeployArgs, commands::upload::LocalFile, failure::UploadError, text::count,
+    args::sites::DeployArgs,
+    commands::upload::{LocalFile, review::Review},
+    failure::{Failure, SiteError, UploadError},
+    output::complain,
 };
 
-/// The configuration files of other hosts that apply to a deploy.
-pub(super) type HostConfigs = Vec<(PathBuf, Conversion)>;
+/// Bytes of a rule file that are read. The limits on its size are lower.
+const MAX_READ_BYTES: u64 = 16 << 20;
 
-/// The content of `_redirects` or `_headers`, followed by converted rules.
+/// Maximum number of errors that are printed.
+const MAX_PRINTED_ERRORS: usize = 20;
+
+/// A local `_redirects` or `_headers` file, or the configuration of another host.
 #[derive(Debug)]
 pub(super) struct RuleFile {
-    name: &'static str,
-    path: PathBuf,
+    /// The name in requests and in the control plane's messages. Its end decides the format.
+    pub(super) name: String,
+    pub(super) path: PathBuf,
     pub(super) content: Vec<u8>,
-    /// The source of each converted line, by line number.
-    places: BTreeMap<usize, String>,
 }
 
+/// The rules of a deploy.
 #[derive(Debug)]
 pub(super) struct SiteRules {
-    pub(super) redirects: RuleFile,
-    pub(super) headers: RuleFile,
+    applied: Vec<RuleFile>,
     /// The files of the folder that hold rules. They are not published.
     pub(super) sources: Vec<LocalFile>,
+    /// The merged rules, for hints about flags.
+    pub(super) merged: Rules,
+    pub(super) has_passwords: bool,
+    /// Whether the control plane may warn about the rules.
+    pub(super) may_warn: bool,
     /// Messages about the rules that are not warnings.
     pub(super) notices: Vec<String>,
 }
 
-/// Converts the configuration files in the folder, and those named with `--rules`.
-pub(super) fn read_host_configs(args: &DeployArgs) -> Result<HostConfigs, UploadError> {
-    let mut configs = HostConfigs::new();
+/// Reads the configuration files in the folder, and those named with `--rules`.
+pub(super) fn read_host_configs(args: &DeployArgs) -> Result<Vec<RuleFile>, UploadError> {
+    let mut configs: Vec<RuleFile> = Vec::new();
     let in_folder =
         HOST_CONFIG_FILES.iter().map(|name| args.folder.join(name)).filter(|path| path.is_file());
     let named = args.rules.iter().filter(|path| native_name(path).is_none());
     for path in in_folder.chain(named.cloned()) {
-        if !configs.iter().any(|(other, _)| is_same_file(other, &path)) {
-            configs.push((path.clone(), convert(&path)?));
+        if configs.iter().any(|other| is_same_file(&other.path, &path)) {
+            continue;
         }
+        let mut name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        // Names must be unique, and the control plane omits a file whose path is the name of a configuration.
+        if !HOST_CONFIG_FILES.contains(&name.as_str()) || configs.iter().any(|it| it.name == name) {
+            name = format!("./{}/{name}", configs.len());
+        }
+        configs.push(RuleFile::read(&name, path)?);
     }
     Ok(configs)
 }
 
 impl SiteRules {
-    /// Takes the rule files out of `files`, and merges them.
+    /// Takes the rule files out of `files`, and checks those that do not apply.
+    ///
+    /// # Errors
+    /// [`SiteError::InvalidRules`], after printing the mistakes that no flag overrides.
     pub(super) fn collect(
         args: &DeployArgs,
-        configs: HostConfigs,
+        configs: Vec<RuleFile>,
         files: &mut BTreeMap<String, LocalFile>,
-        report: &mut Report,
-    ) -> Result<Self, UploadError> {
+        review: &mut Review,
+    ) -> Result<Self, Failure> {
+        let mut applied = Vec::new();
+        let mut excluded = Vec::new();
         let mut sources = Vec::new();
-        let [redirects, headers] = [REDIRECTS, HEADERS].map(|name| {
-            let mut rules = RuleFile::new(name, args.folder.join(name));
+        let mut notices = Vec::new();
+        for name in [REDIRECTS, HEADERS] {
+            let path = args.folder.join(name);
             if let Some(file) = files.remove(name) {
-                report.problems.extend(rules.load()?);
+                applied.push(RuleFile::read(name, path)?);
                 sources.push(file);
-            } else if rules.path.is_file() {
-                // Excluding the file must not publish what it protects.
-                report_restrictions(name, &rules.path, report)?;
-            }
-            Ok::<_, UploadError>(rules)
-        });
-        let mut rules =
-            Self { redirects: redirects?, headers: headers?, sources, notices: Vec::new() };
-        for path in &args.rules {
-            if let Some(name) = native_name(path)
-                && Some(read(path)?) != read(&args.folder.join(name)).ok()
-            {
-                report.warn(copy_advice(path, &args.folder));
-                report_restrictions(name, path, report)?;
+            } else if path.is_file() {
+                excluded.push(RuleFile::read(name, path)?);
             }
         }
-        for project in project_folders(&args.folder) {
-            report_project(&project, args, &configs, report)?;
-        }
-        for (path, mut config) in configs {
-            let found = rules.sources.len();
+        for config in configs {
+            let found = sources.len();
             let is_config = |_: &String, file: &mut LocalFile| {
-                file.path.file_name() == path.file_name() && is_same_file(&file.path, &path)
+                file.path.file_name() == config.path.file_name()
+                    && is_same_file(&file.path, &config.path)
             };
-            rules.sources.extend(files.extract_if(.., is_config).map(|(_, file)| file));
-            if rules.sources.len() == found
-                && !args.rules.iter().any(|named| is_same_file(named, &path))
+            sources.extend(files.extract_if(.., is_config).map(|(_, file)| file));
+            let path = config.path.display();
+            if sources.len() == found && !args.rules.iter().any(|it| is_same_file(it, &config.path))
             {
-                report_restrictions(HOST_CONFIG_FILES[0], &path, report)?;
-                config.problems.clear();
-                rules
-                    .notices
-                    .push(format!("{} is excluded, so its rules do not apply", path.display()));
-            } else {
-                if config.rules.is_empty() && rules.sources.len() == found {
-                    report.warn(format!(
-                        "{} has no usable rules; --rules reads only {}",
-                        path.display(),
-                        HOST_CONFIG_FILES.join(", ")
-                    ));
-                }
-                let applied = rules.redirects.append(&config.rules, report)
-                    + rules.headers.append(&config.rules, report);
-                rules.notices.push(format!(
-                    "converted {} to {}",
-                    path.display(),
-                    count(applied as u64, "rule")
-                ));
+                notices.push(format!("{path} is excluded, so its rules do not apply"));
+                excluded.push(config);
+                continue;
             }
-            report.problems.append(&mut config.problems);
-            report.guarded.append(&mut config.guarded);
-            report.login_configs.extend(config.may_require_login.then_some(path));
-        }
-        if args.spa {
-            let text = format!(
-                "/* /{} 200",
-                if files.contains_key("200.html") { "200.html" } else { "index.html" }
-            );
-            rules.redirects.append(
-                &[ConvertedRule { place: "--spa".into(), rule_file: REDIRECTS, text }],
-                report,
-            );
-        }
-        if args.spa
-            && !checks::responds(&rules.parse(), "any/route", |name| files.contains_key(name))
-        {
-            report.warn("--spa has no effect, because its page is missing or an earlier rule matches every path".into());
-        }
-        for (name, file) in files.iter() {
-            if let Some(expected) = intended_name(name) {
-                report.warn(format!(
-                    "{} is published as an ordinary file; rules apply only in {}",
-                    file.path.display(),
-                    args.folder.join(expected).display()
-                ));
-                report_restrictions(expected, &file.path, report)?;
+            let is_known = HOST_CONFIG_FILES.iter().any(|name| config.path.ends_with(name));
+            if !is_known && config.convert().rules.is_empty() {
+                let formats = HOST_CONFIG_FILES.join(", ");
+                review.warn(&format!("{path} has no usable rules; --rules reads only {formats}"));
             }
+            notices.push(format!("using the rules of {path}"));
+            applied.push(config);
         }
-        Ok(rules)
+
+        let names: BTreeSet<&str> = files.keys().map(String::as_str).collect();
+        let merged = merge(&applied, args.spa, &names);
+        let is_error =
+            |it: &&Problem| matches!(it.severity, Severity::Invalid | Severity::RestrictsAccess);
+        let errors = merged.problems.iter().filter(is_error);
+        let mut errors: Vec<String> = errors.map(|it| describe(&applied, it)).collect();
+        errors.extend(UnappliedFiles::new(args, files, review).check(&excluded, &applied)?);
+        check_errors(errors)?;
+        Ok(Self {
+            applied,
+            sources,
+            merged: Rules::parse_for_site(&merged.redirects, &merged.headers),
+            has_passwords: first_rule_line(&merged.headers).is_some(),
+            may_warn: merged.problems.iter().any(|it| it.severity == Severity::Warning)
+                || names.iter().any(|name| intended_rule_file(name).is_some()),
+            notices,
+        })
     }
 
-    pub(super) fn parse(&self) -> Rules {
-        Rules::parse_for_site(&self.redirects.content, &self.headers.content)
-    }
-
-    pub(super) fn has_passwords(&self) -> bool {
-        has_password(&decode(&self.headers.content))
-    }
-
-    /// Reports the rules for a host or a file that the site does not have.
-    pub(super) fn check_targets(
-        &self,
-        hosts: &[String],
-        has_file: impl Fn(&str) -> bool,
-        is_reported: fn(&Reason) -> bool,
-    ) -> Report {
-        let check = |file: &RuleFile| {
-            let mut rules = checks::ineffective_rules(file.name, &file.content, hosts, &has_file);
-            rules.retain(|rule| is_reported(&rule.reason));
-            file.describe(rules)
-        };
-        Report {
-            problems: [check(&self.redirects), check(&self.headers)].concat(),
-            ..Report::default()
+    /// Returns a request that has only the rule files.
+    pub(super) fn to_request(&self) -> CreateDeployRequest {
+        let configs = self.applied.iter().filter(|file| file.is_config()).map(|file| {
+            admin::RuleFile { name: file.name.clone(), content: file.content.clone().into() }
+        });
+        CreateDeployRequest {
+            redirects: content(&self.applied, REDIRECTS).to_vec().into(),
+            headers: content(&self.applied, HEADERS).to_vec().into(),
+            configs: configs.collect(),
+            ..CreateDeployRequest::default()
         }
+    }
+
+    /// Replaces the name of a rule file in one of the control plane's messages with its local path.
+    pub(super) fn name_local_file(&self, message: &str) -> String {
+        name_local_file(&self.applied, message)
     }
 }
 
 impl RuleFile {
-    fn new(name: &'static str, path: PathBuf) -> Self {
-        Self { name, path, content: Vec::new(), places: BTreeMap::new() }
+    pub(super) fn read(name: &str, path: PathBuf) -> Result<Self, UploadError> {
+        Ok(Self { name: name.to_owned(), content: read(&path)?, path })
     }
 
-    /// Reads the file, and returns its problems.
-    fn load(&mut self) -> Result<Vec<(Severity, String)>, UploadError> {
-        self.content = read(&self.path)?;
-        // Only the start of a very large file was read.
-        let size = self.path.metadata().map_or(0, |metadata| metadata.len());
-        let ignored = checks::ignored_rules(self.name, &self.content).into_iter();
-        Ok(self.describe(ignored.map(|it| it.with_file_size(size)).collect()))
+    /// Returns whether this is the configuration of another host.
+    pub(super) fn is_config(&self) -> bool {
+        ![REDIRECTS, HEADERS].contains(&self.name.as_str())
     }
 
-    fn describe(&self, ignored: Vec<Ignored>) -> Vec<(Severity, String)> {
-        let describe = |Ignored { line, reason }| {
-            let number = line.map(|n| format!(" line {n}")).unwrap_or_default();
-            let place = line.and_then(|line| self.places.get(&line)).cloned();
-            let place = place.unwrap_or_else(|| format!("{}{number}", self.path.display()));
-            (reason.severity(), format!("{place}: {reason}"))
-        };
-        ignored.into_iter().map(describe).collect()
-    }
-
-    /// Appends the valid rules that belong in this file, unless they exceed a limit, and returns their number.
-    fn append(&mut self, rules: &[ConvertedRule], report: &mut Report) -> usize {
-        let rules: Vec<_> = rules.iter().filter(|rule| rule.rule_file == self.name).collect();
-        let Some(first) = rules.first() else { return 0 };
-        let text = decode(&self.content);
-        let mut lines: Vec<&str> = text.lines().flat_map(|line| line.split('\r')).collect();
-        let mut open_block = None;
-        for rule in &rules {
-            // The headers of one entry share their path line.
-            let block = rule.text.split_once('\n').map(|(path, _)| (path, &rule.place));
-            for line in rule.text.lines().skip(usize::from(block.is_some() && block == open_block))
-            {
-                lines.push(line);
-                self.places.insert(lines.len(), rule.place.clone());
-            }
-            open_block = block;
-        }
-        let content = (lines.join("\n") + "\n").into_bytes();
-        let Some(error) = checks::ignored_rules(self.name, &content)
-            .into_iter()
-            .find(|it| it.reason.severity() != Severity::Unsupported)
-        else {
-            self.content = content;
-            return rules.len();
-        };
-        let denies =
-            rules.iter().any(|rule| denied_path(&rule.text).is_some() || has_password(&rule.text));
-        let message = format!(
-            "{} and {} more: not added to {}: {}",
-            first.place,
-            rules.len() - 1,
-            self.name,
-            error.reason
-        );
-        report.problems.push((
-            if denies { Severity::RestrictsAccess } else { Severity::Unsupported },
-            message,
-        ));
-        0
+    /// Converts a configuration on its own, which is enough to find its exclusions.
+    pub(super) fn convert(&self) -> Conversion {
+        Conversion::new(&self.name, &self.content, &BTreeSet::new())
     }
 }
 
-/// Converts a configuration file, and moves the rules that edges would ignore to its problems.
-fn convert(path: &Path) -> Result<Conversion, UploadError> {
-    let mut config = Conversion::new(&path.display().to_string(), &decode(&read(path)?));
-    config.rules.retain(|rule| {
-        let reasons = checks::ignored_rules(rule.rule_file, rule.text.as_bytes())
-            .into_iter()
-            .map(|it| it.reason);
-        let Some(reason) = reasons.min_by_key(|it| it.severity() != Severity::RestrictsAccess)
-        else {
-            return true;
-        };
-        let severity = if reason.severity() == Severity::Invalid {
-            Severity::Unsupported
-        } else {
-            reason.severity()
-        };
-        config.problems.push((severity, format!("{}: not converted: {reason}", rule.place)));
-        false
-    });
-    Ok(config)
-}
-
-/// Points out the rule files and middleware in a project's folder, which do not apply. Their access rules count if they are for this build.
-fn report_project(
-    project: &Path,
-    args: &DeployArgs,
-    applied: &HostConfigs,
-    report: &mut Report,
-) -> Result<(), UploadError> {
-    let folder = &args.folder;
-    let contains_folder = |parent: &Path| {
-        Some(folder.canonicalize().ok()?.starts_with(project.join(parent).canonicalize().ok()?))
+/// Merges rule files as the control plane does, for a site without host names.
+pub(super) fn merge(rules: &[RuleFile], spa: bool, files: &BTreeSet<&str>) -> MergedRules {
+    let configs = rules.iter().filter(|file| file.is_config());
+    let configs: Vec<_> = configs.map(|file| (file.name.as_str(), &file.content[..])).collect();
+    let sources = RuleSources {
+        redirects: content(rules, REDIRECTS),
+        headers: content(rules, HEADERS),
+        configs: &configs,
+        spa,
     };
-    let is_inside = contains_folder(Path::new(".")) == Some(true);
-    for name in RULE_FILES {
-        let (path, mut output_folder) = (project.join(name), None);
-        if !path.is_file() || applied.iter().any(|(other, _)| read(other).ok() == read(&path).ok())
-        {
-            continue;
-        }
-        if HOST_CONFIG_FILES.contains(&name) {
-            let config = convert(&path)?;
-            if config.rules.len() + config.problems.len() + config.private.len() > 0 {
-                report.warn(format!(
-                    "{0} is outside the deployed folder; to apply its rules, add --rules {0}",
-                    path.display()
-                ));
-            }
-            output_folder = config.output_folder;
-        } else if folder.join(name).exists() {
-            continue;
-        } else {
-            report.warn(copy_advice(&path, folder));
-        }
-        if output_folder.and_then(|it| contains_folder(&it)).unwrap_or(is_inside) {
-            report_restrictions(name, &path, report)?;
-        }
-    }
-    for path in middleware::find(project, &args.allow).into_iter().filter(|_| is_inside) {
-        match middleware::may_check_login(&decode(&read(&path)?)) {
-            true => report.gates.push(path.display().to_string()),
-            false => report
-                .warn(format!("{} has no effect, because WCDN runs no functions", path.display())),
-        }
-    }
-    Ok(())
+    wcdn_site::merge(sources, files, &[])
 }
 
-/// Reports the access rules in a file that does not apply. It has the format of the rule file `name`.
-fn report_restrictions(
-    name: &'static str,
-    path: &Path,
-    report: &mut Report,
-) -> Result<(), UploadError> {
-    let (problems, text): (_, String) = if HOST_CONFIG_FILES.contains(&name) {
-        let config = convert(path)?;
-        report.guarded.extend(config.guarded);
-        report.login_configs.extend(config.may_require_login.then(|| path.to_owned()));
-        (config.problems, config.rules.into_iter().map(|rule| rule.text + "\n").collect())
-    } else {
-        let mut file = RuleFile::new(name, path.to_owned());
-        (file.load()?, decode(&file.content))
+/// Describes a problem of these files, with the local path.
+pub(super) fn describe(rules: &[RuleFile], problem: &Problem) -> String {
+    name_local_file(rules, &format!("{}: {}", problem.place, problem.message))
+}
+
+/// Returns the file's name if it is `_redirects` or `_headers`, which need no conversion.
+pub(super) fn native_name(path: &Path) -> Option<&'static str> {
+    [REDIRECTS, HEADERS].into_iter().find(|name| path.ends_with(name))
+}
+
+pub(super) fn read(path: &Path) -> Result<Vec<u8>, UploadError> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_READ_BYTES).read_to_end(&mut bytes));
+    read.map(|_| bytes).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
+}
+
+fn content<'a>(rules: &'a [RuleFile], name: &str) -> &'a [u8] {
+    rules.iter().find(|file| file.name == name).map(|file| &file.content[..]).unwrap_or_default()
+}
+
+fn name_local_file(rules: &[RuleFile], message: &str) -> String {
+    let first_word = message.split([' ', ':']).next().unwrap_or_default();
+    // A generated name is unambiguous anywhere in the message.
+    let is_named = |file: &&RuleFile| {
+        file.name == first_word || (file.name.starts_with("./") && message.contains(&file.name))
     };
-    report.problems.extend(
-        problems.into_iter().filter(|(severity, _)| *severity == Severity::RestrictsAccess),
-    );
-    if has_password(&text) {
-        let flag = if HOST_CONFIG_FILES.contains(&name) { "pass it to --rules, or " } else { "" };
-        let message = format!(
-            "{}: Basic-Auth restricts access, but this file does not apply; \
-             {flag}move the rule to {HEADERS} in the deployed folder, and do not exclude that file",
-            path.display()
-        );
-        report.problems.push((Severity::RestrictsAccess, message));
+    match rules.iter().find(is_named) {
+        Some(file) => message.replacen(&file.name, &file.path.to_string_lossy(), 1),
+        None if message.starts_with("spa: ") => format!("--{message}"),
+        None => message.to_owned(),
     }
-    report.guarded.extend(text.split(['\r', '\n']).filter_map(denied_path).map(str::to_owned));
-    Ok(())
 }
 
-fn copy_advice(path: &Path, folder: &Path) -> String {
-    format!("{} does not apply; copy it to {}", path.display(), folder.display())
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
-fn has_password(rules: &str) -> bool {
-    rules.lines().any(|line| first_rule_line(line.as_bytes()).is_some())
-}
-
-/// Returns the path of a redirect rule with a forced error status.
-fn denied_path(line: &str) -> Option<&str> {
-    let mut words = line.split_whitespace();
-    words.next().filter(|_| {
-        words.nth(1).is_some_and(|status| status.starts_with('4') && status.ends_with('!'))
-    })
+/// Prints the errors, and fails if there are any.
+fn check_errors(mut errors: Vec<String>) -> Result<(), SiteError> {
+    let mut seen = HashSet::new();
+    errors.retain(|error| seen.insert(error.clone()));
+    for error in errors.iter().take(MAX_PRINTED_ERRORS) {
+        complain(error);
+    }
+    if errors.len() > MAX_PRINTED_ERRORS {
+        complain(&format!("and {} more", errors.len() - MAX_PRINTED_ERRORS));
+    }
+    match errors.len() {
+        0 => Ok(()),
+        errors => Err(SiteError::InvalidRules { errors }),
+    }
 }

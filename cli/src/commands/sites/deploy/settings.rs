@@ -6,19 +6,13 @@ use std::{
 };
 
 use wcdn_proto::normalize_nfc;
-use wcdn_site::checks;
+use wcdn_site::review::PathSet;
 
 use crate::{
     args::sites::DeployArgs,
-    commands::upload::{
-        LocalFile, completed_pattern,
-        review::{Risk, RiskKind},
-        site_scan,
-    },
-    config::{
-        ConfigError,
-        project::{self, DeployOptions, Project},
-    },
+    commands::upload::{LocalFile, completed_pattern, site_scan},
+    config::project::{self, DeployOptions, Project},
+    failure::{Failure, SiteError},
     output::{Output, complain},
 };
 
@@ -26,15 +20,13 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct ProjectContext {
     pub(super) project: Option<Project>,
-    /// Set if the file is invalid, but the command line is complete without it.
-    pub(super) risk: Option<Risk>,
     /// The saved `allow` paths, which are checked after the scan.
     saved_allow: Vec<String>,
 }
 
 impl ProjectContext {
     /// Fills in the site, the folder and the options that `args` omits.
-    pub(super) fn apply(args: &mut DeployArgs, output: &Output) -> Result<Self, ConfigError> {
+    pub(super) fn apply(args: &mut DeployArgs, output: &Output) -> Result<Self, Failure> {
         let mut context = Self::default();
         let mut used = Vec::new();
         match (args.given_site.take(), args.given_folder.take()) {
@@ -44,8 +36,10 @@ impl ProjectContext {
                 match Project::nearest() {
                     Ok(project) => context.project = Some(project),
                     Err(_) if args.no_saved_options => {}
-                    Err(error) if project::mentions_safeguard() => return Err(error),
-                    Err(error) => context.risk = Some(invalid_project(&error)),
+                    Err(error) => {
+                        let problem = Failure::from(error).line();
+                        return Err(SiteError::InvalidProject { problem }.into());
+                    }
                 }
             }
             (site, folder) => {
@@ -93,10 +87,12 @@ impl ProjectContext {
         allowed: &mut Vec<String>,
     ) {
         let Some(project) = &self.project else { return };
+        let by_flags = PathSet::new(allowed);
         for path in &self.saved_allow {
+            let saved = PathSet::new(std::slice::from_ref(path));
             let outside = files.iter().find(|(name, file)| {
-                checks::is_allowed(name, std::slice::from_ref(path))
-                    && !checks::is_allowed(name, allowed)
+                saved.contains(name)
+                    && !by_flags.contains(name)
                     && file.path.is_symlink()
                     && !project.contains(&file.path)
             });
@@ -155,16 +151,6 @@ fn is_overridden(key: &str, args: &DeployArgs) -> bool {
     }
 }
 
-fn invalid_project(error: &ConfigError) -> Risk {
-    Risk {
-        kind: RiskKind::InvalidProject,
-        subject: project::FILE_NAME.to_owned(),
-        message: format!(
-            "no saved option applies: {error}; correct the file, or add --no-saved-options"
-        ),
-    }
-}
-
 /// Follows each pattern such as `dist/maps` with `/maps`, which also matches when the folder is named by another path.
 fn anchor_patterns(patterns: &[String], folder: &Path) -> Vec<String> {
     let mut anchored = Vec::new();
@@ -187,6 +173,9 @@ fn without_repeats<'a>(items: impl Iterator<Item = &'a String>) -> Vec<String> {
 
 /// Converts the value of `--allow`. Tab completion includes the folder's own path.
 fn path_in_site(path: &str, folder: &Path) -> String {
+    if Path::new(path).is_relative() && folder.join(path).exists() {
+        return normalize_path(path);
+    }
     let folder = std::path::absolute(folder).unwrap_or_default();
     let file = std::path::absolute(path).unwrap_or_default();
     let completed = site_scan::relative(&folder, &file).filter(|_| file.exists());

@@ -36,7 +36,7 @@ pub(super) async fn measure(rounds: u64) -> anyhow::Result<Figures> {
     let s3 =
         create_bucket(&rest.api, &rest.key, control_plane.s3.context("S3 is disabled")?.port())
             .await?;
-    let upload = format!("upload ./ --vault {BUCKET} --jobs {CONCURRENCY} --yes");
+    let upload = format!("upload ./ --vault {BUCKET} --jobs {CONCURRENCY}");
 
     let mut millis = [(); 3].map(|()| Rounds::default());
     for (seed, route) in

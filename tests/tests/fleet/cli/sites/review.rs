@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::symlink};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::process::Command;
 use wcdn_tests::{Fleet, program::program, sites};
 
@@ -51,7 +51,8 @@ async fn a_terminal_lists_every_risk_and_asks_once() {
     symlink("../notes.txt", user.home.path().join("dist/link")).unwrap();
     // The spare answers make an unexpected question fail the test instead of blocking it.
     for (flag, answers, status, questions, site_count) in [
-        ("--dry-run", "n\n", 0, 0, 1),
+        ("--dry-run", "n\n", 2, 0, 1),
+        ("--yes", "n\n", 2, 0, 1),
         ("--strict", "n\n", 2, 0, 1),
         ("", "\nn\n", 1, 1, 1),
         ("", "y\nn\n", 0, 1, 2),
@@ -60,7 +61,7 @@ async fn a_terminal_lists_every_risk_and_asks_once() {
         let (code, text) = run_on_terminal(&fleet, &user, &line, answers).await;
         assert_eq!((code, text.matches("[y/N]").count()), (Some(status), questions), "{text}");
         let before_question = text.split("[y/N]").next().unwrap();
-        for risk in ["slides.key", "_worker.js", "dist/link", "new-site"] {
+        for risk in ["slides.key", "_worker.js", "dist/link", "new site"] {
             assert!(before_question.contains(risk), "{risk}: {text}");
         }
         assert_eq!(run_json(&user, "sites").await["sites"].as_array().unwrap().len(), site_count);
@@ -81,11 +82,11 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
     symlink("index.html", home.join("dist/inside.html")).unwrap();
     let link = home.join("dist/link");
     for (target, flags, message) in [
-        ("../notes.txt", "--strict --yes", "found 1 risk and"),
-        ("drafts/a", "--strict", "dist/link links to"),
-        ("../chain", "", "dist/link (credentials)"),
-        ("../folder/config", "", "dist/link (credentials)"),
-        ("../_worker.js", "", "_worker.js: server code"),
+        ("../notes.txt", "--yes", "add: --allow link\n"),
+        ("drafts/a", "", "dist/link links to"),
+        ("../chain", "", ".aws/config, which is outside"),
+        ("../folder/config", "", ".aws/config, which is outside"),
+        ("../_worker.js", "", "_worker.js, which is outside"),
     ] {
         symlink(target, &link).unwrap();
         assert_stops(&user, &format!("deploy dist --site blog {flags}"), message).await;
@@ -93,7 +94,7 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
     }
     symlink("../chain", &link).unwrap();
     symlink("../folder", home.join("dist/skipped")).unwrap();
-    for message in ["dist/skipped", "dist/link (credentials)"] {
+    for message in ["dist/skipped", "dist/link links to"] {
         assert_stops(&user, "deploy dist --site blog --dry-run --strict", message).await;
     }
     fs::remove_file(&link).unwrap();
@@ -101,7 +102,7 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
 
     user.write("src/middleware.ts", "redirect('/login')");
     assert_stops(&user, "deploy dist --site blog", "src/middleware.ts (may protect").await;
-    assert_stops(&user, "deploy dist --site blog", "served without a login").await;
+    assert_stops(&user, "deploy dist --site blog", "add: --allow src/middleware.ts").await;
 
     let outside = tempfile::NamedTempFile::new().unwrap();
     symlink(outside.path(), &link).unwrap();
@@ -110,9 +111,56 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
     assert_eq!(run_json(&user, "deploy --strict --allow link --dry-run").await["risks"], json!([]));
     assert_eq!(run_json(&user, "sites").await, json!({"sites": []}));
 
-    let planned = run_json(&user, "deploy --dry-run").await;
-    assert_eq!(planned["risks"][0]["kind"], "outside-link");
-    assert_eq!(run_json(&user, "deploy").await["risks"], planned["risks"]);
+    let planned = user.run("deploy --dry-run --json").await;
+    let document: Value = serde_json::from_slice(&planned.stdout).unwrap();
+    assert_eq!(planned.status.code(), Some(2));
+    assert_eq!(document["risks"][0]["kind"], "outside-link");
+    assert!(run_json(&user, "deploy --allow link").await.get("risks").is_none());
+}
+
+#[tokio::test]
+async fn a_script_is_stopped_until_it_passes_the_printed_flags() {
+    let (fleet, _) = sites::fleet(|it| it.regions = 1).await;
+    let user = User::of(&fleet);
+    let key = format!("AGE-SECRET-KEY-1{}", "Q".repeat(58));
+    let proxy = "[[redirects]]\nfrom='/api/*'\nto='https://a.test/:splat'\nstatus=200";
+    user.write("dist/index.html", "home");
+    let line = "deploy dist --site app";
+    user.succeed(line).await;
+    let count_deploys =
+        async || run_json(&user, "deploys --site app").await["deploys"].as_array().unwrap().len();
+    // The last column says whether a later deploy of the same file needs the flags again.
+    for (name, content, message, is_repeated) in [
+        ("tls.key", "key", "sensitive: tls.key", false),
+        ("notes.txt", key.as_str(), "sensitive: notes.txt (private key)", false),
+        ("node_modules/a.js", "code", "looks like source code", true),
+        ("_redirects", "/api/* https://a.test/:splat 200", "dist/_redirects line 1: proxy", true),
+        ("netlify.toml", proxy, "dist/netlify.toml: redirects[0]", true),
+    ] {
+        user.write(&format!("dist/{name}"), content);
+        let deploys = count_deploys().await;
+        let error = fail(&user, &format!("{line} --yes"), 2).await;
+        assert!(error.contains(message), "{error}");
+        assert_eq!(fail(&user, &format!("{line} --dry-run"), 2).await, error);
+        assert_eq!(count_deploys().await, deploys, "{name}");
+        let (_, flags) = error.rsplit_once("add: ").unwrap();
+        user.succeed(&format!("{line} --strict {flags}")).await;
+        let repeated = user.run(&format!("{line} --dry-run")).await;
+        assert_eq!(repeated.status.success(), !is_repeated, "{repeated:?}");
+        fs::remove_file(user.home.path().join("dist").join(name)).unwrap();
+    }
+
+    let deploys = count_deploys().await;
+    user.write("dist/_redirects", "/a /missing.html 200");
+    for message in ["dist/_redirects line 1: the rule serves", "1 warning and --strict is set"] {
+        assert_stops(&user, &format!("{line} --strict"), message).await;
+    }
+    assert_eq!(count_deploys().await, deploys);
+
+    for name in ["index.html", "package.json", "dist/index.html"] {
+        user.write(&format!("project/{name}"), name);
+    }
+    assert_stops(&user, "deploy project --site app", "did you mean project/dist?").await;
 }
 
 #[tokio::test]
@@ -127,12 +175,11 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
         ci.write(name, content);
         previews.write(name, content);
     }
-    assert_stops(&ci, "deploy dist --site wikki --strict", "the existing site wiki").await;
-    let error = fail(&ci, "deploy dist --site wikki", 3).await;
-    assert!(error.contains("no site named wikki") && !error.contains("files:write"), "{error}");
-    assert!(!error.contains("--accept"), "{error}");
-    let (_, notes) = ci.succeed("deploy dist --site other --dry-run").await;
-    assert!(notes.contains("the deploy will fail"), "{notes}");
+    for line in ["deploy dist --site wikki", "deploy dist --site wikki --dry-run"] {
+        let error = fail(&ci, line, 1).await;
+        assert!(error.contains("\"wikki\" does not exist"), "{error}");
+        assert!(!error.contains("files:write") && !error.contains("--accept"), "{error}");
+    }
 
     let line = "deploy dist --site wiki --strict --require-encryption";
     assert_stops(&ci, line, "wcdn sites protect wiki").await;
@@ -144,7 +191,8 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
     let deploys = run_json(&ci, "deploys list --site wiki").await;
     assert_eq!(deploys["deploys"].as_array().unwrap().len(), 1);
     assert_stops(&previews, &format!("{line} --preview"), "--accept dropped-passwords").await;
-    let (_, notes) = ci.succeed("deploy dist --site wiki --spa --preview").await;
+    let (_, notes) =
+        ci.succeed("deploy dist --site wiki --spa --preview --accept dropped-passwords").await;
     assert_eq!(notes.matches("Basic-Auth").count(), 1, "{notes}");
 
     ci.succeed(&format!("{line} --accept dropped-passwords,dropped-fallback")).await;
@@ -157,6 +205,12 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
     assert_stops(&uploader, "upload a.txt --vault open --require-encryption", "not encrypted")
         .await;
     uploader.succeed("upload a.txt --vault safe --require-encryption").await;
+
+    // The key cannot read the vaults, so only the review knows which one is private.
+    uploader.write("backup/.env", "A=1");
+    symlink("../a.txt", uploader.home.path().join("backup/link")).unwrap();
+    assert_stops(&uploader, "upload backup/ --vault open", "add: --allow .env --allow link").await;
+    uploader.succeed("upload backup/ --vault safe").await;
 }
 
 #[tokio::test]
@@ -176,9 +230,9 @@ async fn saved_options_apply_until_a_flag_overrides_them() {
     assert_stops(&user, "deploy dist --site other --preview", "wcdn.toml names the site shop")
         .await;
     assert_stops(&user, "deploy --spa=false", "dropped-fallback").await;
-    assert_eq!(run_json(&user, "deploy --no-saved-options --dry-run").await["files"], 3);
+    assert_eq!(run_json(&user, "deploy --no-saved-options --spa --dry-run").await["files"], 3);
 
-    user.succeed("deploy --spa=false --strict=false --save").await;
+    user.succeed("deploy --spa=false --strict=false --save --accept dropped-fallback").await;
     assert_eq!(
         fs::read_to_string(user.home.path().join("wcdn.toml")).unwrap(),
         "site = \"shop\"\ndir = \"dist\"\nexclude = [\"drafts\"]\nrules = [\"netlify.toml\"]\n"
@@ -200,6 +254,7 @@ async fn a_typo_does_not_hide_a_login_redirect() {
         fs::write(user.home.path().join("dist/vercel.json"), config.replace(correct, typo))
             .unwrap();
         assert_stops(&user, "deploy dist --site blog", "vercel.json (possible access rule").await;
-        user.succeed("deploy dist --site blog --dry-run --allow dist/vercel.json").await;
+        let flags = "--allow dist/vercel.json --accept unsupported-rule";
+        user.succeed(&format!("deploy dist --site blog --dry-run {flags}")).await;
     }
 }
