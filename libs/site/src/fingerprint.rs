@@ -191,8 +191,10 @@ impl<'a> Name<'a> {
         match token.legibility() {
             _ if !is_in_usual_place => Confidence::Unhashed,
             // Vite copies `public/assets` into its own folder, so there a word is likelier than such a hash. But a missing
-            // script costs more than a kept one.
-            Legibility::Plain if !is_code && !is_in_framework => Confidence::Unhashed,
+            // script costs more than a kept one, unless the words are in lowercase.
+            Legibility::Plain if !is_in_framework && (!is_code || token.is_lowercase_text()) => {
+                Confidence::Unhashed
+            }
             Legibility::Mixed if is_dotted_hex && is_code => Confidence::Likely,
             Legibility::Plain | Legibility::Mixed => Confidence::Possible,
             Legibility::Random if is_in_framework || is_dotted_hex => Confidence::Certain,

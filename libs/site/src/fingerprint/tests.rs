@@ -136,7 +136,8 @@ fn a_vite_folder_keeps_every_script_and_none_of_the_files_that_people_added() {
     const COUNT: usize = 5_000;
     const COPIED: &str = "logo-darkmode.svg logo-DarkMode.svg team-portrait.jpg hero-1024x768.png \
         Inter-SemiBold.woff2 photo-20240101.jpg photo-DSC_0012.jpg customer-invoices.pdf \
-        staff-salaries.json hero-Logo2024.png customers.json app.js";
+        staff-salaries.json hero-Logo2024.png customers.json app.js app-settings.js \
+        theme-darkmode.css jquery.validate.js my-old-code.js";
     let mut state = 1;
     let scripts: Vec<_> = (0..COUNT).map(|_| vite_path(&mut state, "js")).collect();
     let images: Vec<_> = (0..COUNT).map(|_| vite_path(&mut state, "png")).collect();
@@ -175,6 +176,8 @@ fn the_grade_of_a_name_depends_on_its_place() {
         ("assets/index.html-B3xK9aQz.js", Certain),
         ("assets/page-B3xK9aQz.html.gz", Unhashed),
         ("assets/config-prodEU01.js", Possible),
+        ("runtime-settings.js", Unhashed),
+        ("_nuxt/settings.js", Possible),
         ("assets/strings-en-US-v2.json", Possible),
         ("assets/logo-4f32dfb3.svg", Certain),
         ("models/chair-4f32dfb3.glb", Likely),

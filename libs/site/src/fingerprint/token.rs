@@ -76,6 +76,12 @@ impl<'a> Token<'a> {
         if self.separator.is_some() { self.text.len() >= 32 } else { self.text.len() != 20 }
     }
 
+    /// Returns whether a Base64 token has neither capitals nor digits. One in 3,000 of Rollup's hashes does, and few of those are words.
+    pub(super) fn is_lowercase_text(&self) -> bool {
+        self.alphabet == Base64
+            && !self.text.iter().any(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit())
+    }
+
     fn hex_legibility(&self) -> Legibility {
         let runs = self.text.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
         let is_year = |run: &[u8]| {
