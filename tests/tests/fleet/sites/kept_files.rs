@@ -40,7 +40,8 @@ const UNHASHED_EXTENSIONS: &str = "js mjs cjs css map wasm json webmanifest avif
 /// Hashed files for which the second deploy has a rule, with its status.
 const RULED: [(&str, u16); 2] = [("staff/ann.5f0e3a1b.jpg", 410), ("logo.5f0e3a1b.png", 301)];
 
-const OLD_HEADERS: &str = "/*\n  X-Deploy: first\n  Set-Cookie: release=first\n\
+const OLD_HEADERS: &str = "/*\n  X-Deploy: first\n  Set-Cookie: release=first\n  \
+    Strict-Transport-Security: max-age=60\n\
     /*.parquet\n  Content-Type: application/x-table\n  Content-Encoding: br\n  \
     Cache-Control: max-age=600\n";
 
@@ -64,7 +65,7 @@ async fn only_hashed_files_outlive_their_deploy_until_a_rule_purge_or_deletion_r
         ("index.html", "app"),
         ("404.html", "missing"),
         ("_redirects", NEW_REDIRECTS),
-        ("_headers", "/*\n  X-Deploy: second\n"),
+        ("_headers", "/*\n  X-Deploy: second\n  Strict-Transport-Security: max-age=0\n"),
     ];
     deployer.deploy("blog", &second).await;
 
@@ -74,6 +75,7 @@ async fn only_hashed_files_outlive_their_deploy_until_a_rule_purge_or_deletion_r
     }
     for (path, header, expected) in [
         (HASHED[0], "cache-control", "max-age=31536000, immutable"),
+        (HASHED[0], "strict-transport-security", "max-age=0"),
         (HASHED[9], "cache-control", "max-age=600"),
         (HASHED[9], "content-type", "application/x-table"),
         (HASHED[9], "content-encoding", "br"),

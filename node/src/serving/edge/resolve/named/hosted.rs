@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::{HeaderName, HeaderValue, StatusCode};
+use http::{HeaderName, HeaderValue, StatusCode, header::STRICT_TRANSPORT_SECURITY};
 use wcdn_site::{RequestUrl, Rules, deploy};
 use wcdn_types::pb::edge::v1::SiteRoute;
 
@@ -17,6 +17,7 @@ use crate::{
         admission,
         authorize::password::{self, SiteAccess},
         error::ServeError,
+        named_headers::HeaderOverrides,
         named_path::is_file_name,
         resolve::resolver::Resolution,
         resource::overrides::header_overrides,
@@ -130,10 +131,8 @@ pub(super) fn route_hosted_request(
             let name = name.as_deref().unwrap_or(path);
             let mut overrides =
                 header_overrides(rules, &authorized.vault, url, name, is_substitute);
-            if let Some(overrides) = overrides.as_mut().filter(|_| kept.is_some()) {
-                for header in HOST_STATE_HEADERS {
-                    overrides.headers.remove(header);
-                }
+            if kept.is_some() {
+                preserve_host_state(&mut overrides, manifest.rules(), url);
             }
             let file = precompressed::select(request, source, name, file, &mut overrides);
             if noindex {
@@ -184,6 +183,23 @@ fn find_kept_file<'a>(
     let live_rules = || live.hashed_names().contains(path).then(|| live.rules());
     let rules = fallback.kept_rules(path).or_else(live_rules)?;
     Some(KeptFile { file, manifest: fallback, rules })
+}
+
+/// Adjusts the headers of a kept file, so that they change nothing that the `live` rules store in a browser.
+fn preserve_host_state(
+    overrides: &mut Option<Box<HeaderOverrides>>,
+    live: &Rules,
+    url: RequestUrl<'_>,
+) {
+    if let Some(overrides) = overrides {
+        for header in HOST_STATE_HEADERS {
+            overrides.headers.remove(header);
+        }
+    }
+    // The edge would otherwise send its default policy, which replaces the site's.
+    if let Some(policy) = live.headers(url).remove(STRICT_TRANSPORT_SECURITY) {
+        overrides.get_or_insert_default().headers.insert(STRICT_TRANSPORT_SECURITY, policy);
+    }
 }
 
 fn select_by_rules(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> Selection {
