@@ -79,6 +79,15 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
     bob.assert_fails(&format!("purge {site}/"), unknown).await;
     assert!(network.fleet.operator().blocks().await.is_empty());
 
+    // A purge removes a file of an earlier deploy, so only its own tenant may send one.
+    let kept = format!("{site}/old.5f0e3a1b.js");
+    bob.assert_fails(&format!("purge {kept}"), unknown).await;
+    ann.run(&format!("purge {kept} --dry-run")).await;
+    network.fleet.operator().barrier().await;
+    network.assert_status(&kept, 200).await;
+    ann.run(&format!("purge {kept} --wait")).await;
+    network.assert_status(&kept, 404).await;
+
     operator.run(&format!("preload {site}/{by_id}")).await;
     operator.run(&format!("pin {site}/{by_id}")).await;
     assert_eq!(operator.run_json(&format!("explain {site}/{by_id}")).await["pinned"], true);
