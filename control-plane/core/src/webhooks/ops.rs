@@ -116,9 +116,6 @@ pub async fn update(
         enabled: request.enabled,
         replaces: RevisionPrecondition::from_wire(request.revisions),
     };
-    if !before.vaults.is_empty() && change.vaults.as_ref().is_some_and(Vec::is_empty) {
-        WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
-    }
     let store = &records.store;
     let creator = match change.enabled {
         Some(true) => store.in_time(store.key(&before.created_by)).await?,
@@ -129,6 +126,11 @@ pub async fn update(
         Some(key) if key.has_ended(now_ms()) => Some(store.succession(key, &caller.key).await?),
         _ => None,
     };
+    // An empty filter covers the vaults of the webhook's key, so it can also widen with a new key.
+    let may_widen = !before.vaults.is_empty() || succession.is_some();
+    if may_widen && change.vaults.as_ref().is_some_and(Vec::is_empty) {
+        WideTarget::WebhookForEveryVault.check(request.all_vaults)?;
+    }
     let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
     let author = caller.author();
     let updated = store.update_webhook(&requested.id, change, succession.as_ref(), &author).await?;

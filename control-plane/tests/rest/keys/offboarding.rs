@@ -99,6 +99,9 @@ async fn enabling_an_orphaned_webhook_adopts_it_without_widening_it() {
     let clash = json!({"enabled": true, "name": "other"});
     let rejected = stage.ask("PATCH", "/webhooks/cms").json(&clash).send().await;
     assert_eq!(rejected.status, 409, "{rejected:?}");
+    let widening = json!({"enabled": true, "vaults": null});
+    let rejected = stage.ask("PATCH", "/webhooks/cms").json(&widening).send().await;
+    assert_eq!(rejected.json()["error"]["fields"][0]["field"], "vaults", "{rejected:?}");
     let shown = stage.ask("GET", "/webhooks/cms").send().await;
     assert_eq!(shown.json()["createdBy"], "ann", "a rejected update transfers nothing");
     // The transfer narrows the vault filter, which changes the revision.
