@@ -4,9 +4,10 @@ import type { CallArgs, RequestOptions } from "./calls.js";
 import {
   type DeployOptions,
   type DeployResult,
+  type DeployReviewOptions,
   deploy,
   estimateDeploy,
-  type SiteFile,
+  reviewDeploy,
 } from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
@@ -16,6 +17,8 @@ import type {
   Link,
   NewLink,
   NewUploadUrl,
+  ReviewedDeploy,
+  ReviewedUpload,
   UploadUrl,
 } from "./generated/schemas.js";
 import { type Message, parseEvents } from "./messages.js";
@@ -27,6 +30,8 @@ import {
   folderPath,
   INVALID_SEGMENTS,
 } from "./sign-targets.js";
+import type { SiteFile } from "./site-files.js";
+import { reviewUpload, type UploadReviewOptions, type VaultFile } from "./upload-review.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
 /** Connection settings. */
@@ -110,6 +115,7 @@ export class Client {
 
   /**
    * Uploads a file in one request. With `wait`, it resolves once Walrus has the file; see `waitForFile`.
+   * Naming the file accepts its risks, so call `reviewUpload` before you upload the files of a folder.
    *
    * @param name the file's name in the vault, with its folders
    * @throws {TypeError} if `content` has another type, such as a stream or a promise
@@ -121,6 +127,15 @@ export class Client {
     options: UploadOptions = {},
   ): Promise<File> {
     return upload(this, vault, content, name, options);
+  }
+
+  /** Returns the risks of uploading these files. It sends their names and sizes, and the content of `_redirects` and `_headers`. */
+  reviewUpload(
+    vault: string,
+    files: Iterable<VaultFile>,
+    options: UploadReviewOptions = {},
+  ): Promise<ReviewedUpload> {
+    return reviewUpload(this, vault, files, options);
   }
 
   /**
@@ -170,7 +185,7 @@ export class Client {
   }
 
   /**
-   * Estimates the cost of `deploy`, without storing or buying anything.
+   * Estimates the cost of `deploy`, without storing or buying anything. It also counts the files that the review skips.
    *
    * @param site the site's name, or null for a site that does not exist yet
    */
@@ -182,12 +197,23 @@ export class Client {
     return estimateDeploy(this, site, files, options);
   }
 
+  /** Returns the risks and warnings of `deploy`, without changing anything. If the API key can create sites, the site need not exist. */
+  reviewDeploy(
+    site: string,
+    files: Iterable<SiteFile>,
+    options: DeployReviewOptions = {},
+  ): Promise<ReviewedDeploy> {
+    return reviewDeploy(this, site, files, options);
+  }
+
   /**
    * Deploys files to an existing site, and resolves once the edges serve them. Only content that the site lacks is
    * uploaded. Hidden files are skipped, except in `.well-known/`. Needs the scope `sites:deploy`, or
    * `sites:preview` for a preview.
    *
-   * @throws {TypeError} if an access rule cannot be enforced, or an ignore pattern is not supported
+   * @throws {ApiError} "RISKS_NOT_ACCEPTED" before any upload, if `allow` and `accept` do not name every risk
+   * @throws {ApiError} "DEPLOY_CONFLICT" if a newer deploy or a rollback has overtaken this one
+   * @throws {TypeError} if a misplaced rule file, such as `_headers.txt`, has an access rule
    * @throws {DeployFailed} if the files cannot be stored, or are not stored in time
    */
   deploy(

@@ -5,20 +5,21 @@ import { DeployFailed } from "./errors.js";
 const HELLO_DIGEST = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
 /** Returns a client whose control plane lacks every file that starts with "new", and reports `stored` for the deploy. */
-function mock(stored: object, instantError?: string, protection?: string) {
+function mock(stored: object, instantError?: string, created: object = {}) {
   const sent = { manifest: undefined as unknown, batches: [] as number[], published: false };
   const respond = (url: string, body: unknown) => {
     if (url.endsWith("/deploys")) {
       const manifest = JSON.parse(body as string) as { files: { path: string }[] };
       sent.manifest = manifest;
       const missing = manifest.files.filter(({ path }) => path.startsWith("new"));
-      return { id: "d1", missing: missing.map(({ path }) => ({ path, uploadName: `u/${path}` })) };
+      const uploads = missing.map(({ path }) => ({ path, uploadName: `u/${path}` }));
+      return { id: "d1", missing: uploads, warnings: [], review: { risks: [] }, ...created };
     }
     if (url.endsWith("/files")) return sent.batches.push((body as FormData).getAll("file").length);
     if (url.endsWith("/d1")) return { id: "d1", site: "blog", missingFiles: 0, ...stored };
     if (url.includes("/changes/")) return { settled: true };
     sent.published ||= url.includes("/publish");
-    return { vaultId: "v1", protection, change: { id: "c1" } };
+    return { vaultId: "v1", change: { id: "c1" } };
   };
   const client = new Client({
     fetch: async (url, request) =>
@@ -50,6 +51,12 @@ it("skips hidden files, and sends rule files as rules", async () => {
     headers: null,
   });
   expect(sent.batches).toEqual([]);
+});
+
+it("sends paths in NFC, as the control plane reports them", async () => {
+  const { client, sent } = mock({ state: "ready" });
+  await client.deploy("blog", [{ path: "Ma\u0308rz", content: "" }]);
+  expect(sent.manifest).toMatchObject({ files: [{ path: "M\u00e4rz" }] });
 });
 
 it("uploads only missing files, in batches", async () => {
@@ -87,36 +94,54 @@ it("publishes an instant deploy before it is stored, or else waits for Walrus", 
   await expect(deploy("ready", "DEPLOY_CONFLICT")).rejects.toMatchObject({ status: 409 });
 });
 
-it("skips ignored files and other hosts' configuration", async () => {
-  const { client, sent } = mock({ state: "ready" });
-  const files = Object.entries({
-    ".assetsignore": "_*\n/a/**/*.map\ntmp/",
-    "ws-resources.json": '{"ignore": ["/private/*"]}',
-    "netlify.toml": "# Basic-Auth = 'a:b'\nquery = {role = ':role'}",
-    _headers: "/*",
-    "_worker.js/a": "",
-    "a/b/c.map": "",
-    "b/tmp/c": "",
-    "private/a/b": "",
-    "b/a/c.map": "",
-    tmp: "",
-  }).map(([path, content]) => ({ path, content }));
-  expect((await client.deploy("blog", files, { allow: [] })).warnings).toHaveLength(3);
-  expect(sent.manifest).toMatchObject({
-    files: [{ path: "b/a/c.map" }, { path: "tmp" }],
-    headers: "/*",
+it("sends the same rules and acceptances to a review and to a deploy", async () => {
+  const risks = [{ kind: "private-file", subject: "a.js", field: "allow", value: "a.js" }];
+  const bodies: unknown[] = [];
+  const client = new Client({
+    fetch: async (url, request) => {
+      if (request?.body) bodies.push(JSON.parse(request.body as string));
+      return String(url).endsWith("/deploys")
+        ? Response.json({ error: { code: "RISKS_NOT_ACCEPTED", risks } }, { status: 409 })
+        : Response.json({ review: { risks } });
+    },
   });
-  expect(sent.manifest).not.toHaveProperty("allow");
+  const files = [
+    { path: "a.js", content: "hello" },
+    { path: "_headers", content: "/*" },
+    { path: "netlify.toml", content: Buffer.from("\ufeff[build]", "utf16le") },
+    { path: ".assetsignore", content: "!a" },
+  ];
+  const options = { spa: true, allow: ["b"], accept: ["dropped-passwords"] };
+  expect((await client.reviewDeploy("blog", files, options)).review.risks).toEqual(risks);
+  await expect(client.deploy("blog", files, options)).rejects.toMatchObject({ risks });
+  const expected = {
+    files: [{ path: "a.js" }],
+    headers: "/*",
+    configs: [
+      { name: "netlify.toml", content: "[build]" },
+      { name: ".assetsignore", content: "!a" },
+    ],
+    ...options,
+  };
+  expect(bodies).toMatchObject([expected, expected]);
+});
+
+it("reports an overtaken deploy, even if it lacks files", async () => {
+  const client = new Client({
+    fetch: async (url) =>
+      String(url).endsWith("/publish")
+        ? Response.json({ error: { code: "DEPLOY_CONFLICT" } }, { status: 409 })
+        : Response.json({ id: "d1", missing: [], review: {}, state: "overtaken", missingFiles: 1 }),
+  });
+  await expect(client.deploy("blog", [])).rejects.toMatchObject({ code: "DEPLOY_CONFLICT" });
 });
 
 it.each([
   ["_headers.txt", "/*\n Basic-Auth: a:b"],
   ["a/_redirects", "/* /a 200! Role=admin"],
-  ["netlify.toml", "signed = 'KEY'"],
-  ["vercel.json", '{"key": "Basic-Auth"}'],
-  ["ws-resources.json", '{"ignore": ['],
-  [".assetsignore", "!a"],
-])("fails if a restriction in %s would be lost", async (path, text) => {
+  ["a/netlify.toml", "signed = 'KEY'"],
+  ["Vercel.json", '{"key": "Basic-Auth"}'],
+])("fails if an access rule in the misplaced file %s would be lost", async (path, text) => {
   const { client, sent } = mock({ state: "ready" });
   for (const content of [text, Uint8Array.from(Buffer.from(`\ufeff${text}`, "utf16le"))]) {
     await expect(client.deploy("blog", [{ path, content }], { allow: [path] })).rejects.toThrow(
@@ -126,14 +151,9 @@ it.each([
   expect(sent.manifest).toBeUndefined();
 });
 
-it("sends Basic-Auth rules only to a control plane that enforces them", async () => {
-  const headers = "/*\n Basic-Auth: a:b";
-  const files = [{ path: "_headers", content: headers }];
-  const older = mock({ state: "ready" });
-  await expect(older.client.deploy("blog", files)).rejects.toThrow("cannot enforce");
-  expect(older.sent.manifest).toBeUndefined();
-
-  const { client, sent } = mock({ state: "ready" }, undefined, "none");
-  await client.deploy("blog", files);
-  expect(sent.manifest).toMatchObject({ files: [], headers });
+it("uploads nothing to a control plane that did not review the deploy", async () => {
+  const { client, sent } = mock({ state: "ready" }, undefined, { review: undefined });
+  const deploying = client.deploy("blog", [{ path: "new.html", content: "" }]);
+  await expect(deploying).rejects.toThrow("too old to review");
+  expect(sent).toMatchObject({ batches: [], published: false });
 });

@@ -8,16 +8,11 @@ import type {
   Deploy,
   NewDeploy,
   Receipt,
+  Review,
+  ReviewedDeploy,
 } from "./generated/schemas.js";
-import { ASSETS_IGNORE, applyHostConfigs, hasPasswordRule, readText } from "./site-config.js";
-import { checkContent, deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
-
-/** One file of a site. */
-export interface SiteFile {
-  /** Path below the site's root, such as "assets/app.js". */
-  path: string;
-  content: Blob | Uint8Array | string;
-}
+import { collect, type SiteFile } from "./site-files.js";
+import { deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
 
 /** Progress of `Client.deploy`. It counts files, except that the "publishing" stage is one step. */
 export interface DeployProgress {
@@ -36,13 +31,20 @@ export interface DeployOptions {
   branch?: string | undefined;
   /** Publish as soon as the files are uploaded. If edges do not serve pending files, the deploy still waits for Walrus. */
   instant?: boolean | undefined;
-  /** Files or folders to publish although they look like server code, such as "_worker.js". */
+  /** Serve `200.html` or else `index.html` at every path that has no file or rule. */
+  spa?: boolean | undefined;
+  /** Files or folders whose risks are accepted, such as "_worker.js". */
   allow?: readonly string[] | undefined;
+  /** Kinds of other risks that are accepted, such as "dropped-passwords". */
+  accept?: readonly string[] | undefined;
   /** Seconds to wait, after the uploads, for the files to be stored and served. The default is 600. */
   timeout?: number | undefined;
   onProgress?: ((progress: DeployProgress) => void) | undefined;
   signal?: AbortSignal | undefined;
 }
+
+/** Options of `Client.reviewDeploy`. */
+export type DeployReviewOptions = Omit<DeployOptions, "instant" | "timeout">;
 
 /** A published deploy. */
 export type DeployResult = ChangedDeploy & {
@@ -50,6 +52,8 @@ export type DeployResult = ChangedDeploy & {
   uploaded: number;
   /** Descriptions of skipped files, and of rules that have no effect. */
   warnings: string[];
+  /** The accepted risks, the skipped files and suggested rules. */
+  review: Review;
   /** Shows which edges serve the deploy. Null if it was not available in time. */
   receipt: Receipt | null;
 };
@@ -64,7 +68,7 @@ const POLL_DELAY_MS = 500;
 /** Retry delays. They total one minute, which is longer than a control plane takes to restart. */
 const RETRY_DELAYS_S = [0.5, 1, 3, 5, 10, 20, 20];
 
-/** Digests by content, so that an estimate and the deploy that follows it hash each `Blob` once. */
+/** Digests by content, so that a review, an estimate and the deploy that follows them hash each `Blob` once. */
 const digests = new WeakMap<Blob, string>();
 
 /** Implements `Client.estimateDeploy`. */
@@ -81,6 +85,17 @@ export async function estimateDeploy(
   return client.call("estimateCost", { body }, { signal });
 }
 
+/** Implements `Client.reviewDeploy`. */
+export async function reviewDeploy(
+  client: ApiCaller,
+  site: string,
+  files: Iterable<SiteFile>,
+  options: DeployReviewOptions,
+): Promise<ReviewedDeploy> {
+  const { body } = await buildRequest(files, options);
+  return client.call("reviewDeploy", { site, body }, { signal: options.signal });
+}
+
 /** Implements `Client.deploy`. */
 export async function deploy(
   client: ApiCaller,
@@ -88,37 +103,18 @@ export async function deploy(
   files: Iterable<SiteFile>,
   options: DeployOptions,
 ): Promise<DeployResult> {
-  const { message = null, preview = false, timeout = 600, onProgress, signal } = options;
+  const { timeout = 600, onProgress, signal } = options;
   // Rejects an invalid timeout before any request.
   deadlineIn(timeout);
-  if (options.branch === "" && !preview) {
-    throw new TypeError("branch is empty, so the deploy would go live; name a branch, or omit it");
-  }
-  const { contents, rules, warnings } = await collect(files);
-  const { vaultId, protection } = await client.call("getSite", { site }, { signal });
-  // Older control planes omit `protection`, and some of them would publish the files without a password.
-  if (!protection && hasPasswordRule(rules.headers ?? "")) {
-    throw new TypeError(
-      "_headers has a Basic-Auth rule, which this control plane cannot enforce; upgrade it",
-    );
-  }
-  const body: NewDeploy = {
-    files: await buildManifest(contents, options),
-    ...rules,
-    message,
-    preview,
-  };
-  // Older control planes reject `allow`, and return no warnings.
-  if (options.allow?.length) body.allow = [...options.allow];
-  if (options.branch) {
-    body.branch = options.branch;
-    body.preview = true;
-  }
+  const { vaultId } = await client.call("getSite", { site }, { signal });
+  const { body, contents } = await buildRequest(files, options);
   // A later deploy must read the files again, in case they have changed on disk.
   for (const content of contents.values()) digests.delete(content);
   const created = await client.call("createDeploy", { site, body }, { signal });
-  const { id, missing } = created;
-  warnings.push(...(created.warnings ?? []));
+  const { id, missing, warnings, review } = created;
+  if (!review) {
+    throw new DeployFailed(created, "the control plane is too old to review it; upgrade it");
+  }
   const uploads = missing.map(({ path, uploadName }) => ({
     name: uploadName,
     // The copy has no MIME type, so the control plane chooses it.
@@ -132,35 +128,25 @@ export async function deploy(
   const change = published.change?.id;
   const receipt = change ? await waitForReceipt(client, change, deadline, signal) : null;
   onProgress?.({ stage: "publishing", done: 1, total: 1 });
-  return { ...published, uploaded: missing.length, receipt, warnings };
+  return { ...published, uploaded: missing.length, receipt, warnings, review };
 }
 
-/** Skips hidden and ignored files, and separates the rule files from the content. */
-async function collect(files: Iterable<SiteFile>) {
-  const contents = new Map<string, Blob>();
-  for (const { path, content } of files) {
-    if (isHidden(path) && path !== ASSETS_IGNORE) continue;
-    checkContent(content);
-    if (contents.has(path)) throw new TypeError(`the path ${path} is listed twice`);
-    contents.set(
-      path,
-      content instanceof Blob ? content : new Blob([content as Uint8Array<ArrayBuffer> | string]),
-    );
+async function buildRequest(files: Iterable<SiteFile>, options: DeployReviewOptions) {
+  const { message = null, preview = false, branch, spa, allow, accept } = options;
+  if (branch === "" && !preview) {
+    throw new TypeError("branch is empty, so the deploy would go live; name a branch, or omit it");
   }
-  const warnings = await applyHostConfigs(contents);
-  const rules: Pick<NewDeploy, "redirects" | "headers"> = {};
-  for (const name of ["redirects", "headers"] as const) {
-    const content = contents.get(`_${name}`);
-    rules[name] = content ? await readText(content) : null;
-    contents.delete(`_${name}`);
+  const { contents, rules } = await collect(files);
+  const manifest = await buildManifest(contents, options);
+  const body: NewDeploy = { files: manifest, ...rules, message, preview };
+  if (spa) body.spa = true;
+  if (allow?.length) body.allow = [...allow];
+  if (accept?.length) body.accept = [...accept];
+  if (branch) {
+    body.branch = branch;
+    body.preview = true;
   }
-  return { contents, rules, warnings };
-}
-
-/** "." and ".." are not hidden, so that the control plane rejects them instead of files being dropped silently. */
-function isHidden(path: string): boolean {
-  const segments = path.replace(/^\.well-known\//, "").split("/");
-  return segments.some((segment) => segment.startsWith(".") && !/^\.\.?$/.test(segment));
+  return { body, contents };
 }
 
 async function buildManifest(
@@ -255,6 +241,8 @@ async function waitUntilReady(
   while (true) {
     const current: Deploy = await retry(() => client.call("getDeploy", target, { signal }), signal);
     const { state, files, missingFiles, storingFiles, problem } = current;
+    // Publishing then fails with DEPLOY_CONFLICT, which names the deploy that went live instead.
+    if (state === "overtaken") return;
     if (state === "failed") throw new DeployFailed(current, problem ?? "a file was not stored");
     if (missingFiles > 0) {
       const cause = "changed or were deleted during the upload; deploy again";

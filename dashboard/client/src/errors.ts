@@ -1,6 +1,6 @@
 /** Errors that the client throws. */
 
-import type { Deploy, FieldProblem, File, ProblemDocument } from "./generated/schemas.js";
+import type { Deploy, FieldProblem, File, ProblemDocument, Risk } from "./generated/schemas.js";
 
 /** The control plane returned an error response. */
 export class ApiError extends Error {
@@ -19,6 +19,8 @@ export class ApiError extends Error {
     readonly fields: readonly FieldProblem[],
     /** Seconds to wait before retrying, from the Retry-After header. */
     readonly retryAfter: number | undefined,
+    /** The risks that stopped a deploy or an upload, if the code is "RISKS_NOT_ACCEPTED". */
+    readonly risks: readonly Risk[] = [],
   ) {
     super(message);
   }
@@ -35,6 +37,7 @@ export class ApiError extends Error {
       error?.requestId ?? headers.get("x-request-id") ?? "",
       error?.fields ?? [],
       Number.parseInt(headers.get("retry-after") ?? "", 10) || undefined,
+      error?.risks ?? [],
     );
   }
 

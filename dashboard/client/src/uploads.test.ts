@@ -89,3 +89,48 @@ it("sends stored headers and the number of remaining files before the file", asy
   await client.upload("v", "x", "n");
   expect(fields).toEqual([]);
 });
+
+it("accepts the risks of a single file, and sends `allow` only for such a file", async () => {
+  const allowed: unknown[] = [];
+  const client = new Client({
+    fetch: async (_, request) => {
+      const form = request?.body as FormData;
+      allowed.push(form.get("allow"));
+      return (form.get("file") as File).name === "id_rsa" && !form.has("allow")
+        ? Response.json(
+            { error: { risks: [{ field: "allow", value: "id_rsa" }] } },
+            { status: 409 },
+          )
+        : Response.json({ files: [file("received")] });
+    },
+  });
+  await client.upload("v", "x", "cat.jpg");
+  await client.upload("v", "x", "id_rsa");
+  expect(allowed).toEqual([null, null, "id_rsa"]);
+});
+
+it("reviews a long list in pages that each have the rules", async () => {
+  const pages: unknown[] = [];
+  const client = new Client({
+    fetch: async (_, request) => {
+      const { files, redirects } = JSON.parse(request?.body as string);
+      pages.push([files.length, files[0].name, redirects]);
+      const risks = [{ subject: "_redirects line 1" }, { subject: files.at(-1).name }];
+      return Response.json({ review: { risks, accepted: [], skipped: [] }, warnings: ["w"] });
+    },
+  });
+  const content = new Blob(["/a /b"]);
+  const names = [...Array.from({ length: 5_001 }, (_, n) => `f${n}`), "_redirects"];
+  const files = names.map((name) => ({ name, content }));
+  const { review, warnings } = await client.reviewUpload("v", files);
+  expect(pages).toEqual([
+    [5_001, "_redirects", "/a /b"],
+    [2, "_redirects", "/a /b"],
+  ]);
+  expect(review.risks.map(({ subject }) => subject)).toEqual([
+    "_redirects line 1",
+    "f4999",
+    "f5000",
+  ]);
+  expect(warnings).toEqual(["w"]);
+});

@@ -6,23 +6,66 @@ from unittest import TestCase
 from unittest.mock import Mock
 
 from wcdn import ApiError, Client, DeployFailed
-from wcdn.deploys import BATCH_BYTES, Content, Deployment, batches, collect
+from wcdn.deploys import BATCH_BYTES, Deployment, DeployOptions, batches
+from wcdn.site_files import Content, Selection
+
+DEFAULTS = DeployOptions()
+
+
+def mock_api() -> Mock:
+    """Returns a control plane that has every file, and finds no risk."""
+    api = Mock()
+    api.get_site.return_value = {"vaultId": "v1"}
+    created = {"id": "d1", "site": "blog", "missing": [], "warnings": ["line 1"]}
+    api.create_deploy.return_value = {**created, "review": {"accepted": []}}
+    api.review_deploy.return_value = {"review": {"risks": [], "accepted": []}}
+    api.publish_deploy.return_value = {}
+    return api
 
 
 class Deploys(TestCase):
-    def test_hidden_files_are_skipped_and_links_stay_inside_the_folder(self) -> None:
-        home = Path(self.enterContext(TemporaryDirectory()))
-        root, kept = home / "dist", [".well-known/a", "a/b.js", "index.html"]
-        for path in [*kept, ".env", "a/.git/config", ".well-known/.b", "../private"]:
+    def folder(self, *paths: str) -> Path:
+        root = Path(self.enterContext(TemporaryDirectory())) / "dist"
+        for path in paths:
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             (root / path).touch()
+        return root
+
+    def test_hidden_files_are_skipped_and_links_inside_the_folder_are_followed(self) -> None:
+        kept = [".well-known/a", "a/b.js", "index.html"]
+        root = self.folder(*kept, ".env", "a/.git/config", ".well-known/.b")
         (root / "link.html").symlink_to("index.html")
-        self.assertEqual(list(collect(root)), [*kept, "link.html"])
-        (root / "outside").symlink_to(home / "private")
-        self.assertRaisesRegex(ValueError, "outside is not a file inside", collect, root)
-        self.assertRaises(FileNotFoundError, collect, home / "build")
-        self.assertEqual(list(collect({".env": b"", "./a": b""})), ["./a"])
-        self.assertRaisesRegex(TypeError, "pass bytes or a Path", collect, {"a": "text"})
+        (root / "more").symlink_to("a")
+        selection = Selection(root)
+        self.assertEqual(list(selection.contents), [*kept, "link.html", "more/b.js"])
+        self.assertEqual(selection.risks, [])
+        (root / "a/loop").symlink_to(root)
+        self.assertRaisesRegex(ValueError, "loop links to a folder that contains", Selection, root)
+        (root / "a/broken").symlink_to("missing")
+        self.assertRaisesRegex(ValueError, "broken is not a file", Selection, root)
+        self.assertRaises(FileNotFoundError, Selection, root / "build")
+        self.assertEqual(list(Selection({".env": b"", "./a": b""}).contents), ["./a"])
+        self.assertEqual(list(Selection({"Ma\u0308rz": b""}).contents), ["M\u00e4rz"])
+        self.assertRaisesRegex(TypeError, "pass bytes or a Path", Selection, {"a": "text"})
+
+    def test_a_link_to_an_outside_or_hidden_file_stops_the_deploy_until_it_is_allowed(self) -> None:
+        root = self.folder(".env", "a/b", "../shared/notes")
+        links = {"a/notes": "../../shared/notes", "env.txt": ".env", "shared": "../shared"}
+        for path, target in links.items():
+            (root / path).symlink_to(target)
+        api = mock_api()
+        deployment = Deployment(api, "blog", None)
+        with self.assertRaisesRegex(ApiError, 'RISKS_NOT_ACCEPTED.*add "env.txt"') as raised:
+            deployment.run(root, DEFAULTS, 0)
+        self.assertEqual(api.mock_calls, [])
+        risks = list(raised.exception.risks)
+        self.assertEqual([risk["value"] for risk in risks], list(links))
+        self.assertEqual(deployment.review(root, DEFAULTS)["review"]["risks"], risks)
+
+        options = DeployOptions(allow=["./a/", "env.txt", "shared"])
+        self.assertEqual(deployment.run(root, options, 0, instant=True).review["accepted"], risks)
+        paths = [file["path"] for file in api.create_deploy.call_args.args[1]["files"]]
+        self.assertEqual(paths, ["a/b", "a/notes", "env.txt", "shared/notes"])
 
     def test_a_deploy_does_not_go_live_because_the_branch_is_empty(self) -> None:
         with self.assertRaisesRegex(ValueError, "branch is empty"):
@@ -41,80 +84,70 @@ class Deploys(TestCase):
             ({"state": "uploading", "storingFiles": 1}, "still being stored"),
         ]
         for state, reason in states:
-            api = Mock()
-            api.get_site.return_value = {"vaultId": "v1"}
-            api.create_deploy.return_value = {"id": "d1", "missing": []}
+            api = mock_api()
             api.get_deploy.return_value = base | state
             with self.assertRaisesRegex(DeployFailed, reason):
-                Deployment(api, "blog", None).run({"index.html": b"hello"}, None, False, 0)
+                Deployment(api, "blog", None).run({"index.html": b"hello"}, DEFAULTS, 0)
             api.publish_deploy.assert_not_called()
 
     def test_an_instant_deploy_waits_only_if_it_is_not_ready(self) -> None:
         def deploy(*responses: object) -> Mock:
-            api = Mock()
-            api.get_site.return_value = {"vaultId": "v1"}
-            api.create_deploy.return_value = {"id": "d1", "missing": []}
+            api = mock_api()
             counts = {"files": 0, "missingFiles": 0, "storingFiles": 0}
             api.get_deploy.return_value = {"state": "ready", **counts}
             api.publish_deploy.side_effect = responses
-            Deployment(api, "blog", None).run({}, None, False, 0, instant=True)
+            Deployment(api, "blog", None).run({}, DEFAULTS, 0, instant=True)
             return api
 
         deploy({}).get_deploy.assert_not_called()
         deploy(ApiError(409, "DEPLOY_NOT_READY", ""), {}).get_deploy.assert_called_once()
         self.assertRaises(ApiError, deploy, ApiError(409, "DEPLOY_CONFLICT", ""))
 
-    def test_ignored_files_and_host_configs_are_skipped(self) -> None:
-        texts = {
-            ".assetsignore": "_*\n/a/**/*.map\ntmp/",
-            "ws-resources.json": '{"ignore": ["/private/*"]}',
-            "netlify.toml": "# Basic-Auth = 'a:b'\nquery = {role = ':role'}",
-            "_headers": "/*",
-            "_worker.js/a": "",
-            "a/b/c.map": "",
-            "b/tmp/c": "",
-            "private/a/b": "",
-            "b/a/c.map": "",
-            "tmp": "",
-        }
-        files = {path: text.encode() for path, text in texts.items()}
-        api = Mock()
-        api.get_site.return_value = {"vaultId": "v1"}
-        api.create_deploy.return_value = {"id": "d1", "missing": [], "warnings": ["line 1"]}
-        api.publish_deploy.return_value = {}
-        for allow in ([], ["server"]):
-            result = Deployment(api, "blog", None).run(files, None, False, 0, True, allow)
-            body = api.create_deploy.call_args.args[1]
-            self.assertEqual([file["path"] for file in body["files"]], ["b/a/c.map", "tmp"])
-            self.assertEqual((body["headers"], body.get("allow")), ("/*", allow or None))
-            self.assertEqual((len(result), len(result.warnings)), (3, 4))
+    def test_an_overtaken_deploy_is_reported_even_if_it_lacks_files(self) -> None:
+        api = mock_api()
+        api.get_deploy.return_value = {"state": "overtaken", "missingFiles": 1}
+        api.publish_deploy.side_effect = ApiError(409, "DEPLOY_CONFLICT", "")
+        with self.assertRaisesRegex(ApiError, "DEPLOY_CONFLICT"):
+            Deployment(api, "blog", None).run({}, DEFAULTS, 0)
 
-    def test_a_deploy_fails_if_a_restriction_would_be_lost(self) -> None:
+    def test_a_review_and_a_deploy_send_the_same_rules_and_acceptances(self) -> None:
+        files = {
+            "a.js": b"",
+            "_headers": b"/*",
+            "netlify.toml": "[build]".encode("utf-16"),
+            ".assetsignore": b"!a",
+        }
+        api = mock_api()
+        options = DeployOptions(spa=True, allow="b.js", accept=["dropped-passwords"])
+        Deployment(api, "blog", None).review(files, options)
+        result = Deployment(api, "blog", None).run(files, options, 0, instant=True)
+        self.assertEqual((len(result), result.warnings), (3, ["line 1"]))
+        self.assertEqual(api.review_deploy.call_args, api.create_deploy.call_args)
+        body = api.create_deploy.call_args.args[1]
+        self.assertEqual([file["path"] for file in body["files"]], ["a.js"])
+        configs = {config["name"]: config["content"] for config in body["configs"]}
+        self.assertEqual(configs, {"netlify.toml": "[build]", ".assetsignore": "!a"})
+        sent = [body[field] for field in ("headers", "spa", "allow", "accept")]
+        self.assertEqual(sent, ["/*", True, ["b.js"], ["dropped-passwords"]])
+
+    def test_a_deploy_fails_if_an_access_rule_in_a_misplaced_file_would_be_lost(self) -> None:
         api = Mock()
         for path, text in [
             ["_headers.txt", "/*\n Basic-Auth: a:b"],
             ["a/_redirects", "/* /a 200! Role=admin"],
-            ["netlify.toml", "signed = 'KEY'"],
-            ["vercel.json", '{"key": "Basic-Auth"}'],
-            ["ws-resources.json", '{"ignore": ['],
-            [".assetsignore", "!a"],
+            ["a/netlify.toml", "signed = 'KEY'"],
+            ["Vercel.json", '{"key": "Basic-Auth"}'],
         ]:
             for encoding in ("utf-8", "utf-16", "utf-16-be"):
                 with self.assertRaisesRegex(ValueError, path):
-                    Deployment(api, "blog", None).run({path: text.encode(encoding)}, None, False, 0)
+                    Deployment(api, "blog", None).run({path: text.encode(encoding)}, DEFAULTS, 0)
         self.assertEqual(api.mock_calls, [])
 
-    def test_basic_auth_rules_go_only_to_a_control_plane_that_enforces_them(self) -> None:
-        api, headers = Mock(), "/*\n Basic-Auth: a:b"
-        files = {"_headers": headers.encode()}
-        api.get_site.return_value = {"vaultId": "v1"}
-        with self.assertRaisesRegex(ValueError, "cannot enforce"):
-            Deployment(api, "blog", None).run(files, None, False, 0)
-        api.create_deploy.assert_not_called()
-
-        api.get_site.return_value = {"vaultId": "v1", "protection": "none"}
-        api.create_deploy.return_value = {"id": "d1", "missing": []}
-        api.publish_deploy.return_value = {}
-        Deployment(api, "blog", None).run(files, None, False, 0, instant=True)
-        body = api.create_deploy.call_args.args[1]
-        self.assertEqual((body["files"], body["headers"]), ([], headers))
+    def test_nothing_is_uploaded_to_a_control_plane_that_did_not_review(self) -> None:
+        api = mock_api()
+        del api.create_deploy.return_value["review"]
+        api.create_deploy.return_value["missing"] = [{"path": "a", "uploadName": "a"}]
+        with self.assertRaisesRegex(DeployFailed, "too old to review"):
+            Deployment(api, "blog", None).run({"a": b""}, DEFAULTS, 0)
+        api.upload_files.assert_not_called()
+        api.publish_deploy.assert_not_called()

@@ -48,6 +48,8 @@ async fn examples_of_our_client_in_python() {
     let said = printed(python.arg(format!("http://{}", control_plane.http))).await;
     assert!(said.contains("2000000 2000000\n2000000\n"), "it is sent, and served: {said}");
     assert!(said.contains("live 1 "), "the site is deployed: {said}");
+    assert!(said.contains("sensitive: id_rsa"), "the upload is reviewed: {said}");
+    assert!(said.contains("private-file allow _worker.js\n"), "the deploy is reviewed: {said}");
     assert!(said.contains("b'42 EUR'"), "the signed URL works: {said}");
 }
 

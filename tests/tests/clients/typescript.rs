@@ -44,6 +44,8 @@ async fn examples_of_our_client_in_typescript() {
     {
         assert!(said.contains(told), "{told:?}: {said}");
     }
+    assert!(said.contains("sensitive: id_rsa"), "the upload is reviewed: {said}");
+    assert!(said.contains("private-file allow _worker.js\n"), "the deploy is reviewed: {said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

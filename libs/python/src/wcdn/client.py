@@ -5,15 +5,17 @@ import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
+from functools import partial
 from io import SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO, cast
 
-from .deploys import Deployment, DeployProgress, DeployResult, SiteFiles
+from .deploys import Deployment, DeployOptions, DeployProgress, DeployResult
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
-from .generated.schemas import File, Link, NewLink, NewUploadUrl, UploadUrl
+from .generated.schemas import File, Link, NewLink, NewUploadUrl, ReviewedDeploy, UploadUrl
 from .sign_targets import FileLink, FolderLink, check_network, file_path, folder_path
+from .site_files import SiteFiles
 from .uploads import Progress, ProgressCallback, Upload, is_transient
 
 MAX_FORM_BYTES = 1 << 20
@@ -46,6 +48,8 @@ class Client(Operations):
     ) -> File:
         """Uploads a file. Uploads larger than 1 MiB resume after a dropped connection.
 
+        Naming the file accepts its risks, so call `review_upload` before you upload a folder.
+
         - `source`: a path, bytes, or a stream, which is read from its current position
         - `name`: file name in the vault, including folders; defaults to the path's base name
         - `epochs`: number of Walrus epochs to store the file for; defaults to the vault's setting
@@ -69,17 +73,25 @@ class Client(Operations):
             length = remaining_bytes(stream)
             if length is not None and length <= MAX_FORM_BYTES and resume is None:
                 file = FormFile(name, stream.read(), content_type)
-                form = Form(
+                form = partial(
+                    Form,
                     vault=vault,
                     tag=tags,
                     epochs=epochs or (),
                     header=[f"{header}: {value}" for header, value in headers.items()],
                     remainingFiles=remaining or (),
-                    file=file,
                 )
                 start = time.monotonic()
                 server_wait = None if wait is None else format_duration(min(wait, MAX_WAIT_S))
-                (stored,) = self.upload_files(form, wait=server_wait)["files"]
+                try:
+                    uploaded = self.upload_files(form(file=file), wait=server_wait)
+                except ApiError as error:
+                    if not error.risks:
+                        raise
+                    # Older control planes reject `allow`, so it is sent only on demand.
+                    remedies = {risk["field"]: risk["value"] for risk in error.risks}
+                    uploaded = self.upload_files(form(**remedies, file=file), wait=server_wait)
+                (stored,) = uploaded["files"]
                 if progress:
                     progress(Progress(length, length, None))
                 if wait is None or is_served(stored):
@@ -161,7 +173,9 @@ class Client(Operations):
         preview: bool = False,
         branch: str | None = None,
         instant: bool = False,
+        spa: bool = False,
         allow: Sequence[str] = (),
+        accept: Sequence[str] = (),
         progress: Callable[[DeployProgress], object] | None = None,
         timeout: float = 600,
     ) -> DeployResult:
@@ -169,7 +183,11 @@ class Client(Operations):
 
         Only content that the site lacks is uploaded. Hidden files are skipped, except in
         `.well-known/`. Needs the `blake3` package, and the scope `sites:deploy`, or
-        `sites:preview` for a preview. Raises `DeployFailed` if the files are not stored.
+        `sites:preview` for a preview.
+
+        Raises `ApiError` with the code "RISKS_NOT_ACCEPTED" before any upload, if `allow` and
+        `accept` do not name every risk, and with "DEPLOY_CONFLICT" if a newer deploy or a rollback
+        has overtaken this one. Raises `DeployFailed` if the files are not stored.
 
         - `files`: a folder, or a mapping from paths in the site to bytes or `Path` objects
         - `message`: description of the deploy, such as a commit message
@@ -177,16 +195,32 @@ class Client(Operations):
         - `branch`: deploy a preview, and serve it also at a URL that follows this branch
         - `instant`: publish as soon as the files are uploaded; if edges do not serve pending files,
           the deploy still waits for Walrus
-        - `allow`: files or folders to publish although they look like server code
+        - `spa`: serve `200.html` or else `index.html` at every path that has no file or rule
+        - `allow`: files, folders or links whose risks are accepted, such as "_worker.js"
+        - `accept`: kinds of other risks that are accepted, such as "dropped-passwords"
         - `progress`: callback that receives a `DeployProgress`
         - `timeout`: seconds to wait, after the uploads, for the files to be stored and served
         """
         check_seconds(timeout)
-        if branch == "" and not preview:
-            raise ValueError("branch is empty, so the deploy would go live; name one, or pass None")
-        return Deployment(self, site, progress).run(
-            files, message, preview, timeout, instant, allow, branch
-        )
+        options = DeployOptions(message, preview, branch, spa, allow, accept)
+        return Deployment(self, site, progress).run(files, options, timeout, instant)
+
+    def review_deploy_files(
+        self,
+        site: str,
+        files: SiteFiles,
+        *,
+        preview: bool = False,
+        spa: bool = False,
+        allow: Sequence[str] = (),
+        accept: Sequence[str] = (),
+    ) -> ReviewedDeploy:
+        """Returns the risks and warnings of `deploy`, without changing anything.
+
+        If the API key can create sites, the site need not exist.
+        """
+        options = DeployOptions(preview=preview, spa=spa, allow=allow, accept=accept)
+        return Deployment(self, site, None).review(files, options)
 
 
 def is_served(file: File) -> bool:

@@ -1,18 +1,25 @@
 """Deploying a folder or a set of files to a site."""
 
-import os
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeVar
 
 from .errors import ApiError, DeployFailed, Unreachable
-from .forms import CHUNK_BYTES, Form, FormFile
+from .forms import Form, FormFile
 from .generated.operations import Operations
-from .generated.schemas import ChangedDeploy, DeployFile, NewDeploy, Receipt
-from .site_config import ASSETS_IGNORE, apply_host_configs, decode, has_password_rule
+from .generated.schemas import (
+    ChangedDeploy,
+    DeployFile,
+    NewDeploy,
+    Receipt,
+    Review,
+    ReviewedDeploy,
+    Risk,
+)
+from .site_files import Content, Selection, SiteFiles, chunks, read, size_of
 from .uploads import RETRY_DELAYS_S, Upload, is_transient
 
 BATCH_FILES = 50
@@ -23,11 +30,20 @@ BATCH_BYTES = 8 << 20
 
 POLL_INTERVAL_S = 0.5
 
-SiteFiles = str | os.PathLike[str] | Mapping[str, bytes | os.PathLike[str]]
-"""A folder, or a mapping from paths in the site to content or local files."""
+MAX_QUOTED_LINKS = 3
 
-Content = bytes | Path
 Result = TypeVar("Result")
+
+
+class DeployOptions(NamedTuple):
+    """The arguments of `Client.deploy` that the review depends on."""
+
+    message: str | None = None
+    preview: bool = False
+    branch: str | None = None
+    spa: bool = False
+    allow: Sequence[str] = ()
+    accept: Sequence[str] = ()
 
 
 class DeployProgress(NamedTuple):
@@ -51,6 +67,8 @@ class DeployResult(_DeployTuple):
 
     warnings: Sequence[str] = ()
     """Descriptions of skipped files, and of rules that have no effect."""
+    review: Review
+    """The accepted risks, the skipped files and suggested rules."""
 
 
 class Deployment:
@@ -63,41 +81,24 @@ class Deployment:
         self._site = site
         self._report = on_progress or (lambda _: None)
 
+    def review(self, files: SiteFiles, options: DeployOptions) -> ReviewedDeploy:
+        selection = select(files, options)
+        reviewed = self._api.review_deploy(self._site, self._build_request(selection, options))
+        reviewed["review"]["risks"] += selection.risks
+        reviewed["review"]["accepted"] += selection.accepted
+        return reviewed
+
     def run(
-        self,
-        files: SiteFiles,
-        message: str | None,
-        preview: bool,
-        timeout: float,
-        instant: bool = False,
-        allow: Sequence[str] = (),
-        branch: str | None = None,
+        self, files: SiteFiles, options: DeployOptions, timeout: float, instant: bool = False
     ) -> DeployResult:
-        contents = collect(files)
-        warnings = apply_host_configs(contents, read)
+        selection = select(files, options)
+        if selection.risks:
+            raise link_error(selection.risks)
         site = self._api.get_site(self._site)
-        redirects = decode(read(contents.pop("_redirects", b"")))
-        headers = decode(read(contents.pop("_headers", b"")))
-        # Older control planes omit `protection`, and some would publish without a password.
-        if not site.get("protection") and has_password_rule(headers):
-            raise ValueError(
-                "_headers has a Basic-Auth rule, which this control plane cannot enforce; "
-                "upgrade it"
-            )
-        body = NewDeploy(
-            files=self._build_manifest(contents),
-            redirects=redirects,
-            headers=headers,
-            message=message,
-            preview=preview,
-        )
-        # Older control planes reject `allow`, and return no warnings.
-        if allow:
-            body["allow"] = [allow] if isinstance(allow, str) else list(allow)
-        if branch:
-            body["branch"] = branch
-            body["preview"] = True
-        created = self._api.create_deploy(self._site, body)
+        created = self._api.create_deploy(self._site, self._build_request(selection, options))
+        if "review" not in created:
+            raise DeployFailed(created, "the control plane is too old to review it; upgrade it")
+        contents = selection.contents
         missing = {file["uploadName"]: contents[file["path"]] for file in created["missing"]}
         self._upload(site["vaultId"], missing)
 
@@ -107,8 +108,31 @@ class Deployment:
         receipt = self._wait_for_receipt(change["id"], deadline) if change else None
         self._report(DeployProgress("publishing", 1, 1))
         result = DeployResult(published, len(missing), receipt)
-        result.warnings = warnings + created.get("warnings", [])
+        result.warnings = created["warnings"]
+        result.review = created["review"]
+        result.review["accepted"] += selection.accepted
         return result
+
+    def _build_request(self, selection: Selection, options: DeployOptions) -> NewDeploy:
+        body = NewDeploy(
+            files=self._build_manifest(selection.contents),
+            redirects=selection.redirects,
+            headers=selection.headers,
+            message=options.message,
+            preview=options.preview,
+        )
+        if configs := selection.configs.items():
+            body["configs"] = [{"name": name, "content": text} for name, text in configs]
+        if options.spa:
+            body["spa"] = True
+        if options.allow:
+            body["allow"] = as_list(options.allow)
+        if options.accept:
+            body["accept"] = as_list(options.accept)
+        if options.branch:
+            body["branch"] = options.branch
+            body["preview"] = True
+        return body
 
     def _build_manifest(self, contents: dict[str, Content]) -> list[DeployFile]:
         try:
@@ -155,6 +179,9 @@ class Deployment:
     def _wait_until_ready(self, id: str, deadline: float) -> None:
         while True:
             deploy = retry(lambda: self._api.get_deploy(self._site, id))
+            # Publishing then fails with DEPLOY_CONFLICT, which names the deploy that went live.
+            if deploy["state"] == "overtaken":
+                return
             storing, problem = deploy["storingFiles"], deploy.get("problem")
             if deploy["state"] == "failed":
                 raise DeployFailed(deploy, problem or "a file was not stored")
@@ -183,42 +210,27 @@ class Deployment:
             time.sleep(POLL_INTERVAL_S)
 
 
-def collect(files: SiteFiles) -> dict[str, Content]:
-    """Returns the content of each path, without hidden files except `.assetsignore`."""
-    if not isinstance(files, Mapping):
-        root = Path(files).resolve(strict=True)
-        return dict(walk(root, root))
-    contents = dict[str, Content]()
-    for path, content in files.items():
-        # A string could be either text or a file name.
-        if not isinstance(content, bytes | os.PathLike):
-            kind = type(content).__name__
-            raise TypeError(f"cannot deploy a {kind} object as {path}; pass bytes or a Path")
-        if not is_hidden(path):
-            contents[path] = content if isinstance(content, bytes) else Path(content)
-    return contents
+def select(files: SiteFiles, options: DeployOptions) -> Selection:
+    """Validates the options, and finds the files."""
+    if options.branch == "" and not options.preview:
+        raise ValueError("branch is empty, so the deploy would go live; name one, or pass None")
+    return Selection(files, as_list(options.allow))
 
 
-def walk(root: Path, folder: Path) -> Iterator[tuple[str, Content]]:
-    """Yields the files below `folder`. A symbolic link must point to a file inside `root`."""
-    for entry in sorted(folder.iterdir()):
-        path = entry.relative_to(root).as_posix()
-        if is_hidden(f"{path}/" if entry.is_dir() else path):
-            continue
-        if entry.is_dir() and not entry.is_symlink():
-            yield from walk(root, entry)
-        elif entry.is_file() and entry.resolve().is_relative_to(root):
-            yield path, entry
-        else:
-            raise ValueError(f"{entry} is not a file inside {root}; replace it with a copy")
+def as_list(values: Sequence[str]) -> list[str]:
+    return [values] if isinstance(values, str) else list(values)
 
 
-def is_hidden(path: str) -> bool:
-    """Returns whether to skip a path. The control plane rejects "." and "..", so they are kept."""
-    if path == ASSETS_IGNORE:
-        return False
-    segments = path.removeprefix(".well-known/").split("/")
-    return any(segment.startswith(".") and segment not in (".", "..") for segment in segments)
+def link_error(risks: list[Risk]) -> ApiError:
+    """Reports symbolic links as the control plane reports other risks."""
+    parts = [
+        f'{risk["message"]}; to accept this, add "{risk["value"]}" to `allow`'
+        for risk in risks[:MAX_QUOTED_LINKS]
+    ]
+    if len(risks) > MAX_QUOTED_LINKS:
+        parts.append(f"and {len(risks) - MAX_QUOTED_LINKS} more")
+    message = f"the review stopped the request: {'; '.join(parts)}"
+    return ApiError(409, "RISKS_NOT_ACCEPTED", message, risks=tuple(risks))
 
 
 def batches(files: dict[str, Content]) -> Iterator[list[tuple[str, Content]]]:
@@ -233,23 +245,6 @@ def batches(files: dict[str, Content]) -> Iterator[list[tuple[str, Content]]]:
         batch_bytes += size
     if batch:
         yield batch
-
-
-def size_of(content: Content) -> int:
-    return len(content) if isinstance(content, bytes) else content.stat().st_size
-
-
-def read(content: Content) -> bytes:
-    return b"".join(chunks(content))
-
-
-def chunks(content: Content) -> Iterator[bytes]:
-    if isinstance(content, bytes):
-        yield content
-        return
-    with content.open("rb") as stream:
-        while chunk := stream.read(CHUNK_BYTES):
-            yield chunk
 
 
 def retry(send: Callable[[], Result]) -> Result:

@@ -3,7 +3,7 @@
 import json
 from http.client import HTTPResponse
 
-from .generated.schemas import Deploy, FieldProblem, File
+from .generated.schemas import Deploy, FieldProblem, File, Risk
 
 
 class ApiError(Exception):
@@ -17,8 +17,9 @@ class ApiError(Exception):
         request_id: str = "",
         fields: tuple[FieldProblem, ...] = (),
         retry_after: int | None = None,
+        risks: tuple[Risk, ...] = (),
     ) -> None:
-        super().__init__(status, code, message, request_id, fields, retry_after)
+        super().__init__(status, code, message, request_id, fields, retry_after, risks)
         self.status = status
         """HTTP status code."""
         self.code = code
@@ -30,6 +31,8 @@ class ApiError(Exception):
         self.fields = fields
         self.retry_after = retry_after
         """Seconds to wait before retrying, from the Retry-After header."""
+        self.risks = risks
+        """The risks that stopped a deploy or an upload, if the code is "RISKS_NOT_ACCEPTED"."""
 
     def __str__(self) -> str:
         suffix = f" (request {self.request_id})" if self.request_id else ""
@@ -54,6 +57,7 @@ class ApiError(Exception):
             error.get("requestId") or response.headers.get("x-request-id", ""),
             tuple(error.get("fields") or ()),
             int(retry_after) if retry_after.isdecimal() else None,
+            tuple(error.get("risks") or ()),
         )
 
     of = from_response
