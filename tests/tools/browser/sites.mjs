@@ -18,6 +18,7 @@ await withBrowser(modules, async (browser) => {
   const deploy = async (folder, label, value, newFiles) => {
     await page.locator("input[data-choose=folder]").setInputFiles(folder);
     await page.getByLabel(label).fill(value);
+    await press("Skip 1 flagged path");
     await page.getByText(`Stores ${newFiles} file`).waitFor();
     await press("Deploy 2 files");
     const result = page.getByRole("dialog", { name: "Deployed to blog" });

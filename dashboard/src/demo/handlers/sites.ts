@@ -4,6 +4,7 @@ import type { Deploy, Domain, Site } from "@wcdn/client";
 import { isObjectId } from "@/pages/sites/walrus/site";
 import { MockApiError, type MockHandlers, withRevision } from "../control-plane";
 import { createMockState } from "../mock-state";
+import { mockReview } from "../review";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
 import { recordCacheChange } from "./purges";
 import { walrusSiteHost } from "./walrus-sites";
@@ -144,12 +145,16 @@ export const handlers: MockHandlers = {
     return { change: recordCacheChange("names", 1) };
   },
   listDeploys: ({ site }) => ({ items: store.value.deploys.filter((item) => item.site === site) }),
+  reviewDeploy: ({ site, body }) => ({
+    ...mockReview(body.files.map(({ path }) => path)),
+    siteExists: store.value.sites.some(({ name }) => name === site),
+  }),
   createDeploy: ({ site, body: { files, message = null, preview } }) => {
     const id = String(store.value.deploys.length).padStart(12, "d");
     const deploy = { ...mockDeploy(site, id, "ready", 0), files: files.length, message };
     store.value.deploys.unshift(deploy);
     if (preview) previews.value.add(id);
-    return { ...deploy, missing: [], warnings: [] };
+    return { ...deploy, missing: [], ...mockReview([]) };
   },
   getDeploy: ({ deploy }) => findDeploy(deploy),
   publishDeploy: ({ deploy }) =>

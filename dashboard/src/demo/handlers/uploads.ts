@@ -6,6 +6,7 @@ import { enqueueUploads, pauseUploads, useUploads } from "@/pages/uploads/queue"
 import { setTransport } from "@/pages/uploads/send";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockFile, VAULTS } from "../fixtures";
+import { mockReview } from "../review";
 import { REGIONS } from "../scenario";
 
 const PROGRESS_TICK_MS = 200;
@@ -55,6 +56,7 @@ export const handlers: MockHandlers = {
     const blobs = Math.ceil(files.length / 600);
     return { costFrost: blobs * 36_000_000 + bytes * 3, blobs, files: files.length, bytes };
   },
+  reviewUpload: ({ body }) => mockReview(body.files.map(({ name }) => name)),
   getUpload: ({ id }) => {
     const upload = completedUploads.get(id);
     if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");

@@ -1,7 +1,13 @@
-/** Dialog that confirms a deploy, runs it, and shows its progress and result. */
+/** Dialog that reviews a deploy, runs it, and shows its progress and result. */
 
 import { useMutation } from "@tanstack/react-query";
-import type { DeployProgress, DeployResult } from "@wcdn/client";
+import {
+  ApiError,
+  type DeployOptions,
+  type DeployProgress,
+  type DeployResult,
+  type SiteFile,
+} from "@wcdn/client";
 import { useEffect, useRef, useState } from "react";
 import { callApi } from "@/api/calls";
 import { invalidateOperations } from "@/api/queries";
@@ -9,13 +15,14 @@ import { useCanCall, useSession } from "@/api/session";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
 import { EstimatedCost, useCostEstimate } from "@/pages/uploads/estimate";
-import { SensitivePathList } from "@/pages/uploads/sensitive-list";
+import { ReviewFindings } from "@/pages/uploads/review-findings";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Notice } from "@/ui/notice";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { INVALIDATED_BY_SITE_CHANGE } from "./change";
+import { useDeployReview } from "./deploy-review";
 import { DeployProgressDialog, DeployResultDialog } from "./deploy-status";
 import type { SiteFolder } from "./folder";
 import { useSite, useSites } from "./query";
@@ -40,27 +47,18 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
   const [newName, setNewName] = useState("");
   const [message, setMessage] = useState("");
   const [preview, setPreview] = useState(isPreviewOnly);
-  const [included, setIncluded] = useState<readonly string[]>([]);
-  const [isFolderConfirmed, setFolderConfirmed] = useState(!folder.isProjectRoot);
+  const [spaChoice, setSpaChoice] = useState<boolean>();
   const [progress, setProgress] = useState<DeployProgress>();
   const abort = useRef<AbortController>(undefined);
   // Leaving the page must not publish a deploy in the background.
   useEffect(() => () => abort.current?.abort(), []);
 
   const site = existingSite || newName.trim();
-  const files = folder.files.filter(({ finding }) => !finding || included.includes(finding.path));
-  const input = [...files, ...folder.ignoreFiles];
-  const allow = included.filter((path) =>
-    files.some(({ finding }) => finding?.reason === "serverCode" && finding.path === path),
-  );
-  // The control plane checks whether a rule covers "/".
-  const mayHaveHome = files.some(({ path }) => path === "index.html" || path === "_redirects");
-  const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
   const selected = useSite(existingSite).data;
   const siteNames = new Set(useSites().items?.map(({ name }) => name));
   if (existingSite) siteNames.add(existingSite);
-  const deploy = useMutation<DeployResult>({
-    mutationFn: async () => {
+  const deploy = useMutation<DeployResult, Error, { files: SiteFile[]; options: DeployOptions }>({
+    mutationFn: async ({ files, options }) => {
       abort.current = new AbortController();
       const { signal } = abort.current;
       setProgress(undefined);
@@ -69,17 +67,27 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
         await callApi("createSite", { body: { name: site } });
         setExistingSite(site);
       }
-      const options = { message, preview, allow, signal, onProgress: setProgress };
-      return useSession.getState().client.deploy(site, input, options);
+      const { client } = useSession.getState();
+      return client.deploy(site, files, { ...options, signal, onProgress: setProgress });
     },
     onSettled: () => invalidateOperations(INVALIDATED_BY_SITE_CHANGE),
   });
 
+  const isEditing = !deploy.isPending && !deploy.isSuccess;
+  const isNewSite = !existingSite;
+  const attempt = deploy.submittedAt;
+  const planned = { folder, site, isNewSite, preview, spa: spaChoice, attempt };
+  const review = useDeployReview(planned, isEditing);
+  const reviewed = review.query.data;
+  const spa = spaChoice ?? reviewed?.spa ?? false;
+  const files = folder.files.filter(({ path }) => review.isKept(path));
+  const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
   const estimate = useCostEstimate(
-    [existingSite, included],
+    [existingSite, review.excluded, files.length],
     (signal) =>
-      useSession.getState().client.estimateDeploy(existingSite || null, input, { signal }),
-    !deploy.isPending && !deploy.isSuccess,
+      useSession.getState().client.estimateDeploy(existingSite || null, files, { signal }),
+    // The review decides which files are skipped.
+    isEditing && (site === "" || review.query.isSuccess),
   );
 
   if (deploy.data) {
@@ -90,6 +98,14 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
     return <DeployProgressDialog site={site} progress={progress} cancel={cancel} />;
   }
   const isCancelled = abort.current?.signal.aborted ?? false;
+  const isNameTaken = isNewSite && reviewed?.siteExists;
+  const failure = deploy.error instanceof ApiError ? text.failures[deploy.error.code] : undefined;
+  const submit = () => {
+    // The control plane gets the files that it has reviewed, and skips the same ones.
+    const included = folder.files.filter(({ path }) => review.isIncluded(path));
+    const options = { message, preview, spa, ...review.acceptance };
+    deploy.mutate({ files: included, options }, { onSuccess: () => onDeployed(site) });
+  };
   return (
     <FormDialog
       wide
@@ -97,14 +113,16 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
       title={text.title}
       submitLabel={(preview ? text.previewAction : text.action)(files.length)}
       close={close}
-      onSubmit={() => deploy.mutate(undefined, { onSuccess: () => onDeployed(site) })}
-      mutation={{ isPending: false, error: isCancelled ? null : deploy.error }}
-      isReady={mayHaveHome && isFolderConfirmed && site !== "" && !estimate.isPending}
+      onSubmit={submit}
+      mutation={{ isPending: false, error: isCancelled || failure ? null : deploy.error }}
+      isReady={review.isCleared && !isNameTaken && !estimate.isPending}
       command={wcdnCommand("deploy", [folder.name ?? "DIR"], {
         site: site || "NAME",
         message: message || undefined,
         preview,
-        allow,
+        spa,
+        exclude: review.excluded.map(toExcludePattern),
+        ...review.acceptance,
       })}
     >
       <p>
@@ -116,24 +134,6 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
           </small>
         )}
       </p>
-      {mayHaveHome && <EstimatedCost estimate={estimate} />}
-      {!mayHaveHome && (
-        <Notice tone="bad">{folder.files.length > 0 ? text.noIndex : text.empty}</Notice>
-      )}
-      {mayHaveHome && folder.isProjectRoot && (
-        <Notice tone="warn">
-          {text.projectRoot}
-          <LabeledCheckbox checked={isFolderConfirmed} onCheckedChange={setFolderConfirmed}>
-            {text.projectRootConfirm}
-          </LabeledCheckbox>
-        </Notice>
-      )}
-      {folder.files.some(({ finding }) => finding) && (
-        <Notice tone="warn">
-          {text.sensitive}
-          <SensitivePathList files={folder.files} included={included} setIncluded={setIncluded} />
-        </Notice>
-      )}
       <Field label={text.site} hint={selected?.liveDeploy && !preview && text.replaces(site)}>
         {(control) => (
           <Select
@@ -176,10 +176,31 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
       <LabeledCheckbox checked={preview} disabled={isPreviewOnly} onCheckedChange={setPreview}>
         {text.preview}
       </LabeledCheckbox>
-      <p className="text-muted-foreground">
-        {text.cost} {selected && selected.protection !== "none" ? text.encrypted : text.unencrypted}
-      </p>
+      <LabeledCheckbox checked={spa} onCheckedChange={setSpaChoice}>
+        {text.spa}{" "}
+        {spa && spaChoice === undefined && (
+          <small className="block text-xs text-muted-foreground">{text.spaPreselected}</small>
+        )}
+      </LabeledCheckbox>
       {isCancelled && <Notice>{text.cancelled}</Notice>}
+      {failure && <Notice tone="warn">{failure}</Notice>}
+      {isNameTaken ? (
+        <Notice tone="bad">{text.nameTaken(site)}</Notice>
+      ) : (
+        <ReviewFindings review={review} />
+      )}
+      {!review.query.isError && <EstimatedCost estimate={estimate} />}
+      <p className="text-muted-foreground">
+        {text.cost}{" "}
+        {(reviewed?.review.encrypted ?? (selected && selected.protection !== "none"))
+          ? text.encrypted
+          : text.unencrypted}
+      </p>
     </FormDialog>
   );
+}
+
+/** Returns the gitignore pattern that matches exactly this file or folder. */
+function toExcludePattern(path: string): string {
+  return `/${path.replace(/[*?[\]{}\\]/g, "\\$&")}`;
 }

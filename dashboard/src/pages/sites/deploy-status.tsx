@@ -3,11 +3,11 @@
 import { Link } from "@tanstack/react-router";
 import type { DeployProgress, DeployResult, Site } from "@wcdn/client";
 import { formatWal } from "@/format/cost";
-import { escapeInvisible } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { VisitSiteLink } from "@/pages/files/site";
 import { useReceipt } from "@/pages/purges/receipt";
 import { receiptStatus } from "@/pages/purges/status";
+import { WarningList } from "@/pages/uploads/review-findings";
 import { Button } from "@/ui/button";
 import { useConfirmUnload } from "@/ui/confirm-unload";
 import { CopyableId } from "@/ui/copy";
@@ -85,15 +85,7 @@ export function DeployResultDialog({ result, site, close }: ResultProps) {
           ],
         ]}
       />
-      {result.warnings.length > 0 && (
-        <Notice tone="warn">
-          <ul aria-label={text.warnings} className="grid gap-1 wrap-anywhere">
-            {[...new Set(result.warnings)].map((warning) => (
-              <li key={warning}>{escapeInvisible(warning)}</li>
-            ))}
-          </ul>
-        </Notice>
-      )}
+      <WarningList warnings={result.warnings} />
       {change ? <ReceiptNotice id={change.id} /> : <Notice>{words.receipt.delayed}</Notice>}
     </Dialog>
   );

@@ -62,22 +62,18 @@ export const words = selectTranslation({
       contents: (count: number, size: string) => `${formatFileCount(count)}, ${size}`,
       hidden: (count: number) =>
         `Skipped: ${plural(count, "1 hidden file", "# hidden files")}. Only .well-known/ is deployed from hidden paths.`,
-      sensitive:
-        "These files may contain secrets or server code, and are skipped unless you select them. The check looks only at names, not contents.",
-      projectRoot:
-        "This folder looks like a project root, so deploying it would publish your source code. Choose your build folder, such as dist.",
-      projectRootConfirm: "Deploy this folder anyway",
-      empty: "The folder has no files to deploy. Choose your build folder, such as dist.",
-      noIndex:
-        "The files to deploy have no index.html at the top level, and no _redirects. Choose your build folder, such as dist.",
       site: "Site",
       newSite: "New site",
       chooseSite: "Choose a site",
       name: "Site name",
       nameHint:
         "The first part of the site's host name: up to 48 lowercase letters, digits and single hyphens, with no hyphen at either end.",
+      nameTaken: (site: string) =>
+        `The site name ${site} is taken. Choose that site, or another name.`,
       message: "Message (optional)",
       preview: "Publish as a preview at its own URL, without changing the live site",
+      spa: "Single-page app: serve the app at every path that has no file or rule",
+      spaPreselected: "Selected because the live deploy has a single-page fallback.",
       replaces: (site: string) => `This deploy replaces the live version of ${site}.`,
       cost: "New content is stored on Walrus and renewed automatically. Each renewal costs WAL.",
       encrypted: "New content is encrypted before it is stored.",
@@ -96,7 +92,12 @@ export const words = selectTranslation({
       keepOpen: "Keep this tab open. The live site does not change until every file is stored.",
       cancel: "Cancel deploy",
       cancelled: "The deploy was cancelled. The live site is unchanged.",
-      warnings: "Warnings",
+      failures: {
+        RISKS_NOT_ACCEPTED:
+          "Nothing was published, because the deploy has a risk that you have not accepted. Check the risks, then deploy again.",
+        DEPLOY_CONFLICT:
+          "This deploy was overtaken by a newer deploy, a rollback or a promotion. To make these files live anyway, deploy them again.",
+      } as Record<string, string>,
       uploaded: "New files",
       close: "Close",
     },
@@ -134,7 +135,7 @@ export const words = selectTranslation({
       action: "Promote preview",
     },
     switchDetail:
-      "Every edge switches to this deploy. Nothing is uploaded, and you can switch back.",
+      "Every edge switches to this deploy. Nothing is uploaded, and you can switch back. Deploys that are still in progress will not go live.",
     switchProtected:
       "The site has not switched yet. This deploy has content that was password-protected, and anyone could read it once the deploy is live.",
     makePublic: "Make the protected content public",

@@ -4,7 +4,11 @@ import type { SelectedFile } from "./queue";
 
 /** Returns the files of an `<input type="file">`, with or without `webkitdirectory`. */
 export function filesFromInput(files: FileList | null): SelectedFile[] {
-  return [...(files ?? [])].map((file) => ({ file, name: file.webkitRelativePath || file.name }));
+  return [...(files ?? [])].map((file) => {
+    // Chromium turns a backslash in the name into a slash in the path. The review must see the real name.
+    const folder = file.webkitRelativePath?.slice(0, -file.name.length) ?? "";
+    return { file, name: folder + file.name };
+  });
 }
 
 /** Returns the dropped files, descending into folders recursively. */

@@ -6,7 +6,7 @@ import { useId } from "react";
 import { formatWal } from "@/format/cost";
 import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
-import { Notice } from "@/ui/notice";
+import { WarningList } from "./review-findings";
 import { words } from "./words";
 
 /** The confirm button waits for the estimate, so a slow estimate must fail. */
@@ -53,17 +53,7 @@ function ExceededLimits({ estimate }: { estimate: CostEstimate }) {
   const { oversizedFiles = [], maxFileBytes = 0, warnings = [] } = estimate;
   const limit = formatQuantity(byteQuantity(maxFileBytes));
   const rejected = oversizedFiles.length > 0 ? [text.oversized(oversizedFiles.length, limit)] : [];
-  const messages = [...new Set([...rejected, ...warnings])];
-  if (messages.length === 0) return null;
-  return (
-    <Notice tone="warn">
-      <ul className="grid gap-1 wrap-anywhere">
-        {messages.map((message) => (
-          <li key={message}>{escapeInvisible(message)}</li>
-        ))}
-      </ul>
-    </Notice>
-  );
+  return <WarningList warnings={[...rejected, ...warnings]} />;
 }
 
 function describeEstimate({ data, error }: UseQueryResult<CostEstimate>): [string, string?] {

@@ -240,22 +240,37 @@ describe("the page of uploads", () => {
     expect([...sending.keys()]).toEqual(["dist/a", "b"]);
   });
 
-  it("lists sensitive files before sending anything, and skips those not selected", async () => {
+  it("lists the risks before sending anything, and omits litter and skipped files", async () => {
     await visitPage("/uploads?vault=docs");
     await waitFor(() => expect(input("folder")).toBeTruthy());
-    const paths = [".env", ".git/HEAD", ".git/refs/main", "ca.pem", "index.html"];
+    const paths = [".env", ".git/HEAD", ".git/refs/main", "id_rsa", "index.html", "Thumbs.db"];
     await userEvent.upload(
       input("folder"),
       paths.map((path) => inFolder(`app/${path}`)),
     );
     const dialog = within(await screen.findByRole("dialog"));
+    expect(await dialog.findAllByRole("checkbox", { checked: false })).toHaveLength(3);
+    await dialog.findByText(/^Stores 5 files/);
+    expect(dialog.getByLabelText(/^Allow \.git\/ sensitive/)).toBeTruthy();
+    await userEvent.click(dialog.getByLabelText(/^Allow id_rsa/));
+    await userEvent.click(dialog.getByRole("button", { name: "Upload 5 files, skip 1 file" }));
     expect(states()).toEqual([]);
-    expect(dialog.getAllByRole("checkbox", { checked: false })).toHaveLength(3);
-    expect(dialog.getByLabelText("app/.git/ (version control data)")).toBeTruthy();
-    expect(dialog.getByRole("button", { name: "Upload 1 file, skip 4 files" })).toBeTruthy();
-    await userEvent.click(dialog.getByLabelText(/ca\.pem/));
-    await confirm("Upload 2 files, skip 3 files");
-    expect(names()).toEqual(["ca.pem", "index.html"]);
+    await userEvent.click(dialog.getByRole("button", { name: "Skip 2 flagged paths" }));
+    await confirm("Upload 2 files, skip 4 files");
+    expect(names()).toEqual(["id_rsa", "index.html"]);
+  });
+
+  it("sends the rule files to the review, and uploads nothing if it fails", async () => {
+    await visitPage("/uploads?vault=docs", {
+      reviewUpload: ({ body }) => {
+        throw new MockApiError(409, "HEADERS_FILE_REFUSED", `refused ${body.headers}`);
+      },
+    });
+    await waitFor(() => expect(input("folder")).toBeTruthy());
+    await userEvent.upload(input("folder"), ["dist/_headers", "dist/a"].map(inFolder));
+    await screen.findByText("refused text");
+    await userEvent.click(screen.getByRole("button", { name: "Upload 2 files" }));
+    expect(states()).toEqual([]);
   });
 
   it("checks a top folder whose name is not stored, and sends nothing on cancel", async () => {
@@ -263,7 +278,10 @@ describe("the page of uploads", () => {
     await waitFor(() => expect(input("folder")).toBeTruthy());
     await userEvent.upload(input("folder"), inFolder(".ssh/config"));
     const dialog = within(await screen.findByRole("dialog"));
+    await dialog.findByLabelText(/^Allow \.ssh\//);
     expect(dialog.getByRole<HTMLButtonElement>("button", { name: /^Upload/ }).disabled).toBe(true);
+    await userEvent.click(dialog.getByRole("button", { name: "Skip 1 flagged path" }));
+    await dialog.findByRole("button", { name: "Upload 0 files, skip 1 file" });
     await userEvent.click(dialog.getByRole("button", { name: "Cancel" }));
     expect(screen.queryByRole("dialog")).toBeNull();
     expect(states()).toEqual([]);

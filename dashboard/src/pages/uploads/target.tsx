@@ -18,7 +18,6 @@ import { ConfirmUploadDialog, type UploadSelection } from "./confirm-dialog";
 import { FullPageDropZone } from "./drop";
 import { withoutTopFolder } from "./dropped";
 import type { SelectedFile } from "./queue";
-import { matchSensitivePath } from "./sensitive";
 import { words } from "./words";
 
 interface Props {
@@ -43,12 +42,10 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   const [unconfirmed, setUnconfirmed] = useState<readonly UploadSelection[]>([]);
   const onFiles = (picked: SelectedFile[]) => {
     if (!vault || picked.length === 0) return;
-    // The local path is checked, because the top folder may itself be sensitive.
-    const findings = picked.map(({ name }) => matchSensitivePath(name));
-    const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
-      ({ file, name }, index) => ({ file, name: inFolder(name), finding: findings[index] }),
-    );
-    const selection = { id: crypto.randomUUID(), vault, files };
+    const stored = isContentsOnly ? withoutTopFolder(picked) : picked;
+    const files = stored.map(({ file, name }) => ({ file, name: inFolder(name) }));
+    const omittedFolder = stored === picked ? undefined : picked[0]?.name.split("/")[0];
+    const selection = { id: crypto.randomUUID(), vault, files, omittedFolder };
     setUnconfirmed((earlier) => [...earlier, selection]);
   };
   if (vaults?.length === 0) return <NoVaults />;

@@ -43,21 +43,20 @@ export const words = selectTranslation({
       failed: "Could not estimate the cost. You can continue without an estimate.",
       timeout: "The estimate timed out.",
     },
-    sensitive: {
-      encrypted: (vault: string) =>
-        `Some files may contain secrets. They are encrypted on Walrus, but anyone who can download from vault ${vault} can read them.`,
-      unencrypted: (vault: string) =>
-        `Some files may contain secrets, and vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault.`,
-      skipped:
-        "The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.",
-      reasons: {
-        environment: "environment variables",
-        versionControl: "version control data",
-        key: "private key",
-        credentials: "credentials",
-        history: "local history",
-        serverCode: "server code",
-      },
+    review: {
+      loading: "Reviewing the files…",
+      failed: "The review failed",
+      retry: "Retry review",
+      riskList: "Risks",
+      risks: (count: number) => `The review found ${plural(count, "1 risk", "# risks")}.`,
+      instructions: "Nothing is uploaded until you accept each risk or remove its cause.",
+      unencrypted: "These files will be public on Walrus, even after you delete them.",
+      allow: "Allow",
+      accept: "Accept",
+      skip: (count: number) => plural(count, "Skip 1 flagged path", "Skip # flagged paths"),
+      skipped: "Skipped:",
+      undoSkip: "Undo",
+      warnings: "Warnings",
     },
     confirm: {
       publicVault: (vault: string) =>
