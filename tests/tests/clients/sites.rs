@@ -1,4 +1,4 @@
-//! Default builds of a Vite React app and of a MkDocs site work in Chromium after one `wcdn deploy`.
+//! Deploys as users run them: real builds work in Chromium, and every client gets the same review.
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
@@ -10,6 +10,9 @@ use wcdn_tests::{
     sites,
     tools::{in_python, script, tool},
 };
+
+#[path = "sites/review.rs"]
+mod review;
 
 /// The default theme, except that it does not load highlight.js from a public CDN.
 const MKDOCS_CONFIG: &str = "site_name: Manual\ntheme: {name: mkdocs, highlightjs: false}\n";
@@ -39,14 +42,20 @@ async fn build_docs(dir: &Path) {
     run(mkdocs().arg("build").current_dir(dir)).await;
 }
 
-/// Deploys a directory to a new site, and returns the URL that the CLI prints.
-async fn deploy(fleet: &Fleet, home: &Path, dir: &str, site: &str) -> String {
+/// Returns the command that deploys `dir`, which is relative to `home`.
+fn deploy_command(fleet: &Fleet, home: &Path, dir: &str, site: &str) -> Command {
     let control_plane = fleet.cluster.control_plane().unwrap();
     let mut wcdn = Command::new(program("wcdn"));
-    wcdn.args(["deploy", dir, "--site", site, "--json"]).current_dir(home).env_clear();
+    wcdn.args(["deploy", dir, "--site", site]).current_dir(home).env_clear();
     wcdn.env("HOME", home).env("WCDN_API_KEY", &control_plane.key);
     wcdn.env("WCDN_ENDPOINT", format!("http://{}", control_plane.grpc));
-    let result: Value = serde_json::from_slice(&run(&mut wcdn).await).unwrap();
+    wcdn
+}
+
+/// Deploys a directory to a new site, and returns the URL that the CLI prints.
+async fn deploy(fleet: &Fleet, home: &Path, dir: &str, site: &str) -> String {
+    let output = run(deploy_command(fleet, home, dir, site).arg("--json")).await;
+    let result: Value = serde_json::from_slice(&output).unwrap();
     let url = result["url"].as_str().unwrap();
     let expected = format!("http://{site}.localhost:{}", fleet.address().port());
     assert_eq!(url.trim_end_matches('/'), expected);
