@@ -236,4 +236,4 @@ fn up_to<'a>(folders: &'a str, name: &str) -> Option<&'a str> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

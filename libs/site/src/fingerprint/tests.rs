@@ -6,7 +6,7 @@ use super::{
 };
 
 /// The file lists of whole builds. Their folder's README describes the format.
-const BUILDS: [&str; 10] = [
+pub(crate) const BUILDS: [&str; 10] = [
     include_str!("../../tests/builds/angular.txt"),
     include_str!("../../tests/builds/astro.txt"),
     include_str!("../../tests/builds/blazor.txt"),

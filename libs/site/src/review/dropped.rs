@@ -49,6 +49,8 @@ pub(super) fn parse_unhashed(redirects: &[u8], headers: &[u8]) -> Rules {
 }
 
 /// Returns the pattern of a live single-page fallback whose routes would return 404.
+///
+/// A rule that the new deploy repeats is not dropped. If its page is missing, the live deploy may lack it too.
 pub(super) fn fallback_pattern(
     live_redirects: &[u8],
     live: &Rules,
@@ -58,10 +60,15 @@ pub(super) fn fallback_pattern(
     let text = String::from_utf8_lossy(live_redirects);
     let sources = text.split(['\r', '\n']).filter_map(|line| line.split_whitespace().next());
     let prefixes = sources.filter_map(|source| source.strip_prefix('/')?.strip_suffix('*'));
+    let page = |rules: &Rules, route: &str| match select(rules, route, None, |name| {
+        (!name.contains(PROBE)).then_some(())
+    }) {
+        Selection::File { name, status, .. } if status.is_success() => name,
+        _ => None,
+    };
     let dropped = [""].into_iter().chain(prefixes).find(|prefix| {
         let route = format!("{prefix}{PROBE}");
-        let selection = select(live, &route, None, |name| (!name.contains(PROBE)).then_some(()));
-        matches!(selection, Selection::File { status, .. } if status.is_success())
+        page(live, &route).is_some_and(|served| page(new, &route) != Some(served))
             && !checks::responds(new, &route, &has_file)
             // An unsupported rule is a risk of its own.
             && new.unsupported_rule(route.as_str(), None).is_none()
@@ -104,6 +111,7 @@ mod tests {
                 "/a/* /.unsupported/proxy 501\n/* /index.html 200",
                 None,
             ),
+            ("/api/* /api 200", "/api/* /api 200", None),
             ("", "", None),
         ] {
             let parse = |redirects: &str| Rules::parse_for_site(redirects.as_bytes(), b"");

@@ -3,7 +3,7 @@ use super::{
     deploy::{LiveRules, PlannedDeploy, ReviewedDeploy},
     upload::{Destination, UnsafeHeaders, UploadedFile},
 };
-use crate::{HEADERS, MAX_FILE, REDIRECTS, merge::RuleSources};
+use crate::{HEADERS, MAX_FILE, REDIRECTS, fingerprint::tests::BUILDS, merge::RuleSources};
 
 /// Rule files by name.
 type RuleFiles<'a> = &'a [(&'a str, &'a str)];
@@ -101,6 +101,26 @@ fn ordinary_builds_have_no_risks() {
         let review = first_deploy(paths, &[(REDIRECTS, "/* /404.html 404")], "");
         assert_eq!(summary(&review), "", "{paths}");
         assert!(review.skipped.is_empty() && review.hints.is_empty(), "{review:?}");
+    }
+}
+
+#[test]
+fn a_real_build_has_no_risk_in_its_first_deploy_or_in_the_next() {
+    let adapter_rules = ["", "/* /index.html 200", "* /.netlify/functions/render 200"];
+    for (list, redirects) in BUILDS.into_iter().flat_map(|it| adapter_rules.map(|rule| (it, rule)))
+    {
+        let (tool, lines) = list.split_once('\n').unwrap();
+        let paths: Vec<_> = lines.lines().map(|line| line.split_once(' ').unwrap().1).collect();
+        let paths = paths.join(" ");
+        let mut stored = Vec::new();
+        for _ in 0..2 {
+            let live = LiveRules { redirects: &stored, ..LiveRules::default() };
+            let reviewed = deploy(&paths, &[(REDIRECTS, redirects)], live, "");
+            assert_eq!(summary(&reviewed.review), "", "{tool}: {redirects}");
+            assert!(reviewed.new_content_risks.is_empty(), "{tool}: {reviewed:?}");
+            assert!(reviewed.errors.is_empty() && reviewed.omitted.is_empty(), "{tool}");
+            stored = reviewed.redirects;
+        }
     }
 }
 
