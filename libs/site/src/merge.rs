@@ -117,29 +117,20 @@ pub fn vault_problems(name: &str, start: &[u8], size: u64) -> Vec<Problem> {
         let reason = &ignored.reason;
         let severity = reason.severity();
         let line = ignored.line.and_then(|number| lines.get(number - 1));
-        let message = match line {
+        let line = line.filter(|_| name == REDIRECTS);
+        let message = match line.and_then(|line| ErrorRule::for_vault_line(line, reason)) {
             _ if *reason == Reason::IgnoredPath => continue,
             _ if severity != Severity::Unsupported => reason.to_string(),
-            Some(line) if name == REDIRECTS => {
-                let error = ErrorRule::for_line(&String::from_utf8_lossy(line), reason);
-                format!("{reason}; {}", describe_effect_in_vault(&error))
-            }
+            Some(error) if error.source != "/*" => format!(
+                "{reason}; if accepted, requests for {:?} get status 501 instead of the page of a \
+                 later, broader rewrite",
+                excerpt(&error.source)
+            ),
             _ => format!("{reason}; if accepted, edges ignore it"),
         };
         problems.push(Problem { severity, place: ignored.place(name), message });
     }
     problems
-}
-
-fn describe_effect_in_vault(error: &ErrorRule) -> String {
-    if !error.source.starts_with('/') || error.source == "/*" {
-        return "if accepted, edges ignore it".to_owned();
-    }
-    format!(
-        "if accepted, requests for {:?} get status 501 instead of the page of a later, broader \
-         rewrite",
-        excerpt(&error.source)
-    )
 }
 
 fn serves_any_route(redirects: &[u8], files: &BTreeSet<&str>) -> bool {

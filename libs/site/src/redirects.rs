@@ -130,12 +130,10 @@ impl Redirects {
     }
 
     fn add_ignored(&mut self, text: &[u8], line: usize, reason: &Reason) {
-        if self.errors.len() >= MAX_RULES {
-            return;
-        }
-        let ErrorRule { source, cause, .. } =
-            ErrorRule::for_line(&String::from_utf8_lossy(text), reason);
-        if let Some(from) = PathPattern::parse(&source).filter(|it| it.origin.is_none()) {
+        if self.errors.len() < MAX_RULES
+            && let Some(ErrorRule { source, cause, .. }) = ErrorRule::for_vault_line(text, reason)
+            && let Some(from) = PathPattern::parse(&source)
+        {
             self.errors.add(from, ErrorEntry { line, cause, origin: ErrorOrigin::IgnoredLine });
         }
     }

@@ -97,6 +97,18 @@ impl ErrorRule {
         Self { is_forced, ..rule }
     }
 
+    /// Creates the rule for a line of a website vault, if the line was meant for every request to exactly those paths.
+    ///
+    /// The vault's owner may never have accepted the error, so it must not affect requests that later rules answer correctly.
+    pub(crate) fn for_vault_line(line: &[u8], reason: &Reason) -> Option<Self> {
+        let line = normalize_blanks(&String::from_utf8_lossy(line));
+        let rule = Self::for_line(&line, reason);
+        let is_exact = words(&line).next() == Some(rule.source.as_str())
+            && rule.source.starts_with('/')
+            && rule.cause != UnsupportedCause::Condition;
+        is_exact.then_some(rule)
+    }
+
     /// Returns the line for `_redirects`.
     pub(crate) fn text(&self) -> String {
         let force = if self.is_forced { "!" } else { "" };
@@ -143,14 +155,14 @@ fn covering_pattern(source: &str) -> String {
     if is_supported(&without_query) {
         return without_query;
     }
-    let mut pattern = format!("{origin}/*");
+    let mut start = format!("{origin}/");
     for folder in path.split_inclusive('/').take_while(|it| it.ends_with('/') && !it.contains('*'))
     {
-        let longer = format!("{}{folder}*", pattern.trim_end_matches('*'));
-        if !is_supported(&longer) {
+        // Each folder is checked alone, so that the time is linear in the length of the source.
+        if start.len() + folder.len() >= MAX_SOURCE_BYTES || !is_supported(&format!("/{folder}*")) {
             break;
         }
-        pattern = longer;
+        start.push_str(folder);
     }
-    pattern
+    start + "*"
 }

@@ -50,6 +50,8 @@ fn an_unsupported_rule_returns_an_error_instead_of_falling_through() {
         ("/shop?id=1 /item", "shop", "501 Pattern"),
         ("/shop/*/:id /item", "shop/a/b", "501 Pattern"),
         ("/shop/*/:id /item", "gallery", "200 index.html"),
+        ("/:lang/shop/%ff/a /item", "de/shop/cart", "501 Pattern"),
+        ("/:lang/shop/%ff/a /item", "de/gallery", "200 index.html"),
         ("/:name.php https://b.test/:name 200!", "docs", "200 docs.html"),
         ("/a /b 304", "a", "501 Status"),
         ("/a mailto:a@a.test", "a", "501 Target"),
@@ -178,7 +180,9 @@ fn in_a_vault_an_unsupported_rule_replaces_only_a_broader_rewrite() {
         ("/api/* https://b.test 200\n/* /new", "api/mint", "301 /new"),
         ("/api/* https://b.test 200", "api/mint", "404 404.html"),
         ("/* /de 302 Language=de\n/* /index.html 200", "gallery", "200 index.html"),
-        ("/shop id=:id /item\n/shop /docs.html 200", "shop", "200 docs.html"),
+        ("/shop https://b.test 200\n/shop /docs.html 200", "shop", "200 docs.html"),
+        ("/shop id=:id /item\n/* /index.html 200", "shop", "200 index.html"),
+        ("/shop/*/:id /item\n/* /index.html 200", "shop/cart", "200 index.html"),
         ("https://b.test/a /b\n/* /index.html 200", "a", "200 index.html"),
     ] {
         assert_eq!(respond(&Rules::parse(file.as_bytes(), b""), path), expected, "{file}");
