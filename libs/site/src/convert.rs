@@ -239,6 +239,9 @@ impl Conversion {
 
     /// Adds a line of `_redirects`.
     fn redirect<'a>(&mut self, words: impl IntoIterator<Item = &'a str>) {
+        if self.budget.is_exhausted() {
+            return;
+        }
         self.add(REDIRECTS, words.into_iter().map(to_word).collect::<Vec<_>>().join(" "));
     }
 

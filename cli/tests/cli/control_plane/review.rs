@@ -40,7 +40,7 @@ impl Service {
                 .collect(),
         };
         let review = destination
-            .review(&Vec::from_iter(files), &acceptance)
+            .review(&Vec::from_iter(files), &acceptance, &|| true)
             .map_err(|cause| Status::failed_precondition(cause.to_string()))?;
         let risks = review.risks.iter().map(to_wire).collect();
         Ok(ReviewUploadResponse {

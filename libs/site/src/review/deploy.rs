@@ -66,13 +66,17 @@ pub struct ReviewedDeploy {
 
 impl<'a> PlannedDeploy<'a> {
     /// Merges the rules, selects the files to publish, and finds the risks.
-    pub fn review(&self, acceptance: &Acceptance) -> ReviewedDeploy {
-        let (files, merged) = self.select_files();
+    ///
+    /// Every file is matched against every pattern, which can take minutes. Once `has_time` returns false, the remaining files are
+    /// skipped, and the caller must discard the result.
+    pub fn review(&self, acceptance: &Acceptance, has_time: &dyn Fn() -> bool) -> ReviewedDeploy {
+        let (files, merged) = self.select_files(has_time);
+        let paths = || files.iter().copied().take_while(|_| has_time());
         let rules = dropped::parse_unhashed(&merged.redirects, &merged.headers);
         let live = Rules::parse_for_site(self.live.redirects, self.live.headers);
         let mut review = Review {
             is_encrypted: self.is_site_encrypted || rules.has_passwords(),
-            hints: hints::missing_encodings(&files, &rules),
+            hints: hints::missing_encodings(paths(), &files, &rules),
             ..Review::default()
         };
         let omitted = self.files.keys().filter(|path| !files.contains(*path));
@@ -81,7 +85,7 @@ impl<'a> PlannedDeploy<'a> {
 
         let private = PrivatePaths::new(&merged.function_folders, &merged.guarded);
         let mut new_content_risks = BTreeMap::new();
-        for &path in &files {
+        for path in paths() {
             if let Some(name) = hints::intended_rule_file(path).filter(|name| *name != path) {
                 review.warnings.push(format!(
                     "{path} is published as an ordinary file; rules apply only in {name} at the \
@@ -102,7 +106,8 @@ impl<'a> PlannedDeploy<'a> {
             }
         }
         let folder_risks = folder_risks(&files, &merged.login_configs);
-        for risk in folder_risks.into_iter().chain(self.dropped_rules(&live, &rules, &files)) {
+        let dropped_rules = self.dropped_rules(&live, &rules, paths(), &files);
+        for risk in folder_risks.into_iter().chain(dropped_rules) {
             review.add(risk, acceptance);
         }
 
@@ -138,7 +143,7 @@ impl<'a> PlannedDeploy<'a> {
     }
 
     /// Returns the files to publish, and the rules for them.
-    fn select_files(&self) -> (BTreeSet<&'a str>, MergedRules) {
+    fn select_files(&self, has_time: &dyn Fn() -> bool) -> (BTreeSet<&'a str>, MergedRules) {
         let mut configs = self.rules.configs.to_vec();
         let assets_ignore = configs.iter().copied().find(|(name, _)| *name == ASSETS_IGNORE);
         configs.retain(|(name, _)| *name != ASSETS_IGNORE);
@@ -155,7 +160,9 @@ impl<'a> PlannedDeploy<'a> {
             Ok(exclusions) => {
                 let listed = files.len();
                 // Adapters list the configuration in `.assetsignore`, which must not hide that its rules are missing.
-                files.retain(|path| is_config_name(path) || !exclusions.contains(path));
+                files.retain(|path| {
+                    is_config_name(path) || !has_time() || !exclusions.contains(path)
+                });
                 if files.len() < listed {
                     merged = merge_for(&files);
                 }
@@ -182,13 +189,19 @@ impl<'a> PlannedDeploy<'a> {
     }
 
     /// Returns the risks of the live rules that this deploy lacks.
-    fn dropped_rules(&self, live: &Rules, new: &Rules, files: &BTreeSet<&str>) -> Vec<Risk> {
+    fn dropped_rules<'p>(
+        &self,
+        live: &Rules,
+        new: &Rules,
+        paths: impl Iterator<Item = &'p str>,
+        files: &BTreeSet<&str>,
+    ) -> Vec<Risk> {
         let risk = |kind, message| Risk { kind, subject: self.site.to_owned(), message };
         let quote = |path: String, otherwise: &str| {
             if self.live.is_readable { path } else { otherwise.to_owned() }
         };
         let mut risks = Vec::new();
-        if let Some(path) = dropped::password_path(live, new, files.iter().copied()) {
+        if let Some(path) = dropped::password_path(live, new, paths) {
             let message = format!(
                 "a Basic-Auth rule protects {} in the live deploy, but this deploy has none for \
                  that path",

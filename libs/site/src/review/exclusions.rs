@@ -4,7 +4,7 @@ use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use wcdn_types::normalize_nfc;
 
 use super::{base_name, folders};
-use crate::{is_blank, normalize_blanks};
+use crate::{ignored::excerpt, is_blank, normalize_blanks};
 
 /// Name of Cloudflare's list of files that are not published.
 pub const ASSETS_IGNORE: &str = ".assetsignore";
@@ -12,8 +12,12 @@ pub const ASSETS_IGNORE: &str = ".assetsignore";
 /// Name of the CLI's project file.
 pub(super) const PROJECT_FILE: &str = "wcdn.toml";
 
-/// Maximum number of patterns for one deploy. It bounds the time to compile and match them.
+/// Limits on the patterns of one deploy, and on the length of each. They bound the time to compile them.
 const MAX_PATTERNS: usize = 1_000;
+const MAX_PATTERN_BYTES: usize = 1_024;
+
+/// Maximum number of wildcards in all patterns. A pattern with about 16 of them can fill a cache of 10 MiB while it is matched.
+const MAX_WILDCARDS: usize = 500;
 
 /// The compiled patterns of `.assetsignore` and of host configurations.
 #[derive(Debug)]
@@ -89,9 +93,22 @@ impl Exclusions {
         };
         let lines = assets_ignore.lines().filter(is_pattern);
         let mut builder = GitignoreBuilder::new(".");
+        let mut wildcards = 0;
         for (index, pattern) in lines.chain(private.iter().map(String::as_str)).enumerate() {
             if index == MAX_PATTERNS {
                 return Err(format!("there are more than {MAX_PATTERNS} patterns; use wildcards"));
+            }
+            if pattern.len() > MAX_PATTERN_BYTES {
+                let start = excerpt(pattern);
+                return Err(format!(
+                    "{start:?} has more than {MAX_PATTERN_BYTES} bytes; shorten it"
+                ));
+            }
+            wildcards += pattern.matches(['*', '?', '[', '{']).count();
+            if wildcards > MAX_WILDCARDS {
+                return Err(format!(
+                    "there are more than {MAX_WILDCARDS} wildcards; exclude whole folders instead"
+                ));
             }
             add_pattern(&mut builder, &normalize_nfc(pattern))?;
         }
@@ -132,7 +149,16 @@ mod tests {
         for path in ["a.txt", "keep.map", "drafts", "a/secret"] {
             assert!(!exclusions.contains(path), "{path}");
         }
-        assert!(Exclusions::new(&"a\n".repeat(MAX_PATTERNS + 1), &[]).is_err());
+    }
+
+    #[test]
+    fn patterns_may_reach_each_limit_but_not_exceed_it() {
+        for (unit, limit) in
+            [("a\n", MAX_PATTERNS), ("a", MAX_PATTERN_BYTES), ("*.a\n", MAX_WILDCARDS)]
+        {
+            assert!(Exclusions::new(&unit.repeat(limit), &[]).is_ok(), "{unit}");
+            assert!(Exclusions::new(&unit.repeat(limit + 1), &[]).is_err(), "{unit}");
+        }
     }
 
     #[test]

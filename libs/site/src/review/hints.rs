@@ -23,10 +23,14 @@ pub fn intended_rule_file(path: &str) -> Option<&'static str> {
     }
 }
 
-/// Suggests one `Content-Encoding` rule for each kind of compressed file that browsers could not use.
-pub(super) fn missing_encodings(files: &BTreeSet<&str>, rules: &Rules) -> Vec<String> {
+/// Suggests one `Content-Encoding` rule for each kind of compressed file in `paths` that browsers could not use.
+pub(super) fn missing_encodings<'a>(
+    paths: impl Iterator<Item = &'a str>,
+    files: &BTreeSet<&str>,
+    rules: &Rules,
+) -> Vec<String> {
     let has_file = |name: &str| files.contains(name);
-    let undecodable = files.iter().filter_map(|&name| {
+    let undecodable = paths.filter_map(|name| {
         let (plain, extension) =
             name.rsplit_once('.').filter(|(_, extension)| ["gz", "br"].contains(extension))?;
         let kind = [".js", ".css", ".wasm"].into_iter().find(|kind| plain.ends_with(kind))?;

@@ -44,7 +44,7 @@ fn deploy(
             spa: false,
         },
     };
-    planned.review(&accepting(accepted))
+    planned.review(&accepting(accepted), &|| true)
 }
 
 /// Reviews the first deploy of a site.
@@ -189,7 +189,7 @@ fn upload(destination: Destination, files: RuleFiles<'_>) -> Result<Review, Unsa
         .iter()
         .map(|&(name, text)| UploadedFile { name, size: None, content: text.as_bytes() })
         .collect();
-    destination.review(&files, &Acceptance::default())
+    destination.review(&files, &Acceptance::default(), &|| true)
 }
 
 #[test]

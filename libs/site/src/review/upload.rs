@@ -61,16 +61,19 @@ pub fn check_headers(content: &[u8]) -> Result<(), UnsafeHeaders> {
 
 impl Destination {
     /// Reviews a folder upload. In a vault that exposes its files, litter is listed as skipped.
+    ///
+    /// Once `has_time` returns false, the remaining files are not reviewed, and the caller must discard the result.
     pub fn review(
         self,
         files: &[UploadedFile<'_>],
         acceptance: &Acceptance,
+        has_time: &dyn Fn() -> bool,
     ) -> Result<Review, UnsafeHeaders> {
         let mut review = Review { is_encrypted: self.is_encrypted, ..Review::default() };
         let redirects = files.iter().find(|file| self.is_website && file.name == REDIRECTS);
         let rules = Rules::parse(redirects.map(|file| file.content).unwrap_or_default(), b"");
         let mut skipped = Vec::new();
-        for file in files {
+        for file in files.iter().take_while(|_| has_time()) {
             let name = file.name;
             if self.is_exposed() && is_litter(name) {
                 skipped.push(name.to_owned());

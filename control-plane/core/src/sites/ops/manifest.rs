@@ -23,7 +23,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    ops::parse,
+    ops::{parse, review::with_time_limit},
     refusal::{Refusal, Violation},
 };
 
@@ -97,7 +97,7 @@ pub(super) fn parse(
         has_home_page,
         redirects,
         headers,
-    } = planned.review(acceptance);
+    } = with_time_limit(|has_time| planned.review(acceptance, has_time))?;
     violations.extend((!has_home_page).then(|| missing_home_page(request.files.is_empty())));
     violations.extend(errors.into_iter().map(rule_violation));
     if !violations.is_empty() {

@@ -19,7 +19,7 @@ use crate::{
     auth::Caller,
     ops::{
         parse,
-        review::{check_accepted, parse_acceptance, to_wire},
+        review::{check_accepted, parse_acceptance, to_wire, with_time_limit},
     },
     records::Records,
     refusal::Refusal,
@@ -108,5 +108,5 @@ fn review_files(
         }
         file.content = content;
     }
-    Ok(destination.review(&files, acceptance)?)
+    Ok(with_time_limit(|has_time| destination.review(&files, acceptance, has_time))??)
 }
