@@ -240,19 +240,22 @@ async fn litter_is_skipped_and_trashed_only_once_it_is_absent_locally() {
 async fn pages_go_last_and_ignored_rules_are_reported() {
     let (control_plane, shell) = scene(&[], &["dist/a.html", "dist/z.js", "dist/x/_headers"]).await;
     shell.file("dist/_redirects", "/a /b\n/old /new 3O1\n");
+    shell.file("dist/_headers", "/*\n  Server: a\n");
     let line = "upload dist/ --vault www --jobs 1 -q";
     let ran = shell.run(line).await;
     let lines: Vec<_> = ran.stderr.lines().collect();
-    assert!(lines[0].starts_with("wcdn: warning: dist/x/_headers: ignored"), "{ran:?}");
-    assert!(lines[1].starts_with("wcdn: warning: dist/_redirects line 2: "), "{ran:?}");
-    assert!(lines[2].ends_with("add: --accept unsupported-rule"), "{ran:?}");
+    assert!(lines[0].starts_with("wcdn: warning: dist/_headers line 2: "), "{ran:?}");
+    assert!(lines[1].starts_with("wcdn: warning: dist/x/_headers: ignored"), "{ran:?}");
+    assert!(lines[2].starts_with("wcdn: warning: dist/_redirects line 2: "), "{ran:?}");
+    let flags = "--accept unsupported-rule --allow x/_headers";
+    assert!(lines[3].ends_with(&format!("add: {flags}")), "{ran:?}");
     for (flag, code) in [("--strict", 2), ("", 0)] {
-        let ran = shell.run(&format!("{line} --accept unsupported-rule {flag}")).await;
+        let ran = shell.run(&format!("{line} {flags} {flag}")).await;
         assert_eq!(ran.code, Some(code), "{ran:?}");
     }
     let order: Vec<_> =
         control_plane.state().shelf.heads.iter().map(|it| it.name.clone()).collect();
-    assert_eq!(order, ["x/_headers", "z.js", "_redirects", "a.html"]);
+    assert_eq!(order, ["x/_headers", "z.js", "_headers", "_redirects", "a.html"]);
 }
 
 #[tokio::test]

@@ -1,11 +1,11 @@
-//! Checks of a new deploy. The CLI runs them before it connects, and the control plane for every client.
+//! The names of rule files, and checks of the paths that a deploy serves.
 
 use crate::{
     REDIRECTS, Rules,
     deploy::{Selection, select},
 };
 
-/// Configuration files of other hosts, whose rules `wcdn deploy` converts.
+/// Configuration files of other hosts, whose rules a deploy converts.
 pub const HOST_CONFIG_FILES: [&str; 3] = ["netlify.toml", "vercel.json", "ws-resources.json"];
 
 /// All files at the root of a site that hold rules.

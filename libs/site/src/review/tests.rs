@@ -221,3 +221,15 @@ fn no_website_vault_accepts_a_password_rule() {
     assert_eq!(upload(website, &[("docs/_headers", STAFF_RULE)]).unwrap().warnings.len(), 1);
     assert!(upload(Destination { is_website: false, ..website }, &[(HEADERS, STAFF_RULE)]).is_ok());
 }
+
+#[test]
+fn a_rule_file_that_a_public_website_vault_would_ignore_is_a_risk() {
+    let website = Destination { is_public: true, is_encrypted: false, is_website: true };
+    for name in ["dist/_headers", "dist/_redirects", "netlify.toml"] {
+        let files = [(name, ""), ("examples/vercel.json", "")];
+        assert_eq!(summary(&upload(website, &files).unwrap()), format!("private-file {name}"));
+        assert!(website.bytes_to_review(name).is_some(), "{name}");
+        let plain = Destination { is_website: false, ..website };
+        assert_eq!(summary(&upload(plain, &files).unwrap()), "");
+    }
+}

@@ -7,8 +7,8 @@ use super::{
     sensitive::{self, MAX_SECRET_BYTES},
 };
 use crate::{
-    HEADERS, MAX_FILE, REDIRECTS, Rules, Severity, merge::vault_problems,
-    passwords::first_rule_line,
+    HEADERS, MAX_FILE, REDIRECTS, Rules, Severity, checks::HOST_CONFIG_FILES,
+    merge::vault_problems, passwords::first_rule_line,
 };
 
 /// The settings of a vault that decide the risks of an upload.
@@ -102,12 +102,20 @@ impl Destination {
             let risk = Risk::of_path(RiskKind::SensitiveFile, subject, reason);
             review.insert(risk, acceptance.paths.contains(name));
         }
-        if !self.is_website || !is_rule_file(base_name(name)) {
+        if !self.is_website || !holds_rules(name) {
             return Ok(());
         }
         if !is_rule_file(name) {
-            let problem = "ignored: rule files apply only at the top level of the vault";
-            review.warnings.push(format!("{name}: {problem}"));
+            let message = format!(
+                "{name}: ignored: a vault applies only {REDIRECTS} and {HEADERS} at its top level, \
+                 and serves this file with any passwords in it"
+            );
+            if self.is_exposed() {
+                let subject = name.to_owned();
+                review.add(Risk { kind: RiskKind::PrivateFile, subject, message }, acceptance);
+            } else {
+                review.warnings.push(message);
+            }
         } else if name == HEADERS {
             check_headers(file.content)?;
         }
@@ -128,7 +136,7 @@ impl Destination {
     pub fn bytes_to_review(self, name: &str) -> Option<usize> {
         if !self.is_exposed() {
             None
-        } else if self.is_website && is_rule_file(name) {
+        } else if self.is_website && holds_rules(name) {
             Some(MAX_FILE + 1)
         } else {
             sensitive::detect(name, None).and(usize::try_from(MAX_SECRET_BYTES + 1).ok())
@@ -139,6 +147,11 @@ impl Destination {
     pub fn is_exposed(self) -> bool {
         self.is_public || !self.is_encrypted
     }
+}
+
+/// Returns whether a file of a website vault holds rules, whether or not edges read them.
+fn holds_rules(name: &str) -> bool {
+    HOST_CONFIG_FILES.contains(&name) || is_rule_file(base_name(name))
 }
 
 fn is_rule_file(name: &str) -> bool {
