@@ -160,9 +160,7 @@ impl<'a> PlannedDeploy<'a> {
             Ok(exclusions) => {
                 let listed = files.len();
                 // Adapters list the configuration in `.assetsignore`, which must not hide that its rules are missing.
-                files.retain(|path| {
-                    is_config_name(path) || !has_time() || !exclusions.contains(path)
-                });
+                files.retain(|path| is_config_name(path) || !exclusions.contains(path, has_time));
                 if files.len() < listed {
                     merged = merge_for(&files);
                 }

@@ -115,11 +115,12 @@ impl Exclusions {
         builder.build().map(Self).map_err(|error| error.to_string())
     }
 
-    /// Returns whether a file or one of its folders is excluded.
-    pub(super) fn contains(&self, path: &str) -> bool {
-        !self.0.is_empty()
-            && (self.0.matched(path, false).is_ignore()
-                || folders(path).any(|folder| self.0.matched(folder, true).is_ignore()))
+    /// Returns whether a file or one of its folders is excluded. Nothing is matched once `has_time` returns false.
+    pub(super) fn contains(&self, path: &str, has_time: &dyn Fn() -> bool) -> bool {
+        let entries = folders(path).map(|folder| (folder, true)).chain([(path, false)]);
+        entries
+            .take_while(|_| !self.0.is_empty() && has_time())
+            .any(|(entry, is_folder)| self.0.matched(entry, is_folder).is_ignore())
     }
 }
 
@@ -144,10 +145,10 @@ mod tests {
         let lines = "# a.txt\r\n*.map\r\n!keep.map\r\n  drafts/\r\n!drafts/a.txt\r\n";
         let exclusions = Exclusions::new(lines, &["/secret".to_owned()]).unwrap();
         for path in ["a/b.map", "drafts/a.txt", "secret/a/b"] {
-            assert!(exclusions.contains(path), "{path}");
+            assert!(exclusions.contains(path, &|| true), "{path}");
         }
         for path in ["a.txt", "keep.map", "drafts", "a/secret"] {
-            assert!(!exclusions.contains(path), "{path}");
+            assert!(!exclusions.contains(path, &|| true), "{path}");
         }
     }
 
@@ -176,7 +177,7 @@ mod tests {
             (r"page-\[id\].html", "page-[id].html"),
             ("a[*]", "a*"),
         ] {
-            assert!(Exclusions::new(pattern, &[]).unwrap().contains(path), "{pattern}");
+            assert!(Exclusions::new(pattern, &[]).unwrap().contains(path, &|| true), "{pattern}");
         }
     }
 }
