@@ -173,9 +173,8 @@ impl EdgeMetrics {
         status: StatusCode,
         elapsed: Duration,
     ) -> u64 {
-        let class = usize::from(status.as_u16() / 100).saturating_sub(2);
         self.head_seconds[source as usize].observe(elapsed);
-        self.requests[source as usize][class.min(STATUS_CLASSES.len() - 1)].inc()
+        self.requests[source as usize][status_class(source, status)].inc()
     }
 
     /// Records bytes sent to a viewer, and counts the request with its first bytes. They are attributed to the content,
@@ -232,5 +231,38 @@ impl EdgeMetrics {
     /// Counts work rejected by load shedding.
     pub fn shed(&self, reason: ShedReason) {
         self.overload.shed(reason);
+    }
+}
+
+/// Returns the index of a response's label in [`STATUS_CLASSES`].
+///
+/// Alerts and self-healing treat 5xx as a failure of the edge. A 501, or a file that a site's rule serves with a 5xx status, is
+/// the intended response to its URL, so it counts as 4xx.
+fn status_class(source: ServedFrom, status: StatusCode) -> usize {
+    match (status.as_u16(), source) {
+        (..300, _) => 0,
+        (300..400, _) => 1,
+        (500 | 502.., ServedFrom::Edge) => 3,
+        _ => 2,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_failures_of_the_edge_count_as_5xx() {
+        for (source, status, expected) in [
+            (ServedFrom::Memory, StatusCode::PARTIAL_CONTENT, "2xx"),
+            (ServedFrom::Edge, StatusCode::NOT_MODIFIED, "3xx"),
+            (ServedFrom::Edge, StatusCode::NOT_FOUND, "4xx"),
+            (ServedFrom::Edge, StatusCode::NOT_IMPLEMENTED, "4xx"),
+            (ServedFrom::Memory, StatusCode::SERVICE_UNAVAILABLE, "4xx"),
+            (ServedFrom::Edge, StatusCode::SERVICE_UNAVAILABLE, "5xx"),
+            (ServedFrom::Edge, StatusCode::INTERNAL_SERVER_ERROR, "5xx"),
+        ] {
+            assert_eq!(STATUS_CLASSES[status_class(source, status)], expected, "{status}");
+        }
     }
 }
