@@ -233,3 +233,10 @@ fn a_rule_file_that_a_public_website_vault_would_ignore_is_a_risk() {
         assert_eq!(summary(&upload(plain, &files).unwrap()), "");
     }
 }
+
+#[test]
+fn an_access_rule_in_a_website_vault_is_not_accepted_with_the_unsupported_rules() {
+    let website = Destination { is_public: true, is_encrypted: false, is_website: true };
+    let review = upload(website, &[(REDIRECTS, "/staff/* /staff/:splat 200! Role=staff")]).unwrap();
+    assert_eq!(summary(&review), "private-file _redirects");
+}

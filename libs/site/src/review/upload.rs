@@ -121,9 +121,13 @@ impl Destination {
         }
         for problem in vault_problems(name, file.content, file.size.unwrap_or(0)) {
             let message = format!("{}: {}", problem.place, problem.message);
+            let (kind, subject) = match problem.severity {
+                // Accepting a proxy rule must not also publish the pages that an access rule protected.
+                Severity::RestrictsAccess => (RiskKind::PrivateFile, name.to_owned()),
+                _ => (RiskKind::UnsupportedRule, problem.place),
+            };
             if self.is_exposed() && problem.severity != Severity::Warning {
-                let kind = RiskKind::UnsupportedRule;
-                review.add(Risk { kind, subject: problem.place, message }, acceptance);
+                review.add(Risk { kind, subject, message }, acceptance);
             } else {
                 review.warnings.push(message);
             }
