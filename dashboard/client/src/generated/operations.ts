@@ -539,6 +539,9 @@ export interface Operations {
    * control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
    * request are still stored.
    *
+   * If the vault is public or not encrypted, a file with a risk that `allow` or `accept` does not name is rejected with
+   * `RISKS_NOT_ACCEPTED`. To find all risks before any file is stored, send the list of files to `POST /upload-reviews`.
+   *
    * Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
    */
   uploadFiles: { takes: {
@@ -1608,6 +1611,9 @@ export interface Operations {
    * missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
    * and publish it. A deploy that is not published within 24 hours is deleted.
    *
+   * If the review finds a risk that `allow` or `accept` does not name, the request fails with `RISKS_NOT_ACCEPTED` and
+   * changes nothing. The error's `risks` give the field and the value that accept each one.
+   *
    * Requires an API key with one of these scopes: `files:write`, `sites:preview`.
    */
   createDeploy: { takes: {
@@ -1659,8 +1665,9 @@ export interface Operations {
   /**
    * Publish a deploy
    *
-   * Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
-   * has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+   * Makes a ready deploy live, or serves a preview at its own URL. Of two deploys, the one that was created later ends up
+   * live, whichever is published first. Fails with `DEPLOY_CONFLICT` if a newer deploy went live first, or if a rollback or
+   * a promotion followed this deploy's creation. Repeating the request has no further effect. To wait until every edge
    * serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
    *
    * Requires an API key with one of these scopes: `files:write`, `sites:preview`.
@@ -1746,9 +1753,23 @@ export interface Operations {
     host: string;
   }; gives: Api.Domain };
   /**
+   * Review a deploy
+   *
+   * Returns the risks and warnings of a deploy without creating it. If the API key can create sites, the site need not
+   * exist; only this request reports that its name may be a typo.
+   *
+   * Requires an API key with one of these scopes: `files:write`, `sites:preview`.
+   */
+  reviewDeploy: { takes: {
+    /** Site name. */
+    site: string;
+    body: Api.NewDeploy;
+  }; gives: Api.ReviewedDeploy };
+  /**
    * Roll back a site
    *
-   * Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+   * Makes an earlier deploy or a preview live, without uploading anything. Unpublished deploys other than previews become
+   * `overtaken`, so that they cannot undo the change. To wait until every edge serves the deploy,
    * pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
    *
    * Requires an API key with one of these scopes: `files:write`, `sites:deploy`.
@@ -1843,6 +1864,17 @@ export interface Operations {
     /** Name of the trust rule. */
     id: string;
   }; gives: undefined };
+  /**
+   * Review a folder upload
+   *
+   * Returns the risks and warnings of uploading these files, without storing anything. There are no risks if the vault is
+   * encrypted and not public.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  reviewUpload: { takes: {
+    body: Api.FolderUpload;
+  }; gives: Api.ReviewedUpload };
   /**
    * Create an upload URL
    *
@@ -2558,6 +2590,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   deleteDomainCertificate: ["DELETE", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
   setDomainCertificate: ["PUT", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
   checkDomain: ["POST", "/sites/{site}/domains/{host}/check", ["files:write"]],
+  reviewDeploy: ["POST", "/sites/{site}/review", ["files:write","sites:preview"]],
   rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write","sites:deploy"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
   listTenants: ["GET", "/tenants", ["files:read","keys:admin"]],
@@ -2567,6 +2600,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listTrustRules: ["GET", "/trust-rules", ["keys:admin"]],
   createTrustRule: ["POST", "/trust-rules", ["keys:admin"]],
   deleteTrustRule: ["DELETE", "/trust-rules/{id}", ["keys:admin"]],
+  reviewUpload: ["POST", "/upload-reviews", ["files:upload"]],
   createUploadUrl: ["POST", "/upload-urls", ["files:upload"]],
   getUpload: ["GET", "/uploads/{id}", ["files:upload","sites:preview"]],
   getUsageSummary: ["GET", "/usage", ["analytics:read"]],

@@ -447,7 +447,8 @@ export type CostEstimate = {
 export type CreatedDeploy = Deploy & {
   /** The files whose content the site does not have yet. Content that several paths share is listed once. */
   missing: MissingFile[];
-  /** Descriptions of the rules that have no effect, and of files that a password cannot protect. */
+  review: Review;
+  /** Descriptions of skipped files, of rules that have no effect, and of files that a password cannot protect. */
   warnings: string[];
 };
 
@@ -548,7 +549,7 @@ export type Deploy = {
   missingFiles: number;
   /** True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise. */
   needsPin?: boolean;
-  /** Reason why storing or renewing a file is delayed or has failed. */
+  /** Reason why storing or renewing a file is delayed or has failed, or why the deploy is overtaken. */
   problem?: string | null;
   /** Name of the site. */
   site: string;
@@ -562,6 +563,8 @@ export type Deploy = {
    * - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
    * - `preview`: the deploy is served only at its own URL.
    * - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+   * - `overtaken`: the deploy cannot be published, because a newer deploy went live first, or a rollback or a promotion
+   *   followed its creation. `problem` says which.
    */
   state: string;
   /** Number of files that are being stored on Walrus or fetched into the regions. */
@@ -727,6 +730,8 @@ export type ErrorBody = {
   message: string;
   /** Request ID, for finding the request in logs. */
   requestId: string;
+  /** The risks that stopped a deploy or an upload. Up to 1,000 of each kind. */
+  risks?: Risk[];
 };
 
 /** The files of one vault that expired although the vault renews. */
@@ -884,13 +889,17 @@ export type FileError = {
 
 /** A multipart form with the files to upload. Send all other fields before the first `file` field. */
 export type FileForm = {
+  /** Kind of another risk that is accepted. For an upload, the only one is `unsupported-rule`. */
+  accept?: string;
+  /** File or folder whose risks are accepted, such as a file that looks like a secret. Repeat the field for each. */
+  allow?: string;
   /** Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting. */
   epochs?: number;
   /** One or more files, each with a filename. Use "/" in the filename to separate folders. */
   file: string;
   /**
    * Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
-   * `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+   * `Content-Disposition`, `Content-Encoding`, `Content-Language`, `Cross-Origin-Resource-Policy` and `Expires`.
    */
   header?: string;
   /** Number of files that the client sends after the first one in this request. Batches stay open until they have arrived. */
@@ -961,6 +970,30 @@ export type FinishedSignIn = {
   session?: Session | null;
   /** The session's token, to send like an API key. Null if the person must choose one of `roles`. */
   token?: string | null;
+};
+
+/** One file of a folder. */
+export type FolderFile = {
+  /** File name in the vault, with "/" between folders. */
+  name: string;
+  /** Size of the content, in bytes. Without it, the file counts as small enough to be a private key. */
+  size?: number | null;
+};
+
+/** A folder to upload. */
+export type FolderUpload = {
+  /** Kinds of other risks that are accepted. For an upload, the only one is `unsupported-rule`. */
+  accept?: string[];
+  /** Up to 1,000 files or folders whose risks are accepted. */
+  allow?: string[];
+  /** Up to 50,000 files, including `_redirects` and `_headers`. */
+  files: FolderFile[];
+  /** Content of the `_headers` file. A website vault requires it if `files` lists that file. */
+  headers?: string | null;
+  /** Content of the `_redirects` file. A website vault requires it if `files` lists that file. */
+  redirects?: string | null;
+  /** ID or name of the vault. */
+  vault: string;
 };
 
 /** The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included. */
@@ -1646,10 +1679,17 @@ export type NewCertificate = {
 
 /** The manifest and settings of a new deploy. */
 export type NewDeploy = {
-  /** Files or folders to publish although they look like server code, such as `_worker.js`. */
+  /** Kinds of other risks that are accepted: `new-site`, `dropped-passwords`, `dropped-fallback` or `unsupported-rule`. */
+  accept?: string[];
+  /** Up to 1,000 files or folders whose risks are accepted, such as `_worker.js`. */
   allow?: string[];
   /** Branch that the preview was built from, which gets a stable URL. Requires `preview`. */
   branch?: string | null;
+  /**
+   * Up to 8 configuration files of other hosts. Their rules follow those of `redirects` and `headers`. Neither they nor
+   * the files that they exclude are published, even if `files` lists them.
+   */
+  configs?: RuleFile[];
   /** Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`. */
   files: DeployFile[];
   /**
@@ -1663,6 +1703,8 @@ export type NewDeploy = {
   preview?: boolean;
   /** Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error. */
   redirects?: string | null;
+  /** Whether `200.html` or else `index.html` is served at every path that has no file or rule. */
+  spa?: boolean;
 };
 
 /** A custom domain to add to a site or a vault. */
@@ -2631,6 +2673,36 @@ export type RetriedUploads = {
   queued: number;
 };
 
+/** The findings of a review. */
+export type Review = {
+  /** Risks that the request accepts. Up to 1,000 of each kind. */
+  accepted: Risk[];
+  /** Whether the files are stored encrypted. Otherwise they are public on Walrus. */
+  encrypted: boolean;
+  /** Suggestions of rules that the site probably needs. */
+  hints: string[];
+  /** Risks that the request does not accept. Up to 1,000 of each kind. */
+  risks: Risk[];
+  /** Listed files that are not to be published, such as `Thumbs.db`. A deploy omits them. For an upload, the client does. */
+  skipped: string[];
+};
+
+/** The review of a deploy that was not created. */
+export type ReviewedDeploy = {
+  review: Review;
+  /** Whether the site exists. Otherwise create it before the deploy. */
+  siteExists: boolean;
+  /** Descriptions of skipped files, and of rules that have no effect. */
+  warnings: string[];
+};
+
+/** The review of a folder upload. */
+export type ReviewedUpload = {
+  review: Review;
+  /** Descriptions of skipped files, and of rules that have no effect. */
+  warnings: string[];
+};
+
 /** The result of revoking an API key. */
 export type Revoked = {
   change: Change;
@@ -2644,6 +2716,30 @@ export type Revoked = {
    * automatically.
    */
   made: string[];
+};
+
+/** A sign that the caller is about to publish something by mistake. */
+export type Risk = {
+  /** Request field that accepts the risk: `allow` or `accept`. */
+  field: string;
+  /**
+   * Kind of the risk:
+   *
+   * - `source-code`: the folder looks like a project's root instead of its build output.
+   * - `new-site`: the site does not exist, and its name is close to that of another one.
+   * - `dropped-passwords`: a path loses the `Basic-Auth` rule that it has in the live deploy.
+   * - `dropped-fallback`: the routes of the live single-page fallback would return 404.
+   * - `sensitive-file`: the name of a file suggests a secret.
+   * - `private-file`: server code, a configuration file, or a file that a rule was meant to hide.
+   * - `unsupported-rule`: edges cannot apply a rule.
+   */
+  kind: string;
+  /** Description of the risk. */
+  message: string;
+  /** The file, the folder, the name of the site, or the location of the rule. */
+  subject: string;
+  /** Value to add to that field. */
+  value: string;
 };
 
 /** The target of a rollback. */
@@ -2670,6 +2766,14 @@ export type Rotation = {
    * Default: the grace period in the control plane's configuration.
    */
   grace?: string | null;
+};
+
+/** A configuration file of another host. */
+export type RuleFile = {
+  /** Content of the file. */
+  content: string;
+  /** `netlify.toml`, `vercel.json`, `ws-resources.json` or `.assetsignore`. */
+  name: string;
 };
 
 /** The credentials and settings with which an S3 client acts as an API key. */
@@ -2850,7 +2954,7 @@ export type SiteProtection = "none" | "previews" | "all";
 export type SiteUpdate = {
   /** Whether edges redirect HTTP requests to HTTPS. */
   forceHttps?: boolean | null;
-  /** New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned. */
+  /** New password, of 1 to 256 bytes, without spaces at either end. Required to protect a site that has none. It is never returned. */
   password?: string | null;
   /** A verified custom domain of the site. An empty string removes the setting. */
   primaryDomain?: string | null;

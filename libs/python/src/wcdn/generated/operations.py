@@ -777,6 +777,9 @@ class Operations(BaseClient):
         control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
         request are still stored.
 
+        If the vault is public or not encrypted, a file with a risk that `allow` or `accept` does not name is rejected with
+        `RISKS_NOT_ACCEPTED`. To find all risks before any file is stored, send the list of files to `POST /upload-reviews`.
+
         Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
 
         - `wait`: Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
@@ -2064,6 +2067,9 @@ class Operations(BaseClient):
         missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
         and publish it. A deploy that is not published within 24 hours is deleted.
 
+        If the review finds a risk that `allow` or `accept` does not name, the request fails with `RISKS_NOT_ACCEPTED` and
+        changes nothing. The error's `risks` give the field and the value that accept each one.
+
         Requires an API key with one of these scopes: `files:write`, `sites:preview`.
 
         - `site`: Site name.
@@ -2139,8 +2145,9 @@ class Operations(BaseClient):
     ) -> api.ChangedDeploy:
         """Publish a deploy
 
-        Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
-        has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+        Makes a ready deploy live, or serves a preview at its own URL. Of two deploys, the one that was created later ends up
+        live, whichever is published first. Fails with `DEPLOY_CONFLICT` if a newer deploy went live first, or if a rollback or
+        a promotion followed this deploy's creation. Repeating the request has no further effect. To wait until every edge
         serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 
         Requires an API key with one of these scopes: `files:write`, `sites:preview`.
@@ -2238,6 +2245,23 @@ class Operations(BaseClient):
         )
         return result
 
+    def review_deploy(self, site: str, body: api.NewDeploy) -> api.ReviewedDeploy:
+        """Review a deploy
+
+        Returns the risks and warnings of a deploy without creating it. If the API key can create sites, the site need not
+        exist; only this request reports that its name may be a typo.
+
+        Requires an API key with one of these scopes: `files:write`, `sites:preview`.
+
+        - `site`: Site name.
+        """
+        result: api.ReviewedDeploy = self._call(
+            "POST",
+            f"/sites/{quote_segment(site)}/review",
+            body=body,
+        )
+        return result
+
     def roll_back_site(
         self,
         site: str,
@@ -2245,7 +2269,8 @@ class Operations(BaseClient):
     ) -> api.ChangedDeploy:
         """Roll back a site
 
-        Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+        Makes an earlier deploy or a preview live, without uploading anything. Unpublished deploys other than previews become
+        `overtaken`, so that they cannot undo the change. To wait until every edge serves the deploy,
         pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 
         Requires an API key with one of these scopes: `files:write`, `sites:deploy`.
@@ -2354,6 +2379,17 @@ class Operations(BaseClient):
         - `id`: Name of the trust rule.
         """
         self._call("DELETE", f"/trust-rules/{quote_segment(id)}")
+
+    def review_upload(self, body: api.FolderUpload) -> api.ReviewedUpload:
+        """Review a folder upload
+
+        Returns the risks and warnings of uploading these files, without storing anything. There are no risks if the vault is
+        encrypted and not public.
+
+        Requires an API key with the scope `files:upload`.
+        """
+        result: api.ReviewedUpload = self._call("POST", "/upload-reviews", body=body)
+        return result
 
     def create_upload_url(self, body: api.NewUploadUrl) -> api.UploadUrl:
         """Create an upload URL

@@ -376,7 +376,7 @@ class Deploy(TypedDict):
     needsPin: NotRequired[bool]
     """True if an edge rejects `url` until the home page is pinned, because its `content.only` is `pinned`. Omitted otherwise."""
     problem: NotRequired[str | None]
-    """Reason why storing or renewing a file is delayed or has failed."""
+    """Reason why storing or renewing a file is delayed or has failed, or why the deploy is overtaken."""
     site: str
     """Name of the site."""
     state: str
@@ -389,6 +389,8 @@ class Deploy(TypedDict):
     - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
     - `preview`: the deploy is served only at its own URL.
     - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+    - `overtaken`: the deploy cannot be published, because a newer deploy went live first, or a rollback or a promotion
+      followed its creation. `problem` says which.
     """
     storingFiles: int
     """Number of files that are being stored on Walrus or fetched into the regions."""
@@ -784,8 +786,9 @@ class CreatedDeploy(Deploy):
 
     missing: list[MissingFile]
     """The files whose content the site does not have yet. Content that several paths share is listed once."""
+    review: Review
     warnings: list[str]
-    """Descriptions of the rules that have no effect, and of files that a password cannot protect."""
+    """Descriptions of skipped files, of rules that have no effect, and of files that a password cannot protect."""
 
 
 class CreatedVault(Vault):
@@ -1019,6 +1022,8 @@ class ErrorBody(TypedDict):
     """Human-readable error message."""
     requestId: str
     """Request ID, for finding the request in logs."""
+    risks: NotRequired[list[Risk]]
+    """The risks that stopped a deploy or an upload. Up to 1,000 of each kind."""
 
 
 class ExpiryLoss(TypedDict):
@@ -1138,13 +1143,17 @@ class FileError(TypedDict):
 class FileForm(TypedDict):
     """A multipart form with the files to upload. Send all other fields before the first `file` field."""
 
+    accept: NotRequired[str]
+    """Kind of another risk that is accepted. For an upload, the only one is `unsupported-rule`."""
+    allow: NotRequired[str]
+    """File or folder whose risks are accepted, such as a file that looks like a secret. Repeat the field for each."""
     epochs: NotRequired[int]
     """Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting."""
     file: str
     """One or more files, each with a filename. Use "/" in the filename to separate folders."""
     header: NotRequired[str]
     """Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
-    `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+    `Content-Disposition`, `Content-Encoding`, `Content-Language`, `Cross-Origin-Resource-Policy` and `Expires`.
     """
     remainingFiles: NotRequired[int]
     """Number of files that the client sends after the first one in this request. Batches stay open until they have arrived."""
@@ -1220,6 +1229,32 @@ class FinishedSignIn(TypedDict):
     session: NotRequired[Session | None]
     token: NotRequired[str | None]
     """The session's token, to send like an API key. Null if the person must choose one of `roles`."""
+
+
+class FolderFile(TypedDict):
+    """One file of a folder."""
+
+    name: str
+    """File name in the vault, with "/" between folders."""
+    size: NotRequired[int | None]
+    """Size of the content, in bytes. Without it, the file counts as small enough to be a private key."""
+
+
+class FolderUpload(TypedDict):
+    """A folder to upload."""
+
+    accept: NotRequired[list[str]]
+    """Kinds of other risks that are accepted. For an upload, the only one is `unsupported-rule`."""
+    allow: NotRequired[list[str]]
+    """Up to 1,000 files or folders whose risks are accepted."""
+    files: list[FolderFile]
+    """Up to 50,000 files, including `_redirects` and `_headers`."""
+    headers: NotRequired[str | None]
+    """Content of the `_headers` file. A website vault requires it if `files` lists that file."""
+    redirects: NotRequired[str | None]
+    """Content of the `_redirects` file. A website vault requires it if `files` lists that file."""
+    vault: str
+    """ID or name of the vault."""
 
 
 class Funding(TypedDict):
@@ -1926,10 +1961,16 @@ class NewCertificate(TypedDict):
 class NewDeploy(TypedDict):
     """The manifest and settings of a new deploy."""
 
+    accept: NotRequired[list[str]]
+    """Kinds of other risks that are accepted: `new-site`, `dropped-passwords`, `dropped-fallback` or `unsupported-rule`."""
     allow: NotRequired[list[str]]
-    """Files or folders to publish although they look like server code, such as `_worker.js`."""
+    """Up to 1,000 files or folders whose risks are accepted, such as `_worker.js`."""
     branch: NotRequired[str | None]
     """Branch that the preview was built from, which gets a stable URL. Requires `preview`."""
+    configs: NotRequired[list[RuleFile]]
+    """Up to 8 configuration files of other hosts. Their rules follow those of `redirects` and `headers`. Neither they nor
+    the files that they exclude are published, even if `files` lists them.
+    """
     files: list[DeployFile]
     """Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`."""
     headers: NotRequired[str | None]
@@ -1942,6 +1983,8 @@ class NewDeploy(TypedDict):
     """Whether publishing serves the deploy at its own URL without making it live."""
     redirects: NotRequired[str | None]
     """Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error."""
+    spa: NotRequired[bool]
+    """Whether `200.html` or else `index.html` is served at every path that has no file or rule."""
 
 
 class NewDomain(TypedDict):
@@ -2929,6 +2972,39 @@ class RetriedUploads(TypedDict):
     """Number of uploads that were queued. Files with identical content count once."""
 
 
+class Review(TypedDict):
+    """The findings of a review."""
+
+    accepted: list[Risk]
+    """Risks that the request accepts. Up to 1,000 of each kind."""
+    encrypted: bool
+    """Whether the files are stored encrypted. Otherwise they are public on Walrus."""
+    hints: list[str]
+    """Suggestions of rules that the site probably needs."""
+    risks: list[Risk]
+    """Risks that the request does not accept. Up to 1,000 of each kind."""
+    skipped: list[str]
+    """Listed files that are not to be published, such as `Thumbs.db`. A deploy omits them. For an upload, the client does."""
+
+
+class ReviewedDeploy(TypedDict):
+    """The review of a deploy that was not created."""
+
+    review: Review
+    siteExists: bool
+    """Whether the site exists. Otherwise create it before the deploy."""
+    warnings: list[str]
+    """Descriptions of skipped files, and of rules that have no effect."""
+
+
+class ReviewedUpload(TypedDict):
+    """The review of a folder upload."""
+
+    review: Review
+    warnings: list[str]
+    """Descriptions of skipped files, and of rules that have no effect."""
+
+
 class Revoked(TypedDict):
     """The result of revoking an API key."""
 
@@ -2941,6 +3017,30 @@ class Revoked(TypedDict):
     """Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
     automatically.
     """
+
+
+class Risk(TypedDict):
+    """A sign that the caller is about to publish something by mistake."""
+
+    field: str
+    """Request field that accepts the risk: `allow` or `accept`."""
+    kind: str
+    """Kind of the risk:
+
+    - `source-code`: the folder looks like a project's root instead of its build output.
+    - `new-site`: the site does not exist, and its name is close to that of another one.
+    - `dropped-passwords`: a path loses the `Basic-Auth` rule that it has in the live deploy.
+    - `dropped-fallback`: the routes of the live single-page fallback would return 404.
+    - `sensitive-file`: the name of a file suggests a secret.
+    - `private-file`: server code, a configuration file, or a file that a rule was meant to hide.
+    - `unsupported-rule`: edges cannot apply a rule.
+    """
+    message: str
+    """Description of the risk."""
+    subject: str
+    """The file, the folder, the name of the site, or the location of the rule."""
+    value: str
+    """Value to add to that field."""
 
 
 class RollbackTarget(TypedDict):
@@ -2969,6 +3069,15 @@ class Rotation(TypedDict):
     """How long the key's old secret stays valid, such as "24h". Use "0s" to invalidate the old secret immediately.
     Default: the grace period in the control plane's configuration.
     """
+
+
+class RuleFile(TypedDict):
+    """A configuration file of another host."""
+
+    content: str
+    """Content of the file."""
+    name: str
+    """`netlify.toml`, `vercel.json`, `ws-resources.json` or `.assetsignore`."""
 
 
 class S3Credentials(TypedDict):
@@ -3117,7 +3226,7 @@ class SiteUpdate(TypedDict):
     forceHttps: NotRequired[bool | None]
     """Whether edges redirect HTTP requests to HTTPS."""
     password: NotRequired[str | None]
-    """New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned."""
+    """New password, of 1 to 256 bytes, without spaces at either end. Required to protect a site that has none. It is never returned."""
     primaryDomain: NotRequired[str | None]
     """A verified custom domain of the site. An empty string removes the setting."""
     protection: NotRequired[SiteProtection | None]
