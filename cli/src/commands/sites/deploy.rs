@@ -6,6 +6,7 @@ mod dry_run;
 mod immutable;
 mod manifest;
 mod middleware;
+mod rule_file;
 mod rules;
 mod settings;
 mod unapplied;

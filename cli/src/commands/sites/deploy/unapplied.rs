@@ -18,7 +18,7 @@ use wcdn_site::{
 
 use super::{
     middleware,
-    rules::{self, RuleFile},
+    rule_file::{self, RuleFile},
     settings::project_folders,
 };
 use crate::{
@@ -61,9 +61,9 @@ impl<'a> UnappliedFiles<'a> {
             self.check_restrictions(file);
         }
         for path in &args.rules {
-            let Some(name) = rules::native_name(path) else { continue };
+            let Some(name) = rule_file::native_name(path) else { continue };
             let file = RuleFile::read(name, path.clone())?;
-            if !rules::read(&args.folder.join(name)).is_ok_and(|own| own == file.content) {
+            if !rule_file::read(&args.folder.join(name)).is_ok_and(|own| own == file.content) {
                 self.advise_copy(path);
                 self.check_restrictions(&file);
             }
@@ -126,7 +126,7 @@ impl<'a> UnappliedFiles<'a> {
             if self.allowed.contains(&in_project) || self.allowed.contains(as_flag) {
                 continue;
             }
-            if middleware::may_check_login(&decode(&rules::read(&path)?)) {
+            if middleware::may_check_login(&decode(&rule_file::read(&path)?)) {
                 let problem = "may protect the site, but will not run";
                 self.add_lost_login(&path, &in_project, problem);
             } else {
@@ -139,7 +139,7 @@ impl<'a> UnappliedFiles<'a> {
     /// Reports the access rules in a file, and the published files that it would hide.
     fn check_restrictions(&mut self, file: &RuleFile) {
         let sources = slice::from_ref(file);
-        let merged = rules::merge(sources, false, &BTreeSet::new());
+        let merged = rule_file::merge(sources, false, &BTreeSet::new());
         // A whole configuration is invalid if it is too large to convert, and then its access rules are unknown.
         let restrictions = merged.problems.iter().filter(|problem| {
             problem.severity == Severity::RestrictsAccess
@@ -147,7 +147,7 @@ impl<'a> UnappliedFiles<'a> {
                     && file.is_config()
                     && problem.place == file.name)
         });
-        self.errors.extend(restrictions.map(|problem| rules::describe(sources, problem)));
+        self.errors.extend(restrictions.map(|problem| rule_file::describe(sources, problem)));
         let text = decode(&merged.redirects) + "\n" + &decode(&merged.headers);
         if text.lines().any(|line| first_rule_line(line.as_bytes()).is_some()) {
             let flag = if file.is_config() { "pass it to --rules, or " } else { "" };
