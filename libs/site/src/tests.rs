@@ -122,7 +122,7 @@ fn each_ignored_line_is_reported_with_its_number_and_reason() {
         (REDIRECTS, "/old", Reason::NoTarget),
         (REDIRECTS, "old /new", Reason::Path(text("old"))),
         (REDIRECTS, "/a mailto:a@example.com", Reason::Target(text("mailto:a@example.com"))),
-        (REDIRECTS, "/a https://b\u{fc}.example", Reason::Target(text("https://b\u{fc}.example"))),
+        (REDIRECTS, "/a ftp://b.example", Reason::Target(text("ftp://b.example"))),
         (REDIRECTS, "/a id=:id /b", Reason::Condition(text("id=:id"))),
         (REDIRECTS, "/a /b 302 Country=ch", Reason::Condition(text("Country=ch"))),
         (REDIRECTS, "/a https://example.com 200", Reason::Proxy),

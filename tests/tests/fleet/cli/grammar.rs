@@ -55,7 +55,9 @@ async fn a_project_file_supplies_the_site_and_folder() {
     let user = User::of(&fleet);
     user.write("dist/index.html", "one");
     user.write("wcdn.toml", "\u{feff}# Blog\r\nsite = 'old' # name");
-    let first = run_json(&user, "deploy ./dist/ --site blog --save").await["deploy"]["id"].take();
+    let save = "deploy ./dist/ --site blog --save";
+    assert_eq!(user.run(save).await.status.code(), Some(2));
+    let first = run_json(&user, &format!("{save} --accept new-site")).await["deploy"]["id"].take();
     let saved = fs::read_to_string(user.home.path().join("wcdn.toml")).unwrap();
     assert_eq!(saved, "# Blog\r\nsite = \"blog\" # name\r\ndir = \"dist\"\r\n");
 

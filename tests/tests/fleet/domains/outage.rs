@@ -12,7 +12,8 @@ const REMOVED_DOMAIN: &str = "old.customer.test";
 
 const FIRST: &[(&str, &str)] =
     &[("index.html", "first page"), ("_redirects", "/* /index.html 200")];
-const SECOND: &[(&str, &str)] = &[("index.html", "second page"), ("app-2.js", "second script")];
+const SECOND: &[(&str, &str)] =
+    &[("index.html", "second page"), ("app-2.5f0e3a1b.js", "second script")];
 
 async fn get(edge: &EdgeProcess, host: &str, path: &str) -> Reply {
     let url = format!("{}{path}", edge.url);
@@ -113,7 +114,7 @@ async fn killed_edges_serve_every_site_and_undo_nothing_without_a_control_plane_
 
     let served = [
         ("blog.localhost", "/", "first page"),
-        ("blog.localhost", "/app-2.js", "second script"),
+        ("blog.localhost", "/app-2.5f0e3a1b.js", "second script"),
         ("docs.wal.localhost", "/", "A home\n"),
     ];
     for is_walrus_up in [true, false] {

@@ -40,7 +40,7 @@ async fn fingerprinted_files_are_immutable_on_request_until_their_name_is_reused
         (SCRIPT, IMMUTABLE),
         (own, "no-cache"),
         ("assets/logo-darkmode.svg", DEFAULT),
-        ("assets/missing-B3xK9aQz.js", DEFAULT),
+        ("assets/missing-B3xK9aQz.js", "no-store"),
     ] {
         assert_eq!(cache_control(&fleet, path).await, expected, "{path}");
     }
