@@ -46,7 +46,8 @@ async fn examples_of_our_client_in_python() {
     python.current_dir(&files).env("WCDN_API_KEY", &control_plane.key);
     python.arg(script("readme.py")).arg(format!("{PACKAGE}/README.md"));
     let said = printed(python.arg(format!("http://{}", control_plane.http))).await;
-    assert!(said.contains("2000000 2000000\n2000000\n"), "it is sent, and served: {said}");
+    assert!(said.contains("2000000 2000000\n"), "it is sent: {said}");
+    assert!(said.contains("\n2000000\n"), "it is served: {said}");
     assert!(said.contains("live 1 "), "the site is deployed: {said}");
     assert!(said.contains("sensitive: id_rsa"), "the upload is reviewed: {said}");
     assert!(said.contains("private-file allow _worker.js\n"), "the deploy is reviewed: {said}");

@@ -7,7 +7,7 @@ mod table;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
@@ -274,7 +274,9 @@ async fn start(database: Database) -> (Network, Vec<Case>) {
     })
     .await;
     network.tenant("bystander").await;
-    let cases = join_all(ROWS.map(|row| Box::pin(Case::create(&network, row)))).await;
+    // A row's deadlines would otherwise have to cover the work of all the others.
+    let cases = stream::iter(ROWS.map(|row| Box::pin(Case::create(&network, row))));
+    let cases = cases.buffered(6).collect().await;
     (network, cases)
 }
 
