@@ -32,7 +32,7 @@ const LABEL: &str = "the files of the deploy";
 const PARALLEL_DOWNLOADS: usize = 8;
 
 /// Returns all files of a deploy, and its rules.
-async fn fetch_manifest(
+pub(super) async fn fetch_manifest(
     client: &mut Client,
     site: &str,
     deploy: &str,

@@ -1,5 +1,7 @@
 //! Creates a deploy, and its site if necessary, once the review lets it proceed.
 
+use std::collections::HashMap;
+
 use tonic::Code;
 use wcdn_proto::pb::admin::v1::{
     self as admin, CreateDeployRequest, CreateDeployResponse, DeployFile, ReviewDeployRequest, Site,
@@ -11,20 +13,14 @@ use crate::{
     args::sites::SiteRisk,
     client::{Admin, Client},
     commands::{
-        sites::{create_site, fetch_site},
-        upload::{
-            estimate,
-            review::{Review, Risk},
-        },
+        sites::{create_site, download::fetch_manifest, fetch_site},
+        upload::review::{Review, Risk},
     },
     config::project::Project,
     failure::{Failure, SiteError, UploadError},
     output::{Output, complain},
     text::quoted,
 };
-
-/// Requests that find out which sensitive files the site already has. More files are looked up in groups.
-const MAX_CONTENT_LOOKUPS: usize = 20;
 
 impl PreparedDeploy {
     /// Completes the review, and creates the deploy. Returns `None` after a dry run.
@@ -231,20 +227,28 @@ impl PreparedDeploy {
         (!is_accepted).then(|| risk.into())
     }
 
-    /// Returns the sensitive files whose content the site lacks. The user accepted the others in an earlier deploy.
+    /// Returns the risks of the sensitive files, except those that the live deploy has with the same path and content.
     async fn new_sensitive_files(
         &self,
         client: &mut Client,
         site: &Site,
     ) -> Result<Vec<Risk>, Failure> {
-        let sensitive: Vec<(&String, &Risk)> = self.manifest.sensitive.iter().collect();
-        let mut risks = Vec::new();
-        for group in sensitive.chunks(sensitive.len().div_ceil(MAX_CONTENT_LOOKUPS).max(1)) {
-            let files = self.planned_files(site, group.iter().map(|(name, _)| *name));
-            if estimate::request(client, &site.vault_id, 0, &files).await?.files > 0 {
-                risks.extend(group.iter().map(|(_, risk)| Risk::clone(risk)));
-            }
+        let sensitive = &self.manifest.sensitive;
+        if sensitive.is_empty() || site.live_deploy.is_empty() {
+            return Ok(sensitive.values().cloned().collect());
         }
-        Ok(risks)
+        let live = match Box::pin(fetch_manifest(client, &site.name, &site.live_deploy)).await {
+            // The key may be limited to previews, or the deploy was replaced and deleted meanwhile.
+            Err(failure) if failure.is_forbidden() || failure.is_unknown() => Vec::new(),
+            manifest => manifest?.files,
+        };
+        let digests: HashMap<&str, &[u8]> =
+            live.iter().map(|file| (file.path.as_str(), &file.digest[..])).collect();
+        let is_live = |path: &str| {
+            let (_, hash) = &self.manifest.files[path];
+            digests.get(path).copied() == Some(hash.as_bytes().as_slice())
+        };
+        let added = sensitive.iter().filter(|(path, _)| !is_live(path));
+        Ok(added.map(|(_, risk)| risk.clone()).collect())
     }
 }

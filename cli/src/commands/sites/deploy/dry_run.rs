@@ -22,7 +22,7 @@ impl PreparedDeploy {
         site: &Site,
         risks: &Review,
     ) -> Result<(), Failure> {
-        let files = self.planned_files(site, self.manifest.files.keys());
+        let files = self.planned_files(site);
         let mut cost = estimate::request(client, &site.vault_id, 0, &files).await?;
         if self.args.dry_run {
             if output.is_json() {
@@ -57,15 +57,11 @@ impl PreparedDeploy {
         Ok(())
     }
 
-    /// Describes these paths of the manifest for an estimate.
-    pub(super) fn planned_files<'a>(
-        &self,
-        site: &Site,
-        paths: impl Iterator<Item = &'a String>,
-    ) -> Vec<PlannedFile> {
+    /// Describes the files of the manifest for an estimate.
+    fn planned_files(&self, site: &Site) -> Vec<PlannedFile> {
         // The first encrypted deploy reuses no file, and a file without a digest counts as new.
         let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords;
-        let files = paths.map(|path| &self.manifest.files[path]).map(|(file, hash)| PlannedFile {
+        let files = self.manifest.files.values().map(|(file, hash)| PlannedFile {
             name: String::new(),
             size: file.size(),
             digest: if reuses_files { hash.as_bytes().to_vec().into() } else { Default::default() },

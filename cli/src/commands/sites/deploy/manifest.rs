@@ -53,8 +53,8 @@ pub(super) struct Manifest {
     pub(super) rules: SiteRules,
     /// Hidden and excluded paths. Those of folders end with a slash.
     pub(super) skipped: Vec<PathBuf>,
-    /// The files whose content should stay private and that are not allowed, by path. They are risks only if the site lacks
-    /// that content.
+    /// The files whose content should stay private and that are not allowed, by path. They are risks unless the live deploy
+    /// has the same content at that path.
     pub(super) sensitive: BTreeMap<String, Risk>,
 }
 

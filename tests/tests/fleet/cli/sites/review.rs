@@ -133,6 +133,9 @@ async fn a_script_is_stopped_until_it_passes_the_printed_flags() {
     for (name, content, message, is_repeated) in [
         ("tls.key", "key", "sensitive: tls.key", false),
         ("notes.txt", key.as_str(), "sensitive: notes.txt (private key)", false),
+        // The site has this content, but first at another path, and then only in an earlier deploy.
+        ("copy.txt", key.as_str(), "sensitive: copy.txt (private key)", false),
+        ("notes.txt", key.as_str(), "sensitive: notes.txt (private key)", false),
         ("node_modules/a.js", "code", "looks like source code", true),
         ("_redirects", "/api/* https://a.test/:splat 200", "dist/_redirects line 1: proxy", true),
         ("netlify.toml", proxy, "dist/netlify.toml: redirects[0]", true),
