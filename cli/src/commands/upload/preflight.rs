@@ -122,8 +122,8 @@ impl PreparedUpload {
 
     /// Lists a page of the files, and `_redirects`, whose rules may hide any of them.
     ///
-    /// `--allow` also takes local paths, so allowed files are omitted instead of being named in `allow`. Litter is omitted
-    /// too: only the user's explicit choice is left of it, which has a local risk.
+    /// `--allow` also takes local paths, so allowed files are omitted. The review needs the rule files, so `allow` names
+    /// those instead. Litter is omitted too: only the user's explicit choice is left of it, which has a local risk.
     fn review_request(&self, page: &[&LocalFile]) -> ReviewUploadRequest {
         let files = &self.selection.files;
         let needs_review = |file: &&LocalFile| {
@@ -137,12 +137,14 @@ impl PreparedUpload {
         let content = |name: &str| {
             files.get(name).map(|file| file.read_start(MAX_FILE as u64 + 1)).unwrap_or_default()
         };
+        let rule_files = [REDIRECTS, HEADERS].into_iter().filter_map(|name| files.get(name));
+        let allowed = rule_files.filter(|file| self.inspection.allowed.contains(file));
         ReviewUploadRequest {
             vault: self.args.vault.clone(),
             files: listed.collect(),
             redirects: content(REDIRECTS).into(),
             headers: content(HEADERS).into(),
-            allow: Vec::new(),
+            allow: allowed.map(|file| file.name.clone()).collect(),
             accept: self.args.accept.clone(),
         }
     }

@@ -42,6 +42,13 @@ async fn a_script_is_stopped_until_every_risk_is_accepted() {
     assert_eq!(names(&control_plane), [""; 0]);
     shell.run(&format!("{line} --allow link --allow ./dist/.env")).await.done();
     assert_eq!(names(&control_plane), [".env", "link"]);
+
+    shell.create_public_vault("web --website").await;
+    shell.file("site/_redirects", "/staff/* /staff/:splat 200! Role=staff");
+    for (flags, code) in [("", 2), ("--allow _redirects", 0), ("--allow site/_redirects", 0)] {
+        let result = shell.run(&format!("upload site/ --vault web -q {flags}")).await;
+        assert_eq!(result.code, Some(code), "{flags}: {result:?}");
+    }
 }
 
 #[tokio::test]
