@@ -108,7 +108,7 @@ impl PreparedUpload {
             }
             let findings = response.review.unwrap_or_default();
             is_encrypted = findings.is_encrypted;
-            review.extend(findings.risks.into_iter().map(|risk| Risk {
+            review.add_reported(findings.risks.into_iter().map(|risk| Risk {
                 message: self.name_local_file(&risk.message),
                 ..Risk::from(risk)
             }));

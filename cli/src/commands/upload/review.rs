@@ -2,7 +2,7 @@
 //!
 //! The control plane finds most risks. The CLI adds those that need the local files, such as links.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1 as admin;
@@ -14,8 +14,11 @@ use crate::{
     text::quoted,
 };
 
-/// The most risks of one kind that a real run prints, and the most flags that its error suggests.
+/// The most risks of one kind that a real run prints before it fails, and the most flags that its error suggests.
 const MAX_LISTED: usize = 50;
+
+/// The most risks of one kind that the control plane returns in a response.
+const MAX_REPORTED: usize = 1_000;
 
 /// A sign that the user is about to publish something by mistake.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -51,6 +54,9 @@ pub(crate) struct Review {
     printed: HashSet<String>,
     #[serde(skip)]
     warnings: usize,
+    /// Whether the control plane may have omitted risks.
+    #[serde(skip)]
+    is_truncated: bool,
 }
 
 impl Risk {
@@ -63,10 +69,6 @@ impl Risk {
             field: "allow".to_owned(),
             value: path.to_owned(),
         }
-    }
-
-    pub(crate) fn is_accepted_by_kind(&self) -> bool {
-        self.field == "accept"
     }
 
     /// Returns the flag that accepts the risk, quoted for a shell.
@@ -102,8 +104,14 @@ impl Review {
         self.risks.is_empty()
     }
 
-    pub(crate) fn risks(&self) -> impl Iterator<Item = &Risk> {
-        self.risks.iter()
+    /// Adds the risks of one response of the control plane.
+    pub(crate) fn add_reported(&mut self, risks: impl IntoIterator<Item = Risk>) {
+        let mut counts: HashMap<String, usize> = HashMap::new();
+        for risk in risks {
+            *counts.entry(risk.kind.clone()).or_default() += 1;
+            self.risks.insert(risk);
+        }
+        self.is_truncated |= counts.values().any(|&count| count >= MAX_REPORTED);
     }
 
     /// Prints a line unless it was printed before, and returns whether it is new.
@@ -123,15 +131,21 @@ impl Review {
     }
 
     pub(crate) fn print_risks(&self) {
-        let limit = if self.flags.dry_run { usize::MAX } else { MAX_LISTED };
+        let limit = if self.flags.dry_run || self.may_ask() { usize::MAX } else { MAX_LISTED };
+        let hint = if self.is_truncated { "" } else { "; --dry-run lists all" };
         let risks: Vec<&Risk> = self.risks.iter().collect();
         for group in risks.chunk_by(|one, other| one.kind == other.kind) {
             for risk in group.iter().take(limit) {
                 print_warning(&risk.message);
             }
             if group.len() > limit {
-                print_warning(&format!("and {} more; --dry-run lists all", group.len() - limit));
+                print_warning(&format!("and {} more{hint}", group.len() - limit));
             }
+        }
+        if self.is_truncated {
+            print_warning(&format!(
+                "the control plane reports at most {MAX_REPORTED} risks of a kind, so there may be more"
+            ));
         }
     }
 
@@ -148,8 +162,7 @@ impl Review {
         if self.risks.is_empty() {
             return Ok(self.check_strict()?);
         }
-        let ReviewFlags { dry_run, strict, yes } = self.flags;
-        if dry_run || strict || yes || !can_prompt() {
+        if !self.may_ask() {
             let flags = self.accepting_flags();
             return Err(UploadError::Risks { risks: self.risks.len(), flags }.into());
         }
@@ -162,6 +175,12 @@ impl Review {
             return Err(Failure::Declined { told: "cancelled; nothing was published".to_owned() });
         }
         Ok(())
+    }
+
+    /// Returns whether a question can replace the flags. The answer accepts every risk, so the list must be complete.
+    fn may_ask(&self) -> bool {
+        let ReviewFlags { dry_run, strict, yes } = self.flags;
+        !(dry_run || strict || yes || self.is_truncated) && can_prompt()
     }
 
     fn accepting_flags(&self) -> String {

@@ -48,13 +48,14 @@ impl PreparedDeploy {
         }
         // CreateDeploy runs the same review, so the usual deploy sends its manifest only once.
         if existing.is_some() && !args.dry_run && !self.may_stop(&site, review) {
-            match self.create_deploy(client, output, review).await {
+            match self.create_deploy(client, output, review, &[]).await {
                 // The error has only the first risks, and no warnings.
                 Err(failure) if failure.is_refused_for("RISKS_NOT_ACCEPTED") => {}
                 created => return Ok(Some((site, created?))),
             }
         }
-        let is_encrypted = self.review_deploy(client, output, review).await?;
+        let admin::Review { risks, is_encrypted, .. } =
+            self.review_deploy(client, output, review).await?;
         review.print_risks();
         if args.dry_run {
             Box::pin(self.check_cost(client, output, &site, review)).await?;
@@ -71,7 +72,7 @@ impl PreparedDeploy {
             Some(site) => site,
             None => self.create_site(client, output).await?,
         };
-        Ok(Some((site, self.create_deploy(client, output, review).await?)))
+        Ok(Some((site, self.create_deploy(client, output, review, &risks).await?)))
     }
 
     /// Returns whether the CLI may stop a deploy that the control plane would create.
@@ -82,35 +83,39 @@ impl PreparedDeploy {
             || (self.args.require_encryption && !site.server_side_encryption)
     }
 
-    /// Adds the control plane's findings to `review`, and returns whether the deploy will be stored encrypted.
+    /// Adds the control plane's findings to `review`, and returns them.
     async fn review_deploy(
         &self,
         client: &mut Client,
         output: &Output,
         review: &mut Review,
-    ) -> Result<bool, Failure> {
+    ) -> Result<admin::Review, Failure> {
         let request = ReviewDeployRequest { deploy: Some(self.request()) };
         let rpc = async |admin: &mut Admin, request| admin.sites.review_deploy(request).await;
         let response =
             client.call(DEPLOY_LABEL, request, rpc).await.map_err(|it| self.reword_failure(it))?;
         let findings = client.present(DEPLOY_LABEL, response.review, "no review")?;
         self.print_findings(&findings, &response.warnings, output, review);
-        review.extend(findings.risks.into_iter().map(|risk| self.reword_risk(risk.into())));
-        Ok(findings.is_encrypted)
+        let risks = findings.risks.iter().cloned();
+        review.add_reported(risks.map(|risk| self.reword_risk(risk.into())));
+        Ok(findings)
     }
 
-    /// Creates the deploy. The user must have accepted the risks in `review`.
+    /// Creates the deploy. `accepted` are the control plane's risks that the user has confirmed.
     async fn create_deploy(
         &self,
         client: &mut Client,
         output: &Output,
         review: &mut Review,
+        accepted: &[admin::Risk],
     ) -> Result<CreateDeployResponse, Failure> {
         let mut request = self.request();
-        for risk in review.risks() {
+        for risk in accepted {
             let values =
-                if risk.is_accepted_by_kind() { &mut request.accept } else { &mut request.allow };
-            values.push(risk.value.clone());
+                if risk.field == "accept" { &mut request.accept } else { &mut request.allow };
+            if !values.contains(&risk.value) {
+                values.push(risk.value.clone());
+            }
         }
         let rpc = async |admin: &mut Admin, request| admin.sites.create_deploy(request).await;
         let created =

@@ -66,6 +66,23 @@ async fn a_terminal_lists_every_risk_and_asks_once() {
         }
         assert_eq!(run_json(&user, "sites").await["sites"].as_array().unwrap().len(), site_count);
     }
+
+    // Only the CLI finds a secret in a `.txt` file. The control plane reports at most 1,000 `.key` files.
+    let key = format!("AGE-SECRET-KEY-1{}", "Q".repeat(58));
+    user.write("many/index.html", "home");
+    for (extension, files, status, questions, listed) in
+        [("txt", 1_001, 0, 1, 1_001), ("key", 1_000, 2, 0, 50)]
+    {
+        for number in 0..files {
+            user.write(&format!("many/{number}.{extension}"), key.as_str());
+        }
+        let (code, text) =
+            run_on_terminal(&fleet, &user, "deploy many --site wiki", "y\nn\n").await;
+        assert_eq!((code, text.matches("[y/N]").count()), (Some(status), questions), "{text}");
+        assert_eq!(text.matches("sensitive:").count(), listed, "{text}");
+        assert_eq!(text.contains("--allow 0.key"), questions == 0, "{text}");
+        assert!(!text.contains("lists all"), "{text}");
+    }
 }
 
 #[tokio::test]
