@@ -214,7 +214,7 @@ async fn create(
     let args = expand_shorthands(client, args).await?;
     let has_no_scopes = args.scopes.is_empty();
     let has_no_vaults = args.vaults.is_empty();
-    let all_tenants = all_tenants || args.any_vault || args.any_owner;
+    let all_tenants = all_tenants || args.any_owner;
     let settings = Some(applied(args, KeySettings::default()));
     let question = CreateKeyRequest { name, settings, all_tenants };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;

@@ -28,7 +28,6 @@ async fn omitted_and_empty_arguments_never_widen_a_command() {
         "purge --prefix d/ --dry-run",
         "keys create all --scope files:read --all-tenants",
         "keys create any-tenant --scope files:read --any-tenant",
-        "keys create any-vault --scope files:read --any-vault",
         "keys create guest --scope files:read --member-only",
         "keys create one --scope files:read --vault v",
         "keys update one --any-vault",
@@ -47,6 +46,7 @@ async fn omitted_and_empty_arguments_never_widen_a_command() {
     for (line, flag) in [
         ("keys create k --scope files:read", "pass --all-tenants"),
         ("keys create k --scope files:read --member-only=false", "pass --all-tenants"),
+        ("keys create k --scope files:read --any-vault", "pass --all-tenants"),
         ("keys create k --scope files:read --any-network", "pass --all-tenants"),
         ("keys create k --scope files:read --vault v --all-tenants", "--all-tenants"),
         ("keys create k --scope files:read --member-only --all-tenants", "--all-tenants"),
