@@ -58,7 +58,7 @@ it("deploys only after each risk is accepted or its file is skipped", async () =
     withRisks(() => [passwords]),
   );
   const hidden = [".env", "a/.git/config", ".well-known/.secret"];
-  const risky = ["a[1]/id_rsa", "_worker.js", "Thumbs.db"];
+  const risky = ["a[1]*?/id_rsa", "_worker.js", "Thumbs.db"];
   const dialog = await dropFolder("index.html", ".well-known/a", ...risky, ...hidden);
   dialog.getByText(/^Skipped: 3 hidden files/);
   dialog.getByText("This deploy replaces the live version of blog.");
@@ -71,7 +71,7 @@ it("deploys only after each risk is accepted or its file is skipped", async () =
   expect(isDisabled("Deploy 3 files")).toBe(true);
   await userEvent.click(dialog.getByLabelText(/^Accept dropped-passwords a rule protects/));
   dialog.getByText(
-    "wcdn deploy dist --site blog --exclude '/a\\[1\\]/id_rsa' --allow _worker.js --accept dropped-passwords",
+    "wcdn deploy dist --site blog --exclude '/a\\[1\\][*][?]/id_rsa' --allow _worker.js --accept dropped-passwords",
   );
   expect(createDeploy).not.toHaveBeenCalled();
   await press("Deploy 3 files");
@@ -90,13 +90,17 @@ it("does not offer to skip a file whose absence would only hide a risk", async (
     field: "allow",
     value: path,
   });
-  const risks = [risk("source-code", "package.json"), risk("private-file", "netlify.toml")];
+  const ruleFiles = ["netlify.toml", "_redirects", "_headers", "a/b/_headers", "a/vercel.json"];
+  const risks = [
+    risk("source-code", "package.json"),
+    ...ruleFiles.map((path) => risk("private-file", path)),
+  ];
   await visitWithSpy(
     "/sites?site=blog",
     withRisks(() => risks),
   );
-  const dialog = await dropFolder("index.html", "package.json", "netlify.toml");
-  dialog.getByText("The review found 2 risks.");
+  const dialog = await dropFolder("index.html", "package.json", ...ruleFiles);
+  dialog.getByText("The review found 6 risks.");
   expect(dialog.queryByRole("button", { name: /^Skip/ })).toBeNull();
 });
 

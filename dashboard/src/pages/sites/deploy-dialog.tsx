@@ -202,5 +202,6 @@ export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) 
 
 /** Returns the gitignore pattern that matches exactly this file or folder. */
 function toExcludePattern(path: string): string {
-  return `/${path.replace(/[*?[\]{}\\]/g, "\\$&")}`;
+  // The CLI rejects a backslash before a wildcard, which looks like a Windows path.
+  return `/${path.replace(/[[\]{}\\]/g, "\\$&").replace(/[*?]/g, "[$&]")}`;
 }

@@ -94,9 +94,11 @@ function groupRisks(risks: Risk[], destination: string, acceptedIds: Set<string>
   });
 }
 
-/** Skipping a configuration file, or the file that marks source code, would only hide the risk. */
+/** Skipping a rule file would drop its access rules, and skipping the marker of source code would only hide the risk. */
 function isAboutContent({ kind, value }: Risk): boolean {
-  return ["sensitive-file", "private-file"].includes(kind) && !CONFIG_FILES.includes(value);
+  const name = value.slice(value.lastIndexOf("/") + 1);
+  const isRuleFile = ["_redirects", "_headers", ...CONFIG_FILES].includes(name);
+  return ["sensitive-file", "private-file"].includes(kind) && !isRuleFile;
 }
 
 /** Returns a filter that rejects these files and folders. The control plane reports paths in NFC. */
