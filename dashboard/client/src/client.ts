@@ -115,10 +115,10 @@ export class Client {
 
   /**
    * Uploads a file in one request. With `wait`, it resolves once Walrus has the file; see `waitForFile`.
-   * Naming the file accepts its risks, so call `reviewUpload` before you upload the files of a folder.
    *
    * @param name the file's name in the vault, with its folders
    * @throws {TypeError} if `content` has another type, such as a stream or a promise
+   * @throws {ApiError} "RISKS_NOT_ACCEPTED" if `allow` and `accept` do not name every risk of the file
    */
   upload(
     vault: string,

@@ -90,23 +90,24 @@ it("sends stored headers and the number of remaining files before the file", asy
   expect(fields).toEqual([]);
 });
 
-it("accepts the risks of a single file, and sends `allow` only for such a file", async () => {
-  const allowed: unknown[] = [];
+it("uploads a risky file only if the caller accepts its risks", async () => {
+  const sent: unknown[] = [];
+  const risks = [{ field: "allow", value: ".env" }];
   const client = new Client({
     fetch: async (_, request) => {
       const form = request?.body as FormData;
-      allowed.push(form.get("allow"));
-      return (form.get("file") as File).name === "id_rsa" && !form.has("allow")
-        ? Response.json(
-            { error: { risks: [{ field: "allow", value: "id_rsa" }] } },
-            { status: 409 },
-          )
-        : Response.json({ files: [file("received")] });
+      sent.push([...form].map(([name, value]) => (name === "file" ? name : `${name}=${value}`)));
+      return form.has("allow")
+        ? Response.json({ files: [file("received")] })
+        : Response.json({ error: { code: "RISKS_NOT_ACCEPTED", risks } }, { status: 409 });
     },
   });
-  await client.upload("v", "x", "cat.jpg");
-  await client.upload("v", "x", "id_rsa");
-  expect(allowed).toEqual([null, null, "id_rsa"]);
+  await expect(client.upload("v", "x", ".env")).rejects.toMatchObject({ risks });
+  await client.upload("v", "x", ".env", { allow: [".env"], accept: ["unsupported-rule"] });
+  expect(sent).toEqual([
+    ["vault=v", "file"],
+    ["vault=v", "allow=.env", "accept=unsupported-rule", "file"],
+  ]);
 });
 
 it("reviews a long list in pages that each have the rules", async () => {

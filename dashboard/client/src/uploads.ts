@@ -2,7 +2,7 @@
 
 import type { ApiCaller } from "./calls.js";
 import { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
-import type { File, Risk } from "./generated/schemas.js";
+import type { File } from "./generated/schemas.js";
 
 /** Options of `Client.waitForFile`. */
 export interface WaitOptions {
@@ -22,6 +22,10 @@ export interface UploadOptions {
   headers?: Readonly<Record<string, string>> | undefined;
   /** Number of files that you upload to the vault after this one. The batch stays open for them, and 0 closes it. */
   remainingFiles?: number | undefined;
+  /** Files or folders whose risks are accepted, such as a name that looks like a secret. */
+  allow?: readonly string[] | undefined;
+  /** Kinds of other risks that are accepted. For an upload, the only one is "unsupported-rule". */
+  accept?: readonly string[] | undefined;
   /** Wait up to this many seconds until Walrus has the file. By default the upload does not wait. */
   wait?: number | undefined;
   signal?: AbortSignal | undefined;
@@ -39,35 +43,26 @@ export async function upload(
   vault: string,
   content: Blob | ArrayBuffer | ArrayBufferView | string,
   name: string,
-  { tags = [], epochs, contentType, headers = {}, remainingFiles, wait, signal }: UploadOptions,
+  { tags = [], headers = {}, allow = [], accept = [], ...options }: UploadOptions,
 ): Promise<File> {
+  const { epochs, contentType, remainingFiles, wait, signal } = options;
   checkContent(content);
   if (typeof name !== "string" || name === "") {
     throw new TypeError("the file name is missing; call upload(vault, content, name)");
   }
+  const body = new FormData();
+  body.append("vault", vault);
+  for (const tag of tags) body.append("tag", tag);
+  if (epochs !== undefined) body.append("epochs", String(epochs));
+  for (const header of Object.entries(headers)) body.append("header", header.join(": "));
+  if (remainingFiles !== undefined) body.append("remainingFiles", String(remainingFiles));
+  for (const path of allow) body.append("allow", path);
+  for (const kind of accept) body.append("accept", kind);
   const type = contentType ?? (content instanceof Blob ? content.type : "");
-  const blob = new Blob([content as Blob], { type });
+  body.append("file", new Blob([content as Blob], { type }), name);
   const deadline = wait === undefined ? undefined : deadlineIn(wait);
-  const send = (accepted: readonly Risk[]) => {
-    const body = new FormData();
-    body.append("vault", vault);
-    for (const tag of tags) body.append("tag", tag);
-    if (epochs !== undefined) body.append("epochs", String(epochs));
-    for (const header of Object.entries(headers)) body.append("header", header.join(": "));
-    if (remainingFiles !== undefined) body.append("remainingFiles", String(remainingFiles));
-    for (const remedy of new Map(accepted.map(({ field, value }) => [field, value]))) {
-      body.append(...remedy);
-    }
-    body.append("file", blob, name);
-    const params = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
-    return client.call("uploadFiles", params, { signal });
-  };
-  // The caller chose this file by name. Older control planes reject `allow`, so it is sent only on demand.
-  const { files } = await send([]).catch((error: unknown) => {
-    if (error instanceof ApiError && error.risks.length > 0) return send(error.risks);
-    throw error;
-  });
-  const file = files[0] as File;
+  const params = deadline === undefined ? { body } : { body, wait: serverWait(deadline) };
+  const file = (await client.call("uploadFiles", params, { signal })).files[0] as File;
   if (deadline === undefined || isServed(file)) return file;
   const timeout = Math.max(0, deadline - performance.now()) / 1_000;
   return waitForFile(client, file, { timeout, signal });

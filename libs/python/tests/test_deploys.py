@@ -18,7 +18,7 @@ def mock_api() -> Mock:
     api.get_site.return_value = {"vaultId": "v1"}
     created = {"id": "d1", "site": "blog", "missing": [], "warnings": ["line 1"]}
     api.create_deploy.return_value = {**created, "review": {"accepted": []}}
-    api.review_deploy.return_value = {"review": {"risks": [], "accepted": []}}
+    api.review_deploy.return_value = {"review": {"risks": [], "accepted": [], "skipped": []}}
     api.publish_deploy.return_value = {}
     return api
 
@@ -66,6 +66,38 @@ class Deploys(TestCase):
         self.assertEqual(deployment.run(root, options, 0, instant=True).review["accepted"], risks)
         paths = [file["path"] for file in api.create_deploy.call_args.args[1]["files"]]
         self.assertEqual(paths, ["a/b", "a/notes", "env.txt", "shared/notes"])
+
+    def test_a_link_that_publishes_a_rule_or_configuration_file_is_a_risk(self) -> None:
+        for name in ("_headers", "_redirects", "netlify.toml", ".assetsignore", "a/_headers"):
+            root = self.folder(name)
+            (root / "notes.txt").symlink_to(name)
+            self.assertEqual([risk["value"] for risk in Selection(root).risks], ["notes.txt"])
+        root = self.folder("a/_headers")
+        (root / "_headers").symlink_to("a/_headers")
+        selection = Selection(root)
+        selection.review_links(["a/_headers"])
+        self.assertEqual(selection.risks, [])
+
+    def test_a_link_to_an_excluded_file_stops_the_deploy_until_it_is_allowed(self) -> None:
+        root = self.folder("drafts/a", "drafts/b", "js/a.js", "js/a.map")
+        for path, target in {"a.txt": "drafts/a", "lib": "js", "pub": "drafts"}.items():
+            (root / path).symlink_to(target)
+        api = mock_api()
+        skipped = ["drafts/a", "drafts/b", "js/a.map", "lib/a.map"]
+        api.review_deploy.side_effect = lambda *_: {
+            "review": {"risks": [], "accepted": [], "skipped": skipped}
+        }
+        deployment = Deployment(api, "blog", None)
+        with self.assertRaisesRegex(ApiError, "RISKS_NOT_ACCEPTED.*excluded") as raised:
+            deployment.run(root, DEFAULTS, 0)
+        api.create_deploy.assert_not_called()
+        risks = list(raised.exception.risks)
+        found = [(risk["kind"], risk["value"]) for risk in risks]
+        self.assertEqual(found, [("outside-link", "a.txt"), ("outside-link", "pub")])
+        self.assertEqual(deployment.review(root, DEFAULTS)["review"]["risks"], risks)
+
+        options = DeployOptions(allow=["a.txt", "pub"])
+        self.assertEqual(deployment.run(root, options, 0, instant=True).review["accepted"], risks)
 
     def test_a_deploy_does_not_go_live_because_the_branch_is_empty(self) -> None:
         with self.assertRaisesRegex(ValueError, "branch is empty"):

@@ -5,8 +5,7 @@ from typing import cast
 from unittest import TestCase
 from unittest.mock import patch
 
-from wcdn import ApiError, Client
-from wcdn.generated.schemas import Risk
+from wcdn import Client
 
 
 class Sources(TestCase):
@@ -24,13 +23,3 @@ class Sources(TestCase):
             for source in (bytearray(b"abc"), memoryview(b"abc")):
                 client.upload("v", cast(bytes, source), "n")
                 self.assertIn(b"\r\n\r\nabc\r\n", post.call_args.args[0].encode())
-
-    def test_a_single_file_is_allowed_only_once_the_control_plane_reports_its_risk(self) -> None:
-        client = Client("http://127.0.0.1")
-        risk = Risk(kind="sensitive-file", subject="", message="", field="allow", value="id_rsa")
-        responses = [ApiError(409, "RISKS_NOT_ACCEPTED", "", risks=(risk,)), {"files": [{}]}]
-        with patch.object(client, "upload_files", side_effect=responses) as post:
-            client.upload("v", b"abc", "id_rsa")
-        first, second = (call.args[0].encode() for call in post.call_args_list)
-        self.assertNotIn(b"allow", first)
-        self.assertRegex(second, rb'(?s)name="allow"\s+id_rsa.*filename="id_rsa"\s+abc')

@@ -5,17 +5,32 @@ import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
-from functools import partial
-from io import SEEK_END, BytesIO, TextIOBase
+from io import SEEK_CUR, SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO, cast
 
-from .deploys import Deployment, DeployOptions, DeployProgress, DeployResult
+from .deploys import (
+    Deployment,
+    DeployOptions,
+    DeployProgress,
+    DeployResult,
+    as_list,
+    retry,
+    risks_error,
+)
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
-from .generated.schemas import File, Link, NewLink, NewUploadUrl, ReviewedDeploy, UploadUrl
+from .generated.schemas import (
+    File,
+    FolderUpload,
+    Link,
+    NewLink,
+    NewUploadUrl,
+    ReviewedDeploy,
+    UploadUrl,
+)
 from .sign_targets import FileLink, FolderLink, check_network, file_path, folder_path
-from .site_files import SiteFiles
+from .site_files import RULE_FILES, SiteFiles
 from .uploads import Progress, ProgressCallback, Upload, is_transient
 
 MAX_FORM_BYTES = 1 << 20
@@ -42,13 +57,16 @@ class Client(Operations):
         content_type: str | None = None,
         headers: Mapping[str, str] | None = None,
         remaining_files: int | None = None,
+        allow: Sequence[str] = (),
+        accept: Sequence[str] = (),
         progress: ProgressCallback | None = None,
         resume: str | None = None,
         wait: float | None = None,
     ) -> File:
         """Uploads a file. Uploads larger than 1 MiB resume after a dropped connection.
 
-        Naming the file accepts its risks, so call `review_upload` before you upload a folder.
+        Raises `ApiError` with the code "RISKS_NOT_ACCEPTED", and stores nothing, if `allow` and
+        `accept` do not name every risk of the file.
 
         - `source`: a path, bytes, or a stream, which is read from its current position
         - `name`: file name in the vault, including folders; defaults to the path's base name
@@ -56,6 +74,8 @@ class Client(Operations):
         - `headers`: response headers for the file's named and signed URLs, such as `Cache-Control`
         - `remaining_files`: number of files that you upload to the vault after this one; the batch
           stays open for them, and 0 closes it
+        - `allow`: files or folders whose risks are accepted, such as a name that looks secret
+        - `accept`: kinds of other risks that are accepted; the only one is "unsupported-rule"
         - `progress`: callback that receives a `Progress` as data is sent
         - `resume`: ID of an interrupted upload, from `Unreachable.upload` or `Progress.upload`
         - `wait`: wait up to this many seconds until Walrus has the file; see `wait_for_file`
@@ -68,32 +88,36 @@ class Client(Operations):
             raise ValueError("name is required unless source is a path")
         tags = [tags] if isinstance(tags, str) else list(tags)
         headers = headers or {}
+        allow = as_list(allow)
+        accept = as_list(accept)
         remaining = "" if remaining_files is None else str(remaining_files)
         with open_source(source) as stream:
             length = remaining_bytes(stream)
-            if length is not None and length <= MAX_FORM_BYTES and resume is None:
-                file = FormFile(name, stream.read(), content_type)
-                form = partial(
-                    Form,
+            is_small = length is not None and length <= MAX_FORM_BYTES
+            # The review of a rule file needs its content, which only a form provides.
+            if (is_small or name in RULE_FILES) and resume is None:
+                content = stream.read()
+                form = Form(
                     vault=vault,
                     tag=tags,
                     epochs=epochs or (),
                     header=[f"{header}: {value}" for header, value in headers.items()],
                     remainingFiles=remaining or (),
+                    allow=allow,
+                    accept=accept,
+                    file=FormFile(name, content, content_type),
                 )
                 start = time.monotonic()
                 server_wait = None if wait is None else format_duration(min(wait, MAX_WAIT_S))
                 try:
-                    uploaded = self.upload_files(form(file=file), wait=server_wait)
-                except ApiError as error:
-                    if not error.risks:
-                        raise
-                    # Older control planes reject `allow`, so it is sent only on demand.
-                    remedies = {risk["field"]: risk["value"] for risk in error.risks}
-                    uploaded = self.upload_files(form(**remedies, file=file), wait=server_wait)
-                (stored,) = uploaded["files"]
+                    (stored,) = self.upload_files(form, wait=server_wait)["files"]
+                except ApiError:
+                    # Otherwise a second call with `allow` would upload an empty file.
+                    if stream.seekable():
+                        stream.seek(-len(content), SEEK_CUR)
+                    raise
                 if progress:
-                    progress(Progress(length, length, None))
+                    progress(Progress(len(content), len(content), None))
                 if wait is None or is_served(stored):
                     return stored
                 return self.wait_for_file(stored, max(0, start + wait - time.monotonic()))
@@ -101,6 +125,8 @@ class Client(Operations):
             if resume:
                 upload.resume(resume)
             else:
+                planned = FolderUpload(vault=vault, files=[{"name": name, "size": length}])
+                self._check_risks({**planned, "allow": allow, "accept": accept})
                 metadata = {"vault": vault, "filename": name, "tags": ",".join(tags)}
                 metadata |= {"epochs": str(epochs or ""), "filetype": content_type or ""}
                 metadata |= {"wcdn-remaining-files": remaining}
@@ -109,6 +135,19 @@ class Client(Operations):
                 upload.begin(metadata)
             stored = upload.finish()
         return stored if wait is None else self.wait_for_file(stored, wait)
+
+    def _check_risks(self, planned: FolderUpload) -> None:
+        """Raises the error that a form would get. The control plane does not review tus uploads."""
+        try:
+            risks = retry(lambda: self.review_upload(planned))["review"]["risks"]
+        except ApiError as error:
+            # An older control plane has no review. A key that may not call it can upload only the
+            # files of a deploy, which were reviewed with its manifest.
+            if error.code in ("PATH_UNKNOWN", "SCOPE_MISSING"):
+                return
+            raise
+        if risks:
+            raise risks_error(risks)
 
     def sign_file(self, body: FileLink) -> Link:
         """Creates a signed URL for one file.

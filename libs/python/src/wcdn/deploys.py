@@ -30,7 +30,7 @@ BATCH_BYTES = 8 << 20
 
 POLL_INTERVAL_S = 0.5
 
-MAX_QUOTED_LINKS = 3
+MAX_QUOTED_RISKS = 3
 
 Result = TypeVar("Result")
 
@@ -84,6 +84,7 @@ class Deployment:
     def review(self, files: SiteFiles, options: DeployOptions) -> ReviewedDeploy:
         selection = select(files, options)
         reviewed = self._api.review_deploy(self._site, self._build_request(selection, options))
+        selection.review_links(reviewed["review"]["skipped"])
         reviewed["review"]["risks"] += selection.risks
         reviewed["review"]["accepted"] += selection.accepted
         return reviewed
@@ -93,9 +94,16 @@ class Deployment:
     ) -> DeployResult:
         selection = select(files, options)
         if selection.risks:
-            raise link_error(selection.risks)
+            raise risks_error(selection.risks)
         site = self._api.get_site(self._site)
-        created = self._api.create_deploy(self._site, self._build_request(selection, options))
+        request = self._build_request(selection, options)
+        if selection.linked:
+            # Review first, so that no deploy exists that could be published with such a link.
+            reviewed = self._api.review_deploy(self._site, request)
+            selection.review_links(reviewed["review"]["skipped"])
+            if selection.risks:
+                raise risks_error(reviewed["review"]["risks"] + selection.risks)
+        created = self._api.create_deploy(self._site, request)
         if "review" not in created:
             raise DeployFailed(created, "the control plane is too old to review it; upgrade it")
         contents = selection.contents
@@ -221,14 +229,14 @@ def as_list(values: Sequence[str]) -> list[str]:
     return [values] if isinstance(values, str) else list(values)
 
 
-def link_error(risks: list[Risk]) -> ApiError:
-    """Reports symbolic links as the control plane reports other risks."""
+def risks_error(risks: list[Risk]) -> ApiError:
+    """Returns the error with which the control plane rejects a request that has these risks."""
     parts = [
-        f'{risk["message"]}; to accept this, add "{risk["value"]}" to `allow`'
-        for risk in risks[:MAX_QUOTED_LINKS]
+        f'{risk["message"]}; to accept this, add "{risk["value"]}" to `{risk["field"]}`'
+        for risk in risks[:MAX_QUOTED_RISKS]
     ]
-    if len(risks) > MAX_QUOTED_LINKS:
-        parts.append(f"and {len(risks) - MAX_QUOTED_LINKS} more")
+    if len(risks) > MAX_QUOTED_RISKS:
+        parts.append(f"and {len(risks) - MAX_QUOTED_RISKS} more")
     message = f"the review stopped the request: {'; '.join(parts)}"
     return ApiError(409, "RISKS_NOT_ACCEPTED", message, risks=tuple(risks))
 

@@ -5,6 +5,7 @@ import re
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from .forms import CHUNK_BYTES
 from .generated.schemas import Risk
@@ -13,6 +14,8 @@ SiteFiles = str | os.PathLike[str] | Mapping[str, bytes | os.PathLike[str]]
 """A folder, or a mapping from paths in the site to content or local files."""
 
 Content = bytes | Path
+
+RULE_FILES = ("_redirects", "_headers")
 
 CONFIG_FILES = ("netlify.toml", "vercel.json", "ws-resources.json", ".assetsignore")
 """Files at the site's root that the control plane applies, and does not publish."""
@@ -31,6 +34,13 @@ ACCESS_RULE = re.compile(
 )
 
 
+class LinkedFile(NamedTuple):
+    link: str
+    """Path of the symbolic link, which points to the file or to one of its folders."""
+    source: str
+    """The file's real path, relative to the deployed folder and in NFC."""
+
+
 class Selection:
     """The files of a deploy, without hidden ones."""
 
@@ -40,9 +50,9 @@ class Selection:
         self.risks = list[Risk]()
         """Symbolic links that `allow` must name. The control plane cannot see them."""
         self.accepted = list[Risk]()
-        self._allowed = {
-            unicodedata.normalize("NFC", path.removeprefix("./").rstrip("/")) for path in allow
-        }
+        self.linked = dict[str, LinkedFile]()
+        """The files that links publish from elsewhere in the folder, by their paths in the site."""
+        self._allowed = {to_nfc(path.removeprefix("./").rstrip("/")) for path in allow}
         if isinstance(files, Mapping):
             self._add_mapping(files)
         else:
@@ -58,9 +68,20 @@ class Selection:
             if RULE_FILE_LIKE.search(normalize(path).strip()):
                 check_misplaced_rules(path, decode(read(content), "replace"))
 
+    def review_links(self, skipped: Sequence[str]) -> None:
+        """Records the risks of links that publish a file which the control plane skips."""
+        omitted = set(skipped)
+        exposed = {
+            link: source
+            for path, (link, source) in self.linked.items()
+            if source in omitted and path not in omitted
+        }
+        for link, source in exposed.items():
+            self._add_risk(link, f"{link} links to {source}, which is excluded")
+
     def _add(self, path: str, content: Content) -> None:
         # The control plane names the missing files in NFC.
-        path = unicodedata.normalize("NFC", path)
+        path = to_nfc(path)
         if path in self.contents:
             raise ValueError(f"two files have the path {path} in Unicode NFC; rename one")
         self.contents[path] = content
@@ -74,8 +95,11 @@ class Selection:
             if not is_hidden(path):
                 self._add(path, content if isinstance(content, bytes) else Path(content))
 
-    def _add_folder(self, prefix: str, folders: tuple[Path, ...]) -> None:
-        """Adds the last of `folders`, which are the resolved paths from the root down to it."""
+    def _add_folder(self, prefix: str, folders: tuple[Path, ...], link: str | None = None) -> None:
+        """Adds the last of `folders`, which are the resolved paths from the root down to it.
+
+        `link` is the nearest link on the way there, unless it already has a risk.
+        """
         for entry in sorted(folders[-1].iterdir()):
             path, is_folder = prefix + entry.name, entry.is_dir()
             if is_hidden(f"{path}/" if is_folder else path):
@@ -85,24 +109,46 @@ class Selection:
             target = entry.resolve() if entry.is_symlink() else entry
             if is_folder and any(folder.is_relative_to(target) for folder in folders):
                 raise ValueError(f"{entry} links to a folder that contains it; remove the link")
-            may_follow = target == entry or self._review_link(path, target, folders[0])
+            nearest, may_follow = link, True
+            if target != entry:
+                nearest = path
+                if problem := link_problem(path, target, folders[0]):
+                    message = f"{path} links to {target}, which is {problem}"
+                    nearest, may_follow = None, self._add_risk(path, message)
             if not is_folder:
                 self._add(path, target)
+                # The root's rule files are applied, not published.
+                if nearest and path not in RULE_FILES + CONFIG_FILES:
+                    source = to_nfc(target.relative_to(folders[0]).as_posix())
+                    self.linked[to_nfc(path)] = LinkedFile(nearest, source)
             elif may_follow:
-                self._add_folder(f"{path}/", (*folders, target))
+                self._add_folder(f"{path}/", (*folders, target), nearest)
 
-    def _review_link(self, path: str, target: Path, root: Path) -> bool:
-        """Returns whether a link is harmless or allowed, and records its risk."""
-        if target.is_relative_to(root):
-            inside = target.relative_to(root).as_posix()
-            if not is_hidden(f"{inside}/" if target.is_dir() else inside):
-                return True
-        segments = unicodedata.normalize("NFC", path).split("/")
+    def _add_risk(self, link: str, message: str) -> bool:
+        """Records the risk of a link, and returns whether `allow` accepts it."""
+        segments = to_nfc(link).split("/")
         is_allowed = any("/".join(segments[: n + 1]) in self._allowed for n in range(len(segments)))
-        message = f"{path} links to {target}, which is outside the folder or hidden"
-        risk = Risk(kind="outside-link", subject=path, message=message, field="allow", value=path)
+        risk = Risk(kind="outside-link", subject=link, message=message, field="allow", value=link)
         (self.accepted if is_allowed else self.risks).append(risk)
         return is_allowed
+
+
+def link_problem(path: str, target: Path, root: Path) -> str | None:
+    """Describes the target of the link at `path`, if a deploy must not publish it."""
+    if not target.is_relative_to(root):
+        return "outside the folder"
+    inside = target.relative_to(root).as_posix()
+    if is_hidden(f"{inside}/" if target.is_dir() else inside):
+        return "hidden"
+    # On macOS and Windows, a link can spell its target in another case.
+    applied = RULE_FILES + CONFIG_FILES
+    if target.name.lower() in applied and path not in applied:
+        return "a rule or configuration file"
+    return None
+
+
+def to_nfc(path: str) -> str:
+    return unicodedata.normalize("NFC", path)
 
 
 def is_hidden(path: str) -> bool:
