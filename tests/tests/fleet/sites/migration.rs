@@ -151,6 +151,7 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
     let network = Network::start(Database::Sqlite, |_| ()).await;
     let ann = network.tenant("ann").await;
     let password = "[[headers]]\nfor='/*'\nvalues={Basic-Auth='a:b'}";
+    let proxy = "[[redirects]]\nfrom='/api/*'\nto='https://a.test/:splat'\nstatus=200";
     ann.cli.write("dist/index.html", "<div id='root'></div><script></script>");
     for (name, content, flags, message) in [
         (
@@ -168,6 +169,7 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
             "line 2: the Basic-Auth rule is malformed",
         ),
         ("netlify.toml", password, "--yes", "Basic-Auth restricts"),
+        ("netlify.toml", proxy, "--spa", "netlify.toml has an unsupported rule"),
         ("_redirects", "/*.html /no 404!", "", "index.html (hidden by a rule"),
         ("middleware.ts", "status: 401", "", "middleware.ts (may protect"),
         ("dist/_headers.bak", "/*\n Basic-Auth: a:b", "--yes", "Basic-Auth restricts"),

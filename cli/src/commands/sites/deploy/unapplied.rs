@@ -136,7 +136,7 @@ impl<'a> UnappliedFiles<'a> {
         Ok(())
     }
 
-    /// Reports the access rules in a file, and the published files that it would hide.
+    /// Reports the access rules and unsupported rules in a file, and the published files that it would hide.
     fn check_restrictions(&mut self, file: &RuleFile) {
         let sources = slice::from_ref(file);
         let merged = rule_file::merge(sources, false, &BTreeSet::new());
@@ -162,6 +162,16 @@ impl<'a> UnappliedFiles<'a> {
             let problem =
                 "possible access rule: an invalid or misspelled part looks like a login redirect";
             self.add_lost_login(&file.path, &name, problem);
+        }
+        // Otherwise the paths of a proxy rule would silently get the page of a single-page fallback.
+        let has_unsupported = merged.problems.iter().any(|it| it.severity == Severity::Unsupported);
+        if has_unsupported && file.is_config() && !self.allowed.contains(&name) {
+            let message = format!(
+                "{0} has an unsupported rule, such as a proxy, and does not apply, so other rules \
+                 would answer its paths; to review its rules, add --rules {0}",
+                file.path.display()
+            );
+            self.review.extend([Risk::of_path(RiskKind::PrivateFile.as_str(), &name, message)]);
         }
         let denied = text.split(['\r', '\n']).filter_map(denied_path);
         let guards = denied.chain(merged.guarded.iter().map(String::as_str));
