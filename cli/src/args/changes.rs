@@ -48,7 +48,7 @@ pub(crate) struct PurgeArgs {
     #[command(flatten)]
     pub(crate) files: SelectorArgs,
     /// Purge the files of every deploy of this site; also requires the files:read scope. Cannot be combined with paths,
-    /// --prefix or --pattern: to purge one page, pass its URL instead
+    /// --prefix or --pattern: to purge one page, or to remove a hashed file of an earlier deploy, pass its URL instead
     #[arg(long, value_name = "NAME")]
     #[arg(conflicts_with_all = ["all", "vault"])]
     pub(crate) site: Option<String>,

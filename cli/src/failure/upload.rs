@@ -67,9 +67,13 @@ pub(crate) enum UploadError {
     )]
     UnknownCost,
     #[error(
-        "found {}, so nothing was published; to skip a file, use --exclude or .wcdnignore; to \
-         publish anyway, add: {flags}",
-        count(*risks as u64, "risk")
+        "found {}, so nothing was published; {}; to publish anyway, add: {flags}",
+        count(*risks as u64, "risk"),
+        if flags.contains("--allow") {
+            "to skip a file, use --exclude or .wcdnignore"
+        } else {
+            "correct the rules or the site's name"
+        }
     )]
     Risks { risks: usize, flags: String },
     #[error("found {} and --strict is set; nothing was published", count(*warnings as u64, "warning"))]
