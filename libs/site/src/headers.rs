@@ -20,6 +20,7 @@ use super::{
     passwords::{self, Credential, Pair},
     pattern::PathPattern,
     table::RuleTable,
+    unsupported::covering_pattern,
 };
 
 /// The blocks of a `_headers` file, in order. All blocks that match a path apply to it.
@@ -44,7 +45,7 @@ enum Locks {
     None,
     /// Those of the locked blocks.
     Blocks,
-    /// All, because a rule has no supported path.
+    /// All, because it is unknown which paths a rule was meant for.
     All,
 }
 
@@ -110,15 +111,23 @@ impl HeaderRules {
         let (mut headers, mut ignored) = (Self::default(), Vec::new());
         // Headers after an ignored path line must not join the block before it.
         let mut path_error = Some(Reason::NoPath);
+        let mut path_line: &[u8] = b"";
         let mut pairs = HashSet::new();
         for (number, line) in numbered_lines(file) {
             let is_path = is_path_pattern_line(line);
+            if is_path {
+                path_line = line;
+            }
             // The limits on lines and bytes do not apply, because they must never drop a password.
             if passwords::is_rule(line) {
                 let result = match host {
                     HostKind::Own => headers.add_passwords(line, path_error.is_none(), &mut pairs),
                     HostKind::Shared => {
-                        headers.lock(path_error.is_none() && !is_path);
+                        if is_path || path_error.is_some() {
+                            headers.lock_ignored_path(path_line);
+                        } else {
+                            headers.lock_open_block();
+                        }
                         Err(Reason::AccessRule("Basic-Auth"))
                     }
                 };
@@ -193,12 +202,19 @@ impl HeaderRules {
         Ok(())
     }
 
-    /// Locks the open block, or else every path.
-    fn lock(&mut self, has_path: bool) {
-        match self.blocks.last_mut().filter(|_| has_path) {
-            Some(block) => {
-                block.is_locked = true;
-                self.locks = self.locks.max(Locks::Blocks);
+    fn lock_open_block(&mut self) {
+        if let Some(block) = self.blocks.last_mut() {
+            block.is_locked = true;
+            self.locks = self.locks.max(Locks::Blocks);
+        }
+    }
+
+    /// Locks every path that an ignored path line may have meant, so that the rest of the vault stays readable.
+    fn lock_ignored_path(&mut self, line: &[u8]) {
+        match intended_paths(line).filter(|_| self.blocks.len() < MAX_RULE_BLOCKS_PER_FILE) {
+            Some(pattern) => {
+                self.blocks.add(pattern, HeaderBlock::default());
+                self.lock_open_block();
             }
             None => self.locks = Locks::All,
         }
@@ -387,6 +403,17 @@ fn is_path_pattern_line(line: &[u8]) -> bool {
     [&b"/"[..], b"https://", b"http://"].into_iter().any(|prefix| line.starts_with(prefix))
         || !line.iter().any(|byte| b": ;".contains(byte))
             && line.iter().any(|byte| b"*/".contains(byte))
+}
+
+/// Returns a pattern for all paths that a path line may have meant, on any host. The line may end with a `Basic-Auth` rule.
+fn intended_paths(line: &[u8]) -> Option<PathPattern> {
+    let line = normalize_blanks(str::from_utf8(line).ok()?);
+    let end = line.to_ascii_lowercase().find(" basic-auth:").unwrap_or(line.len());
+    // Without a scheme or a leading slash, the first segment may be a host name.
+    let source = line.get(..end).filter(|it| it.starts_with('/') || it.contains("://"))?;
+    let mut pattern = PathPattern::parse(&covering_pattern(source.trim_end()))?;
+    pattern.origin = None;
+    Some(pattern)
 }
 
 #[cfg(test)]

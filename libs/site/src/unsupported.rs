@@ -133,7 +133,7 @@ pub(crate) fn describe_effect(errors: &[ErrorRule]) -> String {
 }
 
 /// Returns `source` if it is supported. Otherwise, returns a supported pattern without the host, query or segments that are not.
-fn covering_pattern(source: &str) -> String {
+pub(crate) fn covering_pattern(source: &str) -> String {
     let is_supported = |text: &str| {
         text.len() <= MAX_SOURCE_BYTES
             && !text.contains(char::is_whitespace)

@@ -199,7 +199,23 @@ fn in_a_vault_a_password_rule_locks_its_paths() {
         assert!(rules.is_locked(path), "{path}");
     }
     assert!(!rules.is_locked("") && !rules.is_locked("plan.txt"));
-    for without_path in ["Basic-Auth: a:b", "/a Basic-Auth: a:b", "/a\n/b?c\nBasic-Auth: a:b"] {
+    for without_path in ["Basic-Auth: a:b", "/a\na.test/b/*\nBasic-Auth: a:b"] {
         assert!(Rules::parse(b"", without_path.as_bytes()).is_locked("other"), "{without_path}");
+    }
+}
+
+#[test]
+fn in_a_vault_a_password_rule_with_an_unsupported_path_leaves_other_folders_open() {
+    for file in [
+        "/staff/* Basic-Auth: a:b",
+        "/staff/pay basic-auth: a:b\nBasic-Auth: c:d",
+        "/other\n/staff/pay?year=1\nBasic-Auth: a:b",
+        "https://a.test/staff/*\nBasic-Auth: a:b\nX-A: 1",
+        "/staff/*/:page\nBasic-Auth: a:b",
+        "/staff/* # internal\nBasic-Auth: a:b",
+    ] {
+        let rules = Rules::parse(b"", file.as_bytes());
+        assert!(rules.is_locked("staff/pay.html"), "{file}");
+        assert!(!rules.is_locked("") && !rules.is_locked("other"), "{file}");
     }
 }
