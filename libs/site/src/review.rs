@@ -18,6 +18,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use wcdn_types::normalize_nfc;
 
+pub use self::private::is_revealed;
+
 /// The kinds of risk, in the order in which they are reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RiskKind {

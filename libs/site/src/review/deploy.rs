@@ -98,8 +98,7 @@ impl<'a> PlannedDeploy<'a> {
             });
             let Some(risk) = risk else { continue };
             let is_allowed = acceptance.paths.contains(path);
-            // A file that the live deploy has, but hides, is published for the first time.
-            if is_allowed || (!is_hidden && private::is_hidden(&live, path)) {
+            if is_allowed || private::is_revealed(&live, &rules, path) {
                 review.insert(risk, is_allowed);
             } else {
                 new_content_risks.insert(path.to_owned(), risk);

@@ -59,6 +59,11 @@ pub(super) fn is_hidden(rules: &Rules, path: &str) -> bool {
         )
 }
 
+/// Returns whether the `live` rules hide a file and the `new` ones do not, so that it would be served for the first time.
+pub fn is_revealed(live: &Rules, new: &Rules, path: &str) -> bool {
+    is_hidden(live, path) && !is_hidden(new, path)
+}
+
 /// Returns the risk of storing a file without encryption although a rule hides it.
 pub(super) fn hidden_file_risk(path: &str) -> Risk {
     let reason = "a rule hides it, but it would be public on Walrus";

@@ -4,9 +4,13 @@ use std::collections::HashMap;
 
 use tonic::Code;
 use wcdn_proto::pb::admin::v1::{
-    self as admin, CreateDeployRequest, CreateDeployResponse, DeployFile, ReviewDeployRequest, Site,
+    self as admin, CreateDeployRequest, CreateDeployResponse, DeployFile, ListDeployFilesResponse,
+    ReviewDeployRequest, Site,
 };
-use wcdn_site::review::RiskKind;
+use wcdn_site::{
+    Rules,
+    review::{RiskKind, is_revealed},
+};
 
 use super::{DEPLOY_LABEL, MIN_CALL_TIMEOUT, PreparedDeploy, manifest::find_build_folder};
 use crate::{
@@ -233,6 +237,7 @@ impl PreparedDeploy {
     }
 
     /// Returns the risks of the sensitive files, except those that the live deploy has with the same path and content.
+    /// A file that only the live deploy hides is still a risk.
     async fn new_sensitive_files(
         &self,
         client: &mut Client,
@@ -244,14 +249,18 @@ impl PreparedDeploy {
         }
         let live = match Box::pin(fetch_manifest(client, &site.name, &site.live_deploy)).await {
             // The key may be limited to previews, or the deploy was replaced and deleted meanwhile.
-            Err(failure) if failure.is_forbidden() || failure.is_unknown() => Vec::new(),
-            manifest => manifest?.files,
+            Err(failure) if failure.is_forbidden() || failure.is_unknown() => {
+                ListDeployFilesResponse::default()
+            }
+            manifest => manifest?,
         };
+        let live_rules = Rules::parse_for_site(&live.redirects, b"");
         let digests: HashMap<&str, &[u8]> =
-            live.iter().map(|file| (file.path.as_str(), &file.digest[..])).collect();
+            live.files.iter().map(|file| (file.path.as_str(), &file.digest[..])).collect();
         let is_live = |path: &str| {
             let (_, hash) = &self.manifest.files[path];
             digests.get(path).copied() == Some(hash.as_bytes().as_slice())
+                && !is_revealed(&live_rules, &self.manifest.rules.merged, path)
         };
         let added = sensitive.iter().filter(|(path, _)| !is_live(path));
         Ok(added.map(|(_, risk)| risk.clone()).collect())

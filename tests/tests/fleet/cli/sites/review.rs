@@ -177,6 +177,13 @@ async fn a_script_is_stopped_until_it_passes_the_printed_flags() {
     }
     assert_eq!(count_deploys().await, deploys);
 
+    user.write("dist/hidden.txt", key.as_str());
+    user.write("dist/_redirects", "/hidden.txt /index.html 404!");
+    user.succeed(&format!("{line} --allow hidden.txt")).await;
+    user.succeed(&format!("{line} --dry-run")).await;
+    user.write("dist/_redirects", "");
+    assert_stops(&user, line, "sensitive: hidden.txt (private key)").await;
+
     for name in ["index.html", "package.json", "dist/index.html"] {
         user.write(&format!("project/{name}"), name);
     }
