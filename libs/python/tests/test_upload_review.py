@@ -35,19 +35,30 @@ class UploadReview(TestCase):
         self.assertRegex(second, rb'(?s)"allow"\s+\.env.*"accept"\s+unsupported-rule.*"\s+abc')
 
     def test_a_resumable_upload_starts_only_after_its_review(self) -> None:
-        self.review.return_value = {"review": {"risks": [RISK]}}
+        self.review.return_value = {"review": {"risks": [RISK], "skipped": []}}
         for stream in (BytesIO(LARGE), Pipe(b"abc")):
             with self.assertRaisesRegex(ApiError, 'RISKS_NOT_ACCEPTED.*add ".env"') as raised:
                 self.client.upload("v", stream, ".env")
             self.assertEqual((raised.exception.risks, stream.tell()), ((RISK,), 0))
         self.begin.assert_not_called()
 
-        self.review.return_value = {"review": {"risks": []}}
+        self.review.return_value = {"review": {"risks": [], "skipped": []}}
         self.client.upload("v", LARGE, ".env", allow=[".env"])
         files = [{"name": ".env", "size": len(LARGE)}]
         expected = {"vault": "v", "files": files, "allow": [".env"], "accept": []}
         self.review.assert_called_with(expected)
         self.begin.assert_called_once()
+
+    def test_a_resumable_upload_of_a_system_file_needs_allow(self) -> None:
+        name = "a/Thumbs.db"
+        self.review.return_value = {"review": {"risks": [], "skipped": [name]}}
+        for stream in (BytesIO(LARGE), Pipe(b"abc")):
+            with self.assertRaisesRegex(ApiError, f'RISKS_NOT_ACCEPTED.*add "{name}"'):
+                self.client.upload("v", stream, name, allow=["b"])
+        self.begin.assert_not_called()
+        for path in (name, "a/"):
+            self.client.upload("v", LARGE, name, allow=[path])
+        self.assertEqual(self.begin.call_count, 2)
 
     def test_a_resumable_upload_skips_the_review_only_if_it_is_not_offered(self) -> None:
         self.review.side_effect = ApiError(500, "INTERNAL", "")

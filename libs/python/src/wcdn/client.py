@@ -27,10 +27,11 @@ from .generated.schemas import (
     NewLink,
     NewUploadUrl,
     ReviewedDeploy,
+    Risk,
     UploadUrl,
 )
 from .sign_targets import FileLink, FolderLink, check_network, file_path, folder_path
-from .site_files import RULE_FILES, SiteFiles
+from .site_files import RULE_FILES, SiteFiles, is_allowed
 from .uploads import Progress, ProgressCallback, Upload, is_transient
 
 MAX_FORM_BYTES = 1 << 20
@@ -139,14 +140,17 @@ class Client(Operations):
     def _check_risks(self, planned: FolderUpload) -> None:
         """Raises the error that a form would get. The control plane does not review tus uploads."""
         try:
-            risks = retry(lambda: self.review_upload(planned))["review"]["risks"]
+            review = retry(lambda: self.review_upload(planned))["review"]
         except ApiError as error:
             # An older control plane has no review. A key that may not call it can upload only the
             # files of a deploy, which were reviewed with its manifest.
             if error.code in ("PATH_UNKNOWN", "SCOPE_MISSING"):
                 return
             raise
-        if risks:
+        # The review expects a client to omit system files, but the caller has named this one.
+        allow = planned.get("allow") or ()
+        skipped = [name for name in review["skipped"] if not is_allowed(name, allow)]
+        if risks := review["risks"] + [system_file_risk(name) for name in skipped]:
             raise risks_error(risks)
 
     def sign_file(self, body: FileLink) -> Link:
@@ -260,6 +264,12 @@ class Client(Operations):
         """
         options = DeployOptions(preview=preview, spa=spa, allow=allow, accept=accept)
         return Deployment(self, site, None).review(files, options)
+
+
+def system_file_risk(name: str) -> Risk:
+    """Returns the risk for which a form rejects a file such as `Thumbs.db`."""
+    message = f"sensitive: {name} (file of the operating system)"
+    return Risk(kind="sensitive-file", subject=name, message=message, field="allow", value=name)
 
 
 def is_served(file: File) -> bool:

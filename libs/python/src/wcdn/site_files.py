@@ -52,7 +52,7 @@ class Selection:
         self.accepted = list[Risk]()
         self.linked = dict[str, LinkedFile]()
         """The files that links publish from elsewhere in the folder, by their paths in the site."""
-        self._allowed = {to_nfc(path.removeprefix("./").rstrip("/")) for path in allow}
+        self._allow = allow
         if isinstance(files, Mapping):
             self._add_mapping(files)
         else:
@@ -126,11 +126,17 @@ class Selection:
 
     def _add_risk(self, link: str, message: str) -> bool:
         """Records the risk of a link, and returns whether `allow` accepts it."""
-        segments = to_nfc(link).split("/")
-        is_allowed = any("/".join(segments[: n + 1]) in self._allowed for n in range(len(segments)))
+        is_accepted = is_allowed(link, self._allow)
         risk = Risk(kind="outside-link", subject=link, message=message, field="allow", value=link)
-        (self.accepted if is_allowed else self.risks).append(risk)
-        return is_allowed
+        (self.accepted if is_accepted else self.risks).append(risk)
+        return is_accepted
+
+
+def is_allowed(path: str, allow: Sequence[str]) -> bool:
+    """Returns whether `allow` names a path or one of its folders."""
+    allowed = {to_nfc(entry.removeprefix("./").rstrip("/")) for entry in allow}
+    segments = to_nfc(path).split("/")
+    return any("/".join(segments[: n + 1]) in allowed for n in range(len(segments)))
 
 
 def link_problem(path: str, target: Path, root: Path) -> str | None:
