@@ -10,7 +10,7 @@ use std::{
 
 use wcdn_proto::written;
 use wcdn_site::{
-    HEADERS, Rules, Severity,
+    HEADERS, REDIRECTS, Rules, Severity,
     checks::RULE_FILES,
     passwords::first_rule_line,
     review::{PathSet, RiskKind, hints::intended_rule_file},
@@ -165,13 +165,8 @@ impl<'a> UnappliedFiles<'a> {
         }
         // Otherwise the paths of a proxy rule would silently get the page of a single-page fallback.
         let has_unsupported = merged.problems.iter().any(|it| it.severity == Severity::Unsupported);
-        if has_unsupported && file.is_config() && !self.allowed.contains(&name) {
-            let message = format!(
-                "{0} has an unsupported rule, such as a proxy, and does not apply, so other rules \
-                 would answer its paths; to review its rules, add --rules {0}",
-                file.path.display()
-            );
-            self.review.extend([Risk::of_path(RiskKind::PrivateFile.as_str(), &name, message)]);
+        if has_unsupported && file.name != HEADERS && !self.allowed.contains(&name) {
+            self.add_unsupported_rule(file, &name);
         }
         let denied = text.split(['\r', '\n']).filter_map(denied_path);
         let guards = denied.chain(merged.guarded.iter().map(String::as_str));
@@ -193,6 +188,22 @@ impl<'a> UnappliedFiles<'a> {
             "pages may lose their login: {} ({problem}); protect them with a Basic-Auth rule in \
              {HEADERS}, or remove them from the build",
             path.display()
+        );
+        self.review.extend([Risk::of_path(RiskKind::PrivateFile.as_str(), name, message)]);
+    }
+
+    /// Adds the risk of an unsupported rule in a file that `--allow` knows as `name`.
+    fn add_unsupported_rule(&mut self, file: &RuleFile, name: &str) {
+        let path = file.path.display();
+        let step = if file.is_config() {
+            format!("add --rules {path}")
+        } else {
+            format!("move them to {REDIRECTS} in the deployed folder, and do not exclude that file")
+        };
+        let message = format!(
+            "{path} has an unsupported rule, such as a proxy, and does not apply, so its paths \
+             would get the single-page fallback, another rule's response or a 404; to review its \
+             rules, {step}"
         );
         self.review.extend([Risk::of_path(RiskKind::PrivateFile.as_str(), name, message)]);
     }
