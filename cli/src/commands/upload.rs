@@ -130,7 +130,7 @@ impl PreparedUpload {
         self.check_encryption(client, keys.is_some(), vault.as_ref()).await?;
         let (risks, is_encrypted) =
             Box::pin(self.review(client, keys.is_some(), vault.as_ref())).await?;
-        risks.decide(is_encrypted)?;
+        risks.decide(self.selection.files.values(), is_encrypted)?;
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
             settings: UploadSettings {
@@ -183,7 +183,7 @@ impl PreparedUpload {
         let names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
         estimate::check_limits(&estimate, &names)?;
         self.check_quota(is_encrypted, vault.as_ref())?;
-        risks.decide(is_encrypted)?;
+        risks.decide(self.selection.files.values(), is_encrypted)?;
         Ok(CommandOutcome::Done)
     }
 

@@ -69,13 +69,13 @@ pub(crate) enum UploadError {
     #[error(
         "found {}, so nothing was published; {}; to publish anyway, add: {flags}",
         count(*risks as u64, "risk"),
-        if flags.contains("--allow") {
+        if *can_exclude {
             "to skip a file, use --exclude or .wcdnignore"
         } else {
             "correct the rules or the site's name"
         }
     )]
-    Risks { risks: usize, flags: String },
+    Risks { risks: usize, flags: String, can_exclude: bool },
     #[error("found {} and --strict is set; nothing was published", count(*warnings as u64, "warning"))]
     Strict { warnings: usize },
     #[error(

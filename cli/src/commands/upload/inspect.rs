@@ -30,6 +30,10 @@ pub(super) struct Inspection {
 pub(super) struct AllowedFiles(PathSet);
 
 impl AllowedFiles {
+    pub(super) fn new(paths: &[String]) -> Self {
+        Self(PathSet::new(paths))
+    }
+
     pub(super) fn contains(&self, file: &LocalFile) -> bool {
         let contains = |path: &str| self.0.contains(&normalize_nfc(path.trim_start_matches("./")));
         contains(&file.name) || contains(&file.path.to_string_lossy())
@@ -37,7 +41,7 @@ impl AllowedFiles {
 }
 
 pub(super) fn inspect_files(files: &BTreeMap<String, LocalFile>, args: &UploadArgs) -> Inspection {
-    let allowed = AllowedFiles(PathSet::new(&args.allow));
+    let allowed = AllowedFiles::new(&args.allow);
     // A link that is the only source was chosen on purpose. Several sources may come from a wildcard.
     let is_only_source = |file: &LocalFile| args.paths == std::slice::from_ref(&file.path);
     let risks = links::outside_links(files, |file| is_only_source(file) || allowed.contains(file));

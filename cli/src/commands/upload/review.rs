@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1 as admin;
 
+use super::{LocalFile, inspect::AllowedFiles};
 use crate::{
     commands::confirm::{ask, can_prompt},
     failure::{Failure, UploadError},
@@ -157,14 +158,19 @@ impl Review {
         Ok(())
     }
 
-    /// Fails unless there is no risk, or a user at a terminal accepts the printed ones.
-    pub(crate) fn decide(&self, is_encrypted: bool) -> Result<(), Failure> {
+    /// Fails unless there is no risk, or a user at a terminal accepts the printed ones. `files` are those to publish.
+    pub(crate) fn decide<'a>(
+        &self,
+        files: impl Iterator<Item = &'a LocalFile>,
+        is_encrypted: bool,
+    ) -> Result<(), Failure> {
         if self.risks.is_empty() {
             return Ok(self.check_strict()?);
         }
         if !self.may_ask() {
             let flags = self.accepting_flags();
-            return Err(UploadError::Risks { risks: self.risks.len(), flags }.into());
+            let can_exclude = self.names_any(files);
+            return Err(UploadError::Risks { risks: self.risks.len(), flags, can_exclude }.into());
         }
         let consequence = if is_encrypted {
             "These files will be published."
@@ -181,6 +187,14 @@ impl Review {
     fn may_ask(&self) -> bool {
         let ReviewFlags { dry_run, strict, yes } = self.flags;
         !(dry_run || strict || yes || self.is_truncated) && can_prompt()
+    }
+
+    /// Returns whether a risk names one of the files, or one of their folders.
+    fn names_any<'a>(&self, mut files: impl Iterator<Item = &'a LocalFile>) -> bool {
+        let path_risks = self.risks.iter().filter(|risk| risk.field == "allow");
+        let paths: Vec<String> = path_risks.map(|risk| risk.value.clone()).collect();
+        let named = AllowedFiles::new(&paths);
+        files.any(|file| named.contains(file))
     }
 
     fn accepting_flags(&self) -> String {

@@ -170,6 +170,8 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
         ),
         ("netlify.toml", password, "--yes", "Basic-Auth restricts"),
         ("netlify.toml", proxy, "--spa", "netlify.toml has an unsupported rule"),
+        ("netlify.toml", proxy, "", "published; correct the rules"),
+        ("dist/_worker.js/index.js", "", "", "published; to skip a file"),
         ("_redirects", "/api/* https://a.test/:splat 200", "--spa", "move them to _redirects"),
         ("_redirects", "/*.html /no 404!", "", "index.html (hidden by a rule"),
         ("middleware.ts", "status: 401", "", "middleware.ts (may protect"),

@@ -68,7 +68,7 @@ impl PreparedDeploy {
             let site = args.site.clone();
             return Err(SiteError::NotEncrypted { site, exists: existing.is_some() }.into());
         }
-        review.decide(is_encrypted)?;
+        review.decide(self.manifest.files.values().map(|(file, _)| file), is_encrypted)?;
         if args.dry_run {
             return Ok(None);
         }
