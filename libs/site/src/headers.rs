@@ -405,13 +405,17 @@ fn is_path_pattern_line(line: &[u8]) -> bool {
             && line.iter().any(|byte| b"*/".contains(byte))
 }
 
-/// Returns a pattern for all paths that a path line may have meant, on any host. The line may end with a `Basic-Auth` rule.
+/// Returns a pattern for all paths that a path line may have meant, on any host. A comment or a `Basic-Auth` rule may follow the path.
 fn intended_paths(line: &[u8]) -> Option<PathPattern> {
     let line = normalize_blanks(str::from_utf8(line).ok()?);
-    let end = line.to_ascii_lowercase().find(" basic-auth:").unwrap_or(line.len());
+    let mut words = line.split_whitespace();
     // Without a scheme or a leading slash, the first segment may be a host name.
-    let source = line.get(..end).filter(|it| it.starts_with('/') || it.contains("://"))?;
-    let mut pattern = PathPattern::parse(&covering_pattern(source.trim_end()))?;
+    let source = words.next().filter(|it| it.starts_with('/') || it.contains("://"))?;
+    // Any other word may be a second path, or the rest of the first.
+    if words.next().is_some_and(|it| !it.starts_with('#') && !passwords::is_rule(it.as_bytes())) {
+        return None;
+    }
+    let mut pattern = PathPattern::parse(&covering_pattern(source))?;
     pattern.origin = None;
     Some(pattern)
 }

@@ -199,8 +199,9 @@ fn in_a_vault_a_password_rule_locks_its_paths() {
         assert!(rules.is_locked(path), "{path}");
     }
     assert!(!rules.is_locked("") && !rules.is_locked("plan.txt"));
-    for without_path in ["Basic-Auth: a:b", "/a\na.test/b/*\nBasic-Auth: a:b"] {
-        assert!(Rules::parse(b"", without_path.as_bytes()).is_locked("other"), "{without_path}");
+    for unclear_path in ["", "/a\na.test/b/*", "/admin/* /staff/*"] {
+        let file = format!("{unclear_path}\nBasic-Auth: a:b");
+        assert!(Rules::parse(b"", file.as_bytes()).is_locked("other"), "{file}");
     }
 }
 
@@ -212,7 +213,7 @@ fn in_a_vault_a_password_rule_with_an_unsupported_path_leaves_other_folders_open
         "/other\n/staff/pay?year=1\nBasic-Auth: a:b",
         "https://a.test/staff/*\nBasic-Auth: a:b\nX-A: 1",
         "/staff/*/:page\nBasic-Auth: a:b",
-        "/staff/* # internal\nBasic-Auth: a:b",
+        "/staff/pay # internal\nBasic-Auth: a:b",
     ] {
         let rules = Rules::parse(b"", file.as_bytes());
         assert!(rules.is_locked("staff/pay.html"), "{file}");
