@@ -41,8 +41,8 @@ pub(super) const PART_BYTES: usize = 1 << 20;
 /// The size above which a blob is cached in slices.
 pub(super) const MAX_ENTRY_BYTES: usize = 4_600_000;
 
-/// The deadline of a read. It is above the default, for busy hosts.
-const DEADLINE: Span = Span::secs(40);
+/// The deadline of a read. Two hung peers use up half of it, and the other timeouts about ten seconds. The rest is for busy hosts.
+const DEADLINE: Span = Span::secs(80);
 
 pub(super) struct Network {
     pub(super) source: Source,
