@@ -247,6 +247,7 @@ class Deployment:
             cluster.signing_key_file = "{self.folder}/signing.key"
             keys.fixed_key_file = "{self.folder}/api.key"
             encryption.master_key_file = "{self.folder}/master.key"
+            backup.destination = "none"
             walrus = {{network = "local", proofs = false}}
             health.allow_private = true
             limits = {{key_per_minute = 1000000, drain_delay = "0s"}}
