@@ -61,24 +61,6 @@ fn input(vector: &Value) -> Vec<Bytes> {
     bytes.chunks(9_973).map(Bytes::copy_from_slice).collect()
 }
 
-/// 32 bytes read as a little-endian number, in decimal, as explorers show it.
-fn decimal(id: &BlobId) -> String {
-    let mut digits = vec![0_u8];
-    for byte in id.as_bytes().iter().rev() {
-        let mut carry = u32::from(*byte);
-        for digit in &mut digits {
-            carry += u32::from(*digit) * 256;
-            *digit = u8::try_from(carry % 10).unwrap();
-            carry /= 10;
-        }
-        while carry > 0 {
-            digits.push(u8::try_from(carry % 10).unwrap());
-            carry /= 10;
-        }
-    }
-    digits.iter().rev().map(|digit| char::from(b'0' + digit)).collect()
-}
-
 #[test]
 fn every_blob_has_the_id_the_reference_encoder_gives_it() {
     for vector in file()["vectors"].as_array().unwrap() {
@@ -86,7 +68,7 @@ fn every_blob_has_the_id_the_reference_encoder_gives_it() {
         let id = blob_id(encoding(vector), &input(vector)).unwrap();
         assert_eq!(id.to_string(), text(vector, "blob_id"), "{name}");
         assert_eq!(hex(id.as_bytes()), text(vector, "blob_id_hex"), "{name}");
-        assert_eq!(decimal(&id), text(vector, "blob_id_u256_decimal"), "{name}");
+        assert_eq!(BlobId::parse_any(text(vector, "blob_id_u256_decimal")), Ok(id), "{name}");
     }
 }
 

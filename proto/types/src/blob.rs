@@ -1,15 +1,15 @@
 //! A Walrus blob id: 32 bytes that commit to a blob's content, length and encoding.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, ops::RangeInclusive, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 
-use crate::text::serde_as_text;
+use crate::{text::serde_as_text, u256};
 
 /// The name of a blob, computed from its bytes: whoever holds the bytes can check the name.
 ///
-/// Its one text form is base64url without padding, 43 characters. Decoding refuses non-canonical
-/// trailing bits, so equal ids have equal text and the text is safe as a cache key.
+/// Its canonical text form is base64url without padding, 43 characters. `FromStr` and serde accept no other, and reject
+/// non-canonical trailing bits, so equal IDs have equal text. Parse users' input with [`BlobId::parse_any`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct BlobId([u8; 32]);
 
@@ -25,6 +25,23 @@ pub enum InvalidBlobId {
     /// The text is not canonical base64url.
     #[error("a blob ID must be canonical, unpadded base64url (A-Z a-z 0-9 - _)")]
     Text,
+    /// The text is a valid ID in decimal, but only the canonical form is accepted.
+    #[error("this is a decimal blob ID; use its base64url form, {id}")]
+    Decimal {
+        /// The ID that the number stands for.
+        id: BlobId,
+    },
+    /// The text is a long number, but not a decimal ID.
+    #[error(
+        "a decimal blob ID must be a number below 2^256 with {} to {} digits and no leading \
+         zero; this number has {digits} digits",
+        DECIMAL_DIGITS.start(),
+        DECIMAL_DIGITS.end()
+    )]
+    Number {
+        /// Digits given.
+        digits: usize,
+    },
     /// The byte string is not 32 bytes long.
     #[error("a blob ID must be 32 bytes long, not {length}")]
     Bytes {
@@ -32,6 +49,10 @@ pub enum InvalidBlobId {
         length: usize,
     },
 }
+
+/// Lengths of a decimal ID. The minimum exceeds the length of a patch ID and of a hexadecimal hash, either of which can consist
+/// of digits alone. One blob in 10^13 has a shorter number, and needs its base64url form.
+const DECIMAL_DIGITS: RangeInclusive<usize> = 65..=78;
 
 impl BlobId {
     /// Characters in the text form.
@@ -46,6 +67,20 @@ impl BlobId {
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
+
+    /// Parses an ID in base64url, or in decimal as Sui explorers show it: the 32 bytes as a little-endian `u256`.
+    ///
+    /// A decimal ID has 65 to 78 digits and no leading zero, so a row number, a size or a year is never an ID. Text of 43
+    /// characters is always base64url, even if it has only digits.
+    ///
+    /// # Errors
+    /// [`InvalidBlobId`], but never [`InvalidBlobId::Decimal`].
+    pub fn parse_any(text: &str) -> Result<Self, InvalidBlobId> {
+        match text.parse() {
+            Err(InvalidBlobId::Decimal { id }) => Ok(id),
+            parsed => parsed,
+        }
+    }
 }
 
 impl FromStr for BlobId {
@@ -53,14 +88,33 @@ impl FromStr for BlobId {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if text.len() != Self::TEXT_LEN {
-            let length = text.chars().count();
-            // A letter of another script may look like one of these, and has more bytes.
-            let is_long_enough = length == Self::TEXT_LEN;
-            let wrong = InvalidBlobId::Length { length };
-            return Err(if is_long_enough { InvalidBlobId::Text } else { wrong });
+            return Err(diagnose_length(text));
         }
         decode(text.as_bytes()).map(Self).ok_or(InvalidBlobId::Text)
     }
+}
+
+/// Returns the error for text that does not have the 43 bytes of the canonical form.
+#[cold]
+fn diagnose_length(text: &str) -> InvalidBlobId {
+    let length = text.chars().count();
+    if length > BlobId::TEXT_LEN && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return match decode_decimal(text) {
+            Some(id) => InvalidBlobId::Decimal { id },
+            None => InvalidBlobId::Number { digits: length },
+        };
+    }
+    // A letter of another script may look like a base64url character, and has more bytes.
+    if length == BlobId::TEXT_LEN { InvalidBlobId::Text } else { InvalidBlobId::Length { length } }
+}
+
+fn decode_decimal(digits: &str) -> Option<BlobId> {
+    if !DECIMAL_DIGITS.contains(&digits.len()) || digits.starts_with('0') {
+        return None;
+    }
+    let mut bytes = u256::parse(digits, 10)?;
+    bytes.reverse();
+    Some(BlobId(bytes))
 }
 
 /// What each byte of base64url stands for, and [`NOTHING`] for all others.
@@ -155,6 +209,52 @@ mod tests {
         fn no_text_makes_the_parser_panic(text in "\\PC{0,60}") {
             let _parsed = text.parse::<BlobId>().is_ok();
         }
+
+        #[test]
+        fn a_number_is_a_decimal_id_only_if_it_is_long_enough(text in "[1-9][0-9]{0,76}") {
+            let parsed = BlobId::parse_any(&text);
+            if text.len() < 65 {
+                prop_assert_eq!(parsed, text.parse::<BlobId>());
+            } else {
+                let id = parsed.unwrap();
+                prop_assert_eq!(text.parse::<BlobId>(), Err(InvalidBlobId::Decimal { id }));
+                let low = text.bytes().fold(0_u128, |low, digit| {
+                    low.wrapping_mul(10).wrapping_add(u128::from(digit - b'0'))
+                });
+                prop_assert!(id.as_bytes().starts_with(&low.to_le_bytes()));
+            }
+        }
+    }
+
+    #[test]
+    fn decimal_ids_are_bounded() {
+        let max = "115792089237316195423570985008687907853269984665640564039457584007913129639935";
+        assert_eq!(BlobId::parse_any(max), Ok(BlobId::from_bytes([0xff; 32])));
+        for (text, error) in [
+            ("5".to_owned(), InvalidBlobId::Length { length: 1 }),
+            ("2027".to_owned(), InvalidBlobId::Length { length: 4 }),
+            ("1".repeat(43), InvalidBlobId::Text),
+            ("1".repeat(64), InvalidBlobId::Number { digits: 64 }),
+            (format!("0{}", "1".repeat(70)), InvalidBlobId::Number { digits: 71 }),
+            (format!("+{}", "1".repeat(70)), InvalidBlobId::Length { length: 71 }),
+            (max.replace("639935", "639936"), InvalidBlobId::Number { digits: 78 }),
+            ("1".repeat(79), InvalidBlobId::Number { digits: 79 }),
+        ] {
+            assert_eq!(BlobId::parse_any(&text), Err(error), "{text}");
+        }
+        let digits = "4".repeat(43);
+        assert_eq!(BlobId::parse_any(&digits).unwrap().to_string(), digits);
+    }
+
+    #[test]
+    fn serde_rejects_a_decimal_id_and_gives_its_canonical_form() {
+        let text = "115266429928251495341554418733506437537355316002977678939293217155078572499932";
+        let error = serde_json::from_value::<BlobId>(text.into()).unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "this is a decimal blob ID; use its base64url form, \
+             3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4"
+        );
     }
 
     #[test]

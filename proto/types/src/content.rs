@@ -34,6 +34,17 @@ pub enum InvalidContentId {
 }
 
 impl ContentId {
+    /// Parses a patch ID, or a blob ID in any form that [`BlobId::parse_any`] accepts.
+    ///
+    /// # Errors
+    /// [`InvalidContentId`].
+    pub fn parse_any(text: &str) -> Result<Self, InvalidContentId> {
+        match text.parse() {
+            Err(InvalidContentId::Blob(InvalidBlobId::Decimal { id })) => Ok(Self::Blob(id)),
+            parsed => parsed,
+        }
+    }
+
     /// The blob that holds it: itself, or the quilt.
     pub const fn blob(&self) -> BlobId {
         match self {

@@ -64,6 +64,7 @@ mod span;
 pub mod stored_headers;
 mod text;
 pub mod typos;
+mod u256;
 pub mod vault_replica;
 mod vault_url;
 pub mod walrus_site;

@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{ObjectId, text::serde_as_text};
+use crate::{ObjectId, text::serde_as_text, u256};
 
 /// Maximum number of files in a site.
 pub const MAX_FILES: usize = 50_000;
@@ -125,17 +125,7 @@ fn from_base36(text: &str) -> Option<ObjectId> {
     if text.len() > MAX_BASE36_DIGITS {
         return None;
     }
-    let mut number = [0; 32];
-    for digit in text.chars() {
-        let mut carry = digit.to_digit(36)?;
-        for byte in number.iter_mut().rev() {
-            let value = u32::from(*byte) * 36 + carry;
-            (*byte, carry) = (value.to_le_bytes()[0], value >> 8);
-        }
-        if carry != 0 {
-            return None;
-        }
-    }
+    let number = u256::parse(text, 36)?;
     let zero_digits = text.bytes().take_while(|digit| *digit == b'0').count();
     let zero_bytes = number.iter().take_while(|byte| **byte == 0).count();
     (zero_digits == zero_bytes).then(|| ObjectId::from_bytes(number))
