@@ -42,6 +42,12 @@ pub enum InvalidBlobId {
         /// Digits given.
         digits: usize,
     },
+    /// The text is a decimal ID that was stored as a floating-point number.
+    #[error(
+        "this decimal blob ID was rounded, probably by a spreadsheet; copy it again from its \
+         source, as text"
+    )]
+    Rounded,
     /// The byte string is not 32 bytes long.
     #[error("a blob ID must be 32 bytes long, not {length}")]
     Bytes {
@@ -75,6 +81,7 @@ impl BlobId {
     ///
     /// # Errors
     /// [`InvalidBlobId`], but never [`InvalidBlobId::Decimal`].
+    #[inline]
     pub fn parse_any(text: &str) -> Result<Self, InvalidBlobId> {
         match text.parse() {
             Err(InvalidBlobId::Decimal { id }) => Ok(id),
@@ -100,6 +107,7 @@ fn diagnose_length(text: &str) -> InvalidBlobId {
     let length = text.chars().count();
     if length > BlobId::TEXT_LEN && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return match decode_decimal(text) {
+            Some(id) if is_rounded(text, &id) => InvalidBlobId::Rounded,
             Some(id) => InvalidBlobId::Decimal { id },
             None => InvalidBlobId::Number { digits: length },
         };
@@ -115,6 +123,11 @@ fn decode_decimal(digits: &str) -> Option<BlobId> {
     let mut bytes = u256::parse(digits, 10)?;
     bytes.reverse();
     Some(BlobId(bytes))
+}
+
+/// Returns whether the low digits or the low bits are all zero. A block of such an ID would succeed, and miss the blob.
+fn is_rounded(digits: &str, id: &BlobId) -> bool {
+    digits.ends_with("00000000000000000000") || id.0.starts_with(&[0; 16])
 }
 
 /// What each byte of base64url stands for, and [`NOTHING`] for all others.
@@ -239,6 +252,8 @@ mod tests {
             (format!("+{}", "1".repeat(70)), InvalidBlobId::Length { length: 71 }),
             (max.replace("639935", "639936"), InvalidBlobId::Number { digits: 78 }),
             ("1".repeat(79), InvalidBlobId::Number { digits: 79 }),
+            (format!("115266429928251{}", "0".repeat(63)), InvalidBlobId::Rounded),
+            (format!("{:.0}", 1.152e77_f64), InvalidBlobId::Rounded),
         ] {
             assert_eq!(BlobId::parse_any(&text), Err(error), "{text}");
         }
