@@ -51,6 +51,7 @@ pub mod buf;
 pub mod client;
 pub mod control_plane;
 pub mod database;
+mod decimal;
 pub mod deploy;
 mod eventually;
 pub mod far;
@@ -89,6 +90,7 @@ pub mod walrus_sites;
 pub mod wan;
 pub mod wire;
 
+pub use decimal::decimal_id;
 pub use eventually::eventually;
 pub use fleet::{Fleet, bytes};
 pub use wcdn_dev::dns;

@@ -21,12 +21,12 @@ pub(crate) enum UnsupportedRef {
     Hashed,
 }
 
-/// Lengths of a word that may be an ID damaged in copying. A valid ID has 43 or 50 characters.
+/// Lengths of a word that may be an ID damaged in copying. A valid ID in base64url has 43 or 50 characters.
 const MALFORMED_ID_LENGTHS: std::ops::RangeInclusive<usize> = 30..=60;
 
 impl RemovalTarget {
-    /// Parses an ID, a CID, `/walrus/ID`, `/ipfs/CID`, or a path or URL of an edge, aggregator or gateway. Surrounding
-    /// whitespace and quotes are ignored.
+    /// Parses an ID, a CID, `/walrus/ID`, `/ipfs/CID`, or a path or URL of an edge, aggregator or gateway. A blob ID can be
+    /// decimal. Surrounding whitespace and quotes are ignored.
     ///
     /// # Errors
     /// [`InvalidLine`], which explains how to fix the input.
@@ -218,7 +218,7 @@ fn parse_path(path: &str) -> Result<ContentRef, InvalidLine> {
     let id = id.strip_suffix('*').unwrap_or(id);
     let id = id.strip_suffix('/').unwrap_or(id);
     match id.split_once('/') {
-        None => Ok(ContentRef::Content(RemovalTarget::Walrus(id.parse()?))),
+        None => Ok(ContentRef::Content(RemovalTarget::Walrus(ContentId::parse_any(id)?))),
         Some(_) if path.starts_with("/v1/") => Err(InvalidLine::Unknown),
         Some(_) => Err(InvalidLine::FileName),
     }
@@ -229,7 +229,7 @@ fn without_query(path: &str) -> &str {
 }
 
 fn parse_id(id: &str) -> Result<ContentRef, InvalidLine> {
-    match id.parse() {
+    match ContentId::parse_any(id) {
         Ok(content) => Ok(ContentRef::Content(RemovalTarget::Walrus(content))),
         Err(_) if Cid::is_cid_path_segment(id) || is_cid(id) => parse_cid(id),
         Err(error) => Err(InvalidLine::Id(error)),

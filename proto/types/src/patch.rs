@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 
-use crate::BlobId;
+use crate::{BlobId, InvalidBlobId};
 
 /// The name of one file in a quilt: the quilt, and the half-open range of its columns.
 ///
@@ -26,6 +26,15 @@ pub enum InvalidPatchId {
     Length {
         /// Bytes of text given.
         length: usize,
+    },
+    /// The text is a blob ID in decimal.
+    #[error(
+        "this is the decimal form of the blob ID {id}, not a quilt patch ID; if the blob is a \
+         quilt, /v1/quilts/{id}/patches lists its patch IDs"
+    )]
+    DecimalBlob {
+        /// The blob that the number stands for.
+        id: BlobId,
     },
     /// The byte string has the wrong length.
     #[error("a quilt patch ID must be {} bytes long, not {length}", QuiltPatchId::BYTES)]
@@ -122,7 +131,10 @@ impl FromStr for QuiltPatchId {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if text.len() != Self::TEXT_LEN {
-            return Err(InvalidPatchId::Length { length: text.len() });
+            return Err(match text.parse::<BlobId>() {
+                Err(InvalidBlobId::Decimal { id }) => InvalidPatchId::DecimalBlob { id },
+                _ => InvalidPatchId::Length { length: text.len() },
+            });
         }
         let mut bytes = [0; 39];
         if URL_SAFE_NO_PAD.decode_slice(text, &mut bytes) != Ok(BYTES) {

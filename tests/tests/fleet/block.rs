@@ -11,7 +11,7 @@ use wcdn_proto::{Span, pb::admin::v1::NodeState};
 use wcdn_tests::{
     Fleet, bytes,
     client::Client,
-    eventually,
+    decimal_id, eventually,
     operator::{Operator, line},
     program::EdgeProcess,
 };
@@ -50,8 +50,10 @@ async fn a_blocked_blob_is_451_on_nine_edges_by_every_path_until_it_is_unblocked
     let object = &stored["newlyCreated"]["blobObject"];
     let (id, object) = (object["blobId"].as_str().unwrap(), object["id"].as_str().unwrap());
     let bystander = format!("/cdn/{}", fleet.store(bytes(2, 9_000)).await);
+    let decimal = decimal_id(id);
     let paths = [
         format!("/cdn/{id}"),
+        format!("/cdn/{decimal}"),
         format!("/v1/blobs/{id}"),
         format!("/v1/blobs/{id}/byte-range?start=1&length=5"),
         format!("/v1/blobs/by-object-id/{object}"),
@@ -60,7 +62,7 @@ async fn a_blocked_blob_is_451_on_nine_edges_by_every_path_until_it_is_unblocked
         assert_eq!(statuses(&fleet, &Method::GET, path).await, [StatusCode::OK; 9], "{path}");
     }
     let fetched = fleet.fetches(&id.parse().unwrap()).await;
-    let receipt = operator.block(&[id]).await;
+    let receipt = operator.block(&[&decimal]).await;
     assert_eq!(receipt.nodes.len(), 9);
     for path in &paths {
         for method in [Method::GET, Method::HEAD] {

@@ -101,7 +101,7 @@ pub fn parse(path: &str) -> Result<Target, PathError> {
     }
     if let Some(rest) = path.strip_prefix("/v1/quilts/") {
         let quilt = rest.strip_suffix("/patches").ok_or(PathError::Unknown)?;
-        return Ok(Target::QuiltPatches(id_in(quilt).parse()?));
+        return Ok(Target::QuiltPatches(blob_in(quilt)?));
     }
     match path {
         "/status" => Ok(Target::Status),
@@ -125,7 +125,7 @@ fn cdn(rest: &str) -> Result<Target, PathError> {
     }
     match segments {
         None if id.len() == QuiltPatchId::TEXT_LEN => Ok(Target::Patch(id.parse()?)),
-        None => Ok(Target::Blob(id.parse()?)),
+        None => Ok(Target::Blob(BlobId::parse_any(&id)?)),
         Some((_, "")) => Err(PathError::Unknown),
         Some((quilt, name)) => file(quilt, name),
     }
@@ -133,7 +133,7 @@ fn cdn(rest: &str) -> Result<Target, PathError> {
 
 fn aggregator_blob(rest: &str) -> Result<Target, PathError> {
     match rest.split_once('/') {
-        None => Ok(Target::Blob(id_in(rest).parse()?)),
+        None => Ok(Target::Blob(blob_in(rest)?)),
         Some(("by-object-id", object)) => Ok(Target::Object(id_in(object).parse()?)),
         Some(("by-quilt-patch-id", patch)) => Ok(Target::Patch(id_in(patch).parse()?)),
         Some(("by-quilt-id", rest)) => match rest.split_once('/') {
@@ -141,7 +141,7 @@ fn aggregator_blob(rest: &str) -> Result<Target, PathError> {
             Some((quilt, name)) if !name.is_empty() && !name.contains('/') => file(quilt, name),
             _ => Err(PathError::Unknown),
         },
-        Some((blob, "byte-range")) => Ok(Target::ByteRange(id_in(blob).parse()?)),
+        Some((blob, "byte-range")) => Ok(Target::ByteRange(blob_in(blob)?)),
         Some(_) => Err(PathError::Unknown),
     }
 }
@@ -152,8 +152,13 @@ pub(super) fn id_in(part: &str) -> Cow<'_, str> {
     if part.contains('%') { percent_decode_str(part).decode_utf8_lossy() } else { part.into() }
 }
 
+/// Parses a path segment as a blob ID, in base64url or decimal. Later stages see only the ID, so both forms share a cache entry.
+fn blob_in(part: &str) -> Result<BlobId, InvalidBlobId> {
+    BlobId::parse_any(&id_in(part))
+}
+
 fn file(quilt: &str, name: &str) -> Result<Target, PathError> {
-    let quilt = id_in(quilt).parse()?;
+    let quilt = blob_in(quilt)?;
     let name = percent_decode_str(name)
         .decode_utf8()
         .map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
@@ -228,6 +233,28 @@ mod tests {
         ] {
             assert_eq!(parse(&path), Ok(target), "{path}");
         }
+    }
+
+    #[test]
+    fn a_decimal_blob_id_has_the_same_target() {
+        let decimal =
+            "115266429928251495341554418733506437537355316002977678939293217155078572499932";
+        let id = "3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4";
+        for route in [
+            "/cdn/ID",
+            "/cdn/ID/a.txt",
+            "/v1/blobs/ID",
+            "/v1/blobs/ID/byte-range",
+            "/v1/blobs/by-quilt-id/ID/a.txt",
+            "/v1/quilts/ID/patches",
+        ] {
+            let target = parse(&route.replace("ID", id)).unwrap();
+            assert_eq!(parse(&route.replace("ID", decimal)), Ok(target), "{route}");
+            let year = parse(&route.replace("ID", "2027"));
+            assert!(matches!(year, Err(PathError::BlobId(_))), "{route}");
+        }
+        let error = parse(&format!("/v1/blobs/by-quilt-patch-id/{decimal}")).unwrap_err();
+        assert!(error.to_string().contains(&format!("decimal form of the blob ID {id}")));
     }
 
     #[test]

@@ -75,7 +75,7 @@ proptest! {
 
     #[test]
     fn any_line_parses_or_is_reported(
-        lines in prop::collection::vec("!?(//|/ipfs/|/cdn/|/walrus/|https://a/v1/blobs/)?[!-~]{0,60}( .{0,20})?", 0..8),
+        lines in prop::collection::vec("!?(//|/ipfs/|/cdn/|/walrus/|https://a/v1/blobs/)?([!-~]{0,60}|[0-9]{60,80})( .{0,20})?", 0..8),
     ) {
         let list = read(lines.join("\n").as_bytes());
         prop_assert!(list.damaged >= list.damaged_lines.len() as u64);
@@ -117,6 +117,27 @@ proptest! {
             prop_assert_eq!(blocks(&list), [(content, "")], "{}", form);
         }
     }
+}
+
+#[test]
+fn a_decimal_id_is_the_same_entry_as_its_base64url_form() {
+    let decimal = "115266429928251495341554418733506437537355316002977678939293217155078572499932";
+    let id: ContentId = "3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4".parse().unwrap();
+    for (text, reason) in [
+        (decimal.to_owned(), ""),
+        (format!("=\"{decimal}\""), ""),
+        (format!("{id}\n{decimal} spam"), "spam"),
+        (format!("/walrus/{decimal}/*"), ""),
+        (format!("https://a.example/cdn/{decimal}?download"), ""),
+        (format!("/v1/blobs/{decimal}"), ""),
+        (format!("id,blob_id,reason\n5,{decimal},case 2027"), "case 2027"),
+    ] {
+        let list = read(text.as_bytes());
+        assert_eq!((blocks(&list), list.damaged), (vec![(id, reason)], 0), "{text}");
+    }
+    assert_eq!(read(format!("{id}\n!{decimal}").as_bytes()).denies(), 0);
+    let list = read(format!("{} see {decimal}", blob(1)).as_bytes());
+    assert_eq!(list.damaged_lines[0].problem, InvalidLine::IdInReason);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_node::config::Only;
 use wcdn_proto::{BlobId, Span};
-use wcdn_tests::{bytes, eventually, uploader};
+use wcdn_tests::{bytes, decimal_id, eventually, uploader};
 
 use crate::support::{
     account::{Account, success, text},
@@ -67,6 +67,7 @@ async fn broken_file_urls_are_repaired() {
         ("photos/Cat.txt", 404, "WRONG_PREFIX"),
         ("cdn/photos/Cat.txt", 400, "WRONG_PREFIX"),
         (format!("cdn/{id}.txt").as_str(), 400, "WRONG_PREFIX"),
+        (format!("cdn/{}.txt", decimal_id(&id)).as_str(), 400, "WRONG_PREFIX"),
         ("cdn/n/phtoos/Cat.txt", 404, "VAULT_NOT_FOUND"),
         ("cdn/n/photos/Catt.txt", 404, "FILE_NOT_FOUND"),
         ("cdn/n/photos/cat.txt", 404, "FILE_NOT_FOUND"),
@@ -77,6 +78,8 @@ async fn broken_file_urls_are_repaired() {
         repair(&network, &format!("{EDGE}/{path}"), status, reason).await;
     }
     check(&network, &format!("{EDGE}/cdn/n/photos/cafe%CC%81.txt"), 200, "SERVED").await;
+    let found = check(&network, &format!("{EDGE}/cdn/{}", decimal_id(&id)), 200, "SERVED").await;
+    assert_eq!(found["file"], "Cat.txt", "{found}");
     check(&network, &format!("{EDGE}/cdn/short"), 400, "INVALID_PATH").await;
     let unknown = BlobId::from_bytes([7; 32]);
     check(&network, &format!("{EDGE}/cdn/{unknown}"), 404, "BLOB_NOT_FOUND").await;

@@ -12,7 +12,7 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
 use wcdn_proto::{BlobId, ByteSize, ObjectId};
-use wcdn_tests::{client::Reply, eventually, sites, walrus_sites};
+use wcdn_tests::{client::Reply, decimal_id, eventually, sites, walrus_sites};
 
 use self::table::{Column, Column::*, ROWS, Row, Row::*, exemption};
 use crate::{
@@ -59,7 +59,7 @@ impl Case {
         };
         success(tenant.send(Method::PATCH, &format!("/vaults/{owner}"), settings).await);
         // A blob URL is billed to the first uploader. No other URL may be.
-        if ![Blob, Patch, Ipfs].contains(&row) {
+        if ![Blob, DecimalBlob, Patch, Ipfs].contains(&row) {
             store_bytes(&network.operator, "bystander", &owner, &bytes).await;
         }
         let store = async || text(&tenant.store(&owner, "index.html", &content).await["blobId"]);
@@ -77,6 +77,11 @@ impl Case {
             Blob | Patch => {
                 let id = store().await;
                 (id.clone(), format!("{cdn}/cdn/{id}"))
+            }
+            DecimalBlob => {
+                let id = store().await;
+                let url = format!("{cdn}/cdn/{}", decimal_id(&id));
+                (id, url)
             }
             Name | AllowedReferrer => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
             WarmFile | RegionFill => {

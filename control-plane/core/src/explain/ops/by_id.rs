@@ -63,8 +63,9 @@ impl Explainer<'_> {
     async fn find_file_with_content(&self, path: &str) -> Result<Option<File>, Refusal> {
         // Only where the ID is the whole rest is it certain that the edge routes by it.
         let prefixes = ["/cdn/", "/v1/blobs/", "/v1/blobs/by-quilt-patch-id/"];
-        let content: Option<ContentId> =
-            prefixes.into_iter().find_map(|prefix| path.strip_prefix(prefix)?.parse().ok());
+        let content = prefixes
+            .into_iter()
+            .find_map(|prefix| ContentId::parse_any(path.strip_prefix(prefix)?).ok());
         if content.is_none() {
             return Ok(None);
         }
@@ -123,7 +124,7 @@ impl Explainer<'_> {
             let (segment, name) = rest.split_once('/').unwrap_or((rest, ""));
             // An extension or punctuation often follows a pasted ID.
             let id = segment.split(['.', ',', ')', '=', ' ']).next().unwrap_or_default();
-            if let Ok(content) = id.parse::<ContentId>() {
+            if let Ok(content) = ContentId::parse_any(id) {
                 let url = report.with_path(&format!("cdn/{content}"));
                 report.suggest_url("Use the blob URL", url);
                 return Ok(true);

@@ -5,6 +5,7 @@ use self::{Column::*, Row::*};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Row {
     Blob,
+    DecimalBlob,
     Patch,
     Name,
     WarmFile,
@@ -29,8 +30,9 @@ pub(super) enum Row {
     AllowedReferrer,
 }
 
-pub(super) const ROWS: [Row; 23] = [
+pub(super) const ROWS: [Row; 24] = [
     Blob,
+    DecimalBlob,
     Patch,
     Name,
     WarmFile,
@@ -69,7 +71,9 @@ pub(super) enum Column {
 /// Returns why a rule does not apply to a row.
 pub(super) fn exemption(row: Row, column: Column) -> Option<&'static str> {
     match (row, column) {
-        (Blob | Patch, Suspension | Cap) => Some("an ID names no vault; content.only disables it"),
+        (Blob | DecimalBlob | Patch, Suspension | Cap) => {
+            Some("an ID names no vault; content.only disables it")
+        }
         (WalrusSite | Ipfs, Suspension | Cap | Billing) => Some("it belongs to no tenant"),
         _ => None,
     }
