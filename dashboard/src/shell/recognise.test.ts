@@ -27,10 +27,22 @@ describe("what was pasted", () => {
     ).toMatchObject(nameMatches);
   });
 
+  it("may be a decimal blob ID, which is converted", () => {
+    const decimal =
+      "115266429928251495341554418733506437537355316002977678939293217155078572499932";
+    const id = "3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4";
+    expect(recogniseInput(decimal)).toMatchObject({ kind: "blob", search: { id } });
+    expect(recogniseInput(`https://eu.example.com/cdn/${decimal}`)?.id).toBe(id);
+  });
+
   it("is anything else otherwise", () => {
     for (const text of [
       "",
       "cat.jpg",
+      "2027",
+      "1".repeat(64),
+      "9".repeat(78),
+      `115266429928251${"0".repeat(63)}`,
       "eu-west-1",
       "https://example.com/",
       "https://x/%ff",

@@ -10,13 +10,14 @@ export interface RecognisedInput {
 
 /** A blob ID is 32 bytes in URL-safe Base64. A patch ID appends the patch's position in the quilt. */
 const BLOB_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
+const DECIMAL_BLOB_ID_PATTERN = /^[1-9]\d{64,77}$/;
 const QUILT_PATCH_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
 const CID_PATTERN = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|b[a-z2-7]{50,}|z[1-9A-HJ-NP-Za-km-z]{40,})$/;
 const REQUEST_ID_PATTERN = /^[0-9a-z]{24}$/;
 
 /** Identifies pasted text, or returns undefined if it matches no known format. */
 export function recogniseInput(pasted: string): RecognisedInput | undefined {
-  const text = pasted.trim();
+  const text = toCanonicalId(pasted.trim());
   if (BLOB_ID_PATTERN.test(text)) return toExplorerDestination("blob", text);
   if (QUILT_PATCH_ID_PATTERN.test(text)) return toExplorerDestination("quilt patch", text);
   if (CID_PATTERN.test(text)) return toExplorerDestination("CID", text);
@@ -28,6 +29,18 @@ export function recogniseInput(pasted: string): RecognisedInput | undefined {
     return { kind: "request", id: text, to: "/audit", search: { requestId: text } };
   }
   return recogniseUrl(text);
+}
+
+/** Converts a decimal blob ID, a little-endian u256, to the form that the API returns. Other text is unchanged. */
+export function toCanonicalId(text: string): string {
+  if (!DECIMAL_BLOB_ID_PATTERN.test(text)) return text;
+  const number = BigInt(text);
+  // A spreadsheet may have rounded the ID, which would then identify another blob.
+  const isRounded = number % 10n ** 20n === 0n || number % 2n ** 128n === 0n;
+  if (isRounded || number >= 2n ** 256n) return text;
+  const bytes = Array.from({ length: 32 }, (_, at) => Number((number >> BigInt(8 * at)) & 255n));
+  const base64 = btoa(String.fromCharCode(...bytes));
+  return base64.replaceAll("+", "-").replaceAll("/", "_").replace("=", "");
 }
 
 /** Returns whether text is a URL. An abuse report may omit the scheme or defang it, as in `hxxps://example[.]com/`. */
@@ -55,10 +68,8 @@ function recogniseUrl(text: string): RecognisedInput | undefined {
     const name = path.join("/");
     return { kind: "name", id: `${vault}/${name}`, to: "/files", search: { vault, q: name } };
   }
-  const id = parts.find(
-    (part) =>
-      BLOB_ID_PATTERN.test(part) || QUILT_PATCH_ID_PATTERN.test(part) || CID_PATTERN.test(part),
-  );
+  const patterns = [BLOB_ID_PATTERN, QUILT_PATCH_ID_PATTERN, CID_PATTERN];
+  const id = parts.map(toCanonicalId).find((part) => patterns.some((it) => it.test(part)));
   return id === undefined ? undefined : recogniseInput(id);
 }
 

@@ -8,6 +8,7 @@ import { useApiList, useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { BlobName } from "@/pages/explorer/blob-name";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
+import { toCanonicalId } from "@/shell/recognise";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -134,7 +135,7 @@ export function BlocksPage() {
 
 /** Filters the loaded blocks by ID or reason. */
 function filterBlocks(blocks: Block[] | undefined, searchText: string): Block[] | undefined {
-  const text = searchText.trim().toLowerCase();
+  const text = toCanonicalId(searchText.trim()).toLowerCase();
   if (text === "") return blocks;
   return blocks?.filter((block) =>
     `${block.id}\n${block.reason ?? ""}`.toLowerCase().includes(text),
