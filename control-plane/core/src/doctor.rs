@@ -24,6 +24,7 @@ mod publishers;
 mod quilts;
 mod renewals;
 mod self_tests;
+mod site_pins;
 mod site_renewal;
 pub(crate) mod storage;
 mod storage_nodes;
@@ -43,7 +44,7 @@ use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
-    backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, jobs::Jobs,
+    backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, jobs::Jobs, log::Log,
     master_key::MasterKey, origins::Monitor, refusal::Refusal, renewal::RenewalPlanner,
     secrets::ServerTls, uploads::health::UploadMonitor, walrus_sites::full_nodes::FullNodePool,
 };
@@ -74,6 +75,7 @@ pub struct Doctor {
 #[derive(Debug, Clone, Copy)]
 pub struct Deployment<'a> {
     pub store: &'a Store,
+    pub log: &'a Log,
     pub master_key: &'a MasterKey,
     pub nodes: &'a Nodes,
     pub health: &'a Monitor,
@@ -115,7 +117,8 @@ impl Doctor {
         deployment: Deployment<'_>,
         blob: Option<BlobId>,
     ) -> Result<Vec<Check>, Refusal> {
-        let Deployment { store, master_key, nodes, health, committees, planner, jobs } = deployment;
+        let Deployment { store, log, master_key, nodes, health, committees, planner, jobs } =
+            deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
@@ -133,6 +136,7 @@ impl Doctor {
             full_nodes,
             renewals,
             warm_vaults,
+            site_pins,
         ) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(
@@ -151,6 +155,7 @@ impl Doctor {
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
             Box::pin(warm_vaults::check(store, nodes)),
+            Box::pin(site_pins::check(store, log, &edges.tested)),
         );
         let (event_log, drains, master_keys, backups, blob_urls) = tokio::join!(
             Box::pin(event_log::check(store)),
@@ -195,6 +200,7 @@ impl Doctor {
             urls.expiries,
         ));
         checks.extend(fleet::check_open_proxy(&edges.tested));
+        checks.extend(site_pins);
         checks.extend(blob_urls);
         checks.extend(quilts);
         checks.extend(master_keys);

@@ -15,9 +15,12 @@ use wcdn_dev::{Topology, standin::full_node::FullNodeFaults};
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
 use wcdn_tests::{
-    Fleet, bytes, control_plane::Seat, operator::Operator, program::program, uploader::Uploader,
+    Fleet, bytes, control_plane::Seat, operator::Operator, program::program, sites,
+    uploader::Uploader,
 };
 use wcdn_walrus::blob_id;
+
+use crate::cli::transfers::User;
 
 /// The output of one run.
 #[derive(Debug)]
@@ -140,6 +143,37 @@ async fn edges_that_serve_only_their_own_content_get_no_exposure_warning() {
     assert!(created.status.is_success(), "{created:?}");
     let report = doctor(&fleet, &[]).await;
     assert_eq!(report.problems(), [""; 0], "{report:#?}");
+}
+
+#[tokio::test]
+async fn a_live_site_fails_while_an_edge_rejects_one_of_its_files() {
+    let (mut fleet, deployer) = sites::fleet(|topology| {
+        topology.regions = 1;
+        topology.edge.content.only = Some(Only::Names);
+    })
+    .await;
+    deployer.create_site("undeployed").await;
+    deployer.create_site("www").await;
+    deployer.deploy("www", &[("index.html", "home")]).await;
+    assert!(!doctor(&fleet, &[]).await.problems().contains(&"site-pins"));
+    assert_eq!(sites::get(&fleet, 0, "www.localhost", "/").await.body, "home");
+
+    Box::pin(fleet.restart_edge(0, |config| config.content.only = Some(Only::Pinned))).await;
+    assert_eq!(sites::get(&fleet, 0, "www.localhost", "/").await.status, StatusCode::FORBIDDEN);
+    doctor(&fleet, &[]).await.assert("fail", "site-pins", "www", "403: index.html");
+
+    User::of(&fleet).succeed("cache pins create http://www.localhost/index.html --wait").await;
+    assert!(!doctor(&fleet, &[]).await.problems().contains(&"site-pins"));
+
+    // The home page keeps its pin, but the new file has none.
+    deployer.deploy("www", &[("index.html", "home"), ("app.js", "script")]).await;
+    let report = doctor(&fleet, &[]).await;
+    report.assert(
+        "fail",
+        "site-pins",
+        "www",
+        "1 unpinned file of the live deploy with 403: app.js",
+    );
 }
 
 #[tokio::test]

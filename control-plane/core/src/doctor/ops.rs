@@ -42,8 +42,9 @@ pub async fn diagnose(
         caller.author(),
     );
     records.audit.note_often(draft, Instant::now());
-    let (store, master_key) = (&records.store, &records.master_key);
-    let deployment = Deployment { store, master_key, nodes, health, committees, planner, jobs };
+    let Records { store, log, master_key, .. } = records;
+    let deployment =
+        Deployment { store, log, master_key, nodes, health, committees, planner, jobs };
     let roles = Box::pin(check_roles(records, sign_in)).await;
     let (checks, provider) = tokio::join!(
         Box::pin(doctor.run(deployment, blob)),

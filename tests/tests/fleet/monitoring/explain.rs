@@ -116,7 +116,8 @@ async fn denied_urls_are_repaired() {
     operator.rest.has_vault(json!({"name": "papers", "access": "private"})).await;
     let id = text(&operator.store("papers", "a", "private text").await["blobId"]);
     repair(&network, &format!("{EDGE}/cdn/n/papers/a"), 403, "VAULT_NOT_PUBLIC").await;
-    repair(&network, &format!("{EDGE}/cdn/{id}"), 403, "NOT_SERVED_HERE").await;
+    let found = repair(&network, &format!("{EDGE}/cdn/{id}"), 403, "NOT_SERVED_HERE").await;
+    assert!(!found.to_string().contains("pins create"), "{found}");
 
     let sign = async |options: &str| {
         let link = operator.run_json(&format!("links create papers/a {options}")).await;

@@ -7,7 +7,7 @@ use wcdn_store::{
 };
 
 use super::{Explainer, report::Report, shell::last_argument};
-use crate::{auth::Operation, refusal::Refusal};
+use crate::{auth::Operation, fleet::urls::UrlRestrictions, refusal::Refusal};
 
 impl Explainer<'_> {
     /// Explains a block or a missing pin, if the edge reported one.
@@ -23,14 +23,16 @@ impl Explainer<'_> {
         }
         let resolved = Box::pin(self.urls.resolve_one(self.caller, report.url.as_str())).await;
         let content = resolved.ok().and_then(|(text, _)| RemovalTarget::named(&text).ok());
+        // Under "names", a pin changes nothing, and the edge's message already names the URL to use.
+        let needs_pin = UrlRestrictions::of(&self.urls.nodes).pinned_only;
         match content {
             Some(content) if is_blocked => self.explain_block(report, &content).await,
-            Some(content) => report.suggest_command(
+            Some(content) if needs_pin => report.suggest_command(
                 "If the edge has content.only = \"pinned\", pin the content",
                 format!("wcdn cache pins create --wait {content}"),
             ),
             None if is_blocked => report.suggest_command("Find the block", "wcdn blocks list"),
-            None => {}
+            _ => {}
         }
     }
 
