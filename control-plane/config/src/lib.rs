@@ -163,7 +163,12 @@ impl Config {
 
     /// The origin pool until one is set.
     pub fn base_pool(&self) -> OriginPool {
-        walrus::base_pool(&self.walrus, &self.origins, &self.publishers)
+        let mut pool = walrus::base_pool(&self.walrus, &self.origins, &self.publishers);
+        if !self.uploads.enabled {
+            // Drops the network's public publishers, which follow the configured ones.
+            pool.publishers.truncate(self.publishers.len());
+        }
+        pool
     }
 }
 

@@ -53,6 +53,19 @@ fn defaults_make_sense() {
 }
 
 #[test]
+fn without_uploads_only_configured_publishers_are_used() {
+    let publishers = |settings: &str| {
+        let text = format!("[walrus]\nnetwork = 'testnet'\n{settings}");
+        toml::from_str::<Config>(&text).unwrap().base_pool().publishers.len()
+    };
+    assert!(publishers("") > 0);
+    let disabled = "[uploads]\nenabled = false\n";
+    assert_eq!(publishers(disabled), 0);
+    let own = "[[publisher]]\nname = 'own'\nurl = 'http://127.0.0.1:31415'\n";
+    assert_eq!(publishers(&format!("{disabled}{own}")), 1);
+}
+
+#[test]
 fn every_problem_is_reported_with_its_key_value_and_remedy() {
     let config: Config = toml::from_str(
         "[listen]\ngrpc = \"127.0.0.1:1\"\nadmin = \"127.0.0.1:1\"\n\

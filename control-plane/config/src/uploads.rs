@@ -13,6 +13,8 @@ use crate::{auto_size::AUTO_SIZE, not_zero, takes_time};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Uploads {
+    /// Whether uploads, deploys and requests to renew imported files are accepted.
+    pub enabled: bool,
     /// Maximum file size, or [`AUTO_SIZE`]. [`Self::file_limit`] returns the effective value.
     #[serde(with = "crate::auto_size")]
     pub max_file: ByteSize,
@@ -84,6 +86,7 @@ pub struct InvalidScanner {
 impl Default for Uploads {
     fn default() -> Self {
         Self {
+            enabled: true,
             max_file: AUTO_SIZE,
             part_size: ByteSize::new(0),
             max_spool: ByteSize::mib(10 << 10),

@@ -65,6 +65,8 @@ pub struct Doctor {
     http: HttpClient,
     certificates: Option<Certificates>,
     is_public_network: bool,
+    /// The result of the publisher check while the origin pool has no publisher.
+    without_publishers: Check,
     /// `None` if Walrus Sites are disabled.
     full_nodes: Option<FullNodePool>,
     /// Present if this host rejected `listen.congestion_control`.
@@ -97,6 +99,7 @@ impl Doctor {
             http: HttpClient::new(HttpOptions { connect_timeout, ..HttpOptions::default() }),
             certificates: tls.map(|tls| tls.certificates.clone()),
             is_public_network: config.walrus.network.public().is_some(),
+            without_publishers: publishers::without_publishers(config),
             full_nodes,
             congestion_rejection: None,
         }
@@ -148,7 +151,7 @@ impl Doctor {
                 self.is_public_network
             ),
             Box::pin(global_url::check(&self.http, global, &statuses)),
-            publishers::check(health, store),
+            publishers::check(health, store, &self.without_publishers),
             fleet::measure_database_clock_skew(store),
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),

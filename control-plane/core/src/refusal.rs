@@ -332,6 +332,8 @@ refusals! {
     ContentBlocked => FailedPrecondition, "FILE_BLOCKED",
     /// A Tusky endpoint does not answer.
     TuskyFailed => Unavailable, "TUSKY_FAILED",
+    /// `uploads.enabled` is false.
+    UploadsDisabled => FailedPrecondition, "UPLOADS_DISABLED",
     /// There is no room for more uploads.
     SpoolFull => ResourceExhausted, "UPLOADS_FULL",
     /// The disk that holds the spool is full. Clients handle this like a full spool.

@@ -202,6 +202,11 @@ impl UploadPipeline {
         &self.0.config
     }
 
+    /// Rejects a request that would store data on Walrus, if `uploads.enabled` is false.
+    pub(crate) fn check_enabled(&self) -> Result<(), Refusal> {
+        if self.0.config.enabled { Ok(()) } else { Err(Refusal::UploadsDisabled) }
+    }
+
     /// Returns the default maximum file size in bytes.
     pub fn max_file_bytes(&self) -> u64 {
         self.size_limit(0)

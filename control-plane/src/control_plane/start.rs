@@ -318,6 +318,7 @@ async fn start_components(
         traffic: live.clone(),
         planner: planner.clone(),
         max_frost_per_day: config.storing.max_frost_per_day,
+        accepts_uploads: config.uploads.enabled,
     };
     let services = Services {
         instance,

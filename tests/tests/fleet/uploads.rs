@@ -3,6 +3,8 @@
 
 #[path = "uploads/batches.rs"]
 mod batches;
+#[path = "uploads/disabled.rs"]
+mod disabled;
 #[path = "uploads/lost.rs"]
 mod lost;
 #[path = "uploads/payments.rs"]

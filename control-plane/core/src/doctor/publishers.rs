@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::timeout;
+use wcdn_config::{Config, PublisherDialect};
 use wcdn_probe::publisher;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 use wcdn_store::{
@@ -21,15 +22,31 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a publisher's repeated failures are reported.
 const FAILURE_WINDOW: Duration = Duration::from_secs(3_600);
 
-/// Checks each publisher. An unavailable one is a failure only if no other is available.
-pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
+/// Returns the result for an origin pool without publishers, which depends only on the configuration.
+pub(super) fn without_publishers(config: &Config) -> Check {
+    let subject = CheckBuilder::new("publisher", "");
+    let configured = config.publishers.iter().find(|it| it.dialect == PublisherDialect::Walrus);
+    match configured {
+        // A pool that was changed, even by an automatic ejection, no longer follows the configuration.
+        Some(publisher) => subject.warn(
+            "the origin pool lacks the configured publisher, so files cannot be stored on Walrus",
+            format!("Run `wcdn origins create {} {} --publisher`.", publisher.name, publisher.url),
+        ),
+        None if config.uploads.enabled => subject.warn(
+            "no publisher is configured, so uploads cannot be stored on Walrus",
+            "To accept uploads, run a funded publisher and add it as [[publisher]] on the control plane. \
+             Otherwise, set uploads.enabled = false.",
+        ),
+        None => subject.pass("not needed, because uploads are disabled"),
+    }
+}
+
+/// Checks each publisher, or returns `if_none`. An unavailable one is a failure only if no other is available.
+pub(super) async fn check(health: &Monitor, store: &Store, if_none: &Check) -> Vec<Check> {
     let mut targets = Target::all(&health.pools.now());
     targets.retain(|target| target.key.kind == Kind::Publisher);
     if targets.is_empty() {
-        return vec![CheckBuilder::new("publisher", "").warn(
-            "no publisher is configured, so uploads cannot be stored on Walrus",
-            "To accept uploads, run a funded publisher and add it as [[publisher]] on the control plane.",
-        )];
+        return vec![if_none.clone()];
     }
     let action = AuditAction::PUBLISHER_FAILING.as_str();
     let (errors, failures) = tokio::join!(
@@ -71,4 +88,30 @@ async fn probe(health: &Monitor, target: &Target) -> Option<String> {
         publisher::head(http, &target.url, "/").await.err()
     };
     failure.map(|failure| failure.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_config::OriginConfig;
+
+    use super::*;
+
+    #[test]
+    fn a_missing_publisher_is_a_problem_unless_none_is_wanted() {
+        let mut config = Config::default();
+        assert_eq!(without_publishers(&config).status(), CheckStatus::Warn);
+        config.uploads.enabled = false;
+        assert_eq!(without_publishers(&config).status(), CheckStatus::Pass);
+        config.publishers.push(OriginConfig {
+            name: "own".parse().unwrap(),
+            url: "http://127.0.0.1:31415".parse().unwrap(),
+            trusted: false,
+            dialect: PublisherDialect::Walrus,
+            cdn: None,
+        });
+        assert_eq!(
+            without_publishers(&config).next_step,
+            "Run `wcdn origins create own http://127.0.0.1:31415 --publisher`."
+        );
+    }
 }

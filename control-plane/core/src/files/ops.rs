@@ -118,6 +118,9 @@ pub async fn update(
     let fields = before.metadata.len();
     let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
     if let Some(renew) = request.renew {
+        if renew {
+            intake.check_enabled()?;
+        }
         check_renewal(records, caller, &before, vault.as_ref(), renew).await?;
     }
     let change = FileChange {

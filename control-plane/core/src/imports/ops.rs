@@ -44,6 +44,9 @@ pub async fn begin(
     request: admin::BeginImportRequest,
 ) -> Result<admin::BeginImportResponse, Refusal> {
     let admin::BeginImportRequest { publisher, vault_prefix, dry_run, renew } = request;
+    if renew {
+        importing.0.intake.check_enabled()?;
+    }
     if !importing.accounts().any(|name| name == publisher) {
         let known = importing.accounts().collect::<Vec<_>>().join(", ");
         let known = if known.is_empty() { "none configured".to_owned() } else { known };
@@ -134,6 +137,7 @@ pub async fn add(
     let admin::ImportFilesRequest { vault, files, dry_run, renew } = request;
     let vault = ops::find(records, caller, &vault).await?;
     if renew {
+        importing.0.intake.check_enabled()?;
         check_vault_renews(&vault)?;
     }
     if files.is_empty() || files.len() > MAX_LISTED {

@@ -536,6 +536,11 @@ impl Refusal {
             Self::ContentBlocked => {
                 "the operator has blocked this content, so it was not stored".into()
             }
+            Self::UploadsDisabled => {
+                "uploads are disabled (uploads.enabled), so WCDN cannot store or renew files; on a \
+                 single server, the operator can run `wcdn-control-plane enable-uploads`"
+                    .into()
+            }
             Self::ScannerFailed => {
                 "the virus scanner is not responding, and uploads must be scanned; try again".into()
             }

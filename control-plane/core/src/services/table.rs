@@ -100,7 +100,7 @@ handlers! {
     RestoreFiles            => files::ops::restore(records).await;
     RetryUploads            => publishing::ops::requeue_retained_uploads(records).await;
     EstimateCost            => publishing::ops::estimate_cost(records, publishing, intake).await;
-    ReviewUpload            => uploads::ops::review::review(records, sites).await;
+    ReviewUpload            => uploads::ops::review::review(records, sites, intake).await;
     DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
 

@@ -17,6 +17,8 @@ pub(super) struct FundingFacts {
     pub(super) budget_shortfalls: Vec<String>,
     /// Whether no stored file is set to renew, so that any balance outlasts the forecast.
     pub(super) is_nothing_renewed: bool,
+    /// Whether `uploads.enabled` is false.
+    pub(super) are_uploads_disabled: bool,
     /// Files that expire within 14 days, in vaults without renewal.
     pub(super) files_expiring: u64,
     pub(super) files_at_risk: u64,
@@ -63,7 +65,9 @@ pub(super) fn assess(facts: Option<&Result<FundingFacts, Unreadable>>) -> Answer
     for problem in facts.blocked_uploads.iter().chain(&facts.stale_epoch) {
         answer.add(Level::Warning, problem);
     }
-    if funding.funded_until_ms == 0 {
+    if facts.are_uploads_disabled && facts.is_nothing_renewed {
+        answer.add(Level::Ok, "uploads are disabled and no file renews, so nothing needs funding");
+    } else if funding.funded_until_ms == 0 {
         answer.add(Level::Unknown, format!("the funding date is unknown: {}", funding.problem));
     } else if facts.is_nothing_renewed {
         answer.add(Level::Ok, "no stored file is set to renew, so no renewal needs funding");

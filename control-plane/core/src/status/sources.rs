@@ -42,6 +42,8 @@ pub struct StatusSources {
     pub planner: RenewalPlanner,
     /// The deployment's daily budget; 0 for no limit.
     pub max_frost_per_day: u64,
+    /// The value of `uploads.enabled`.
+    pub accepts_uploads: bool,
 }
 
 impl StatusSources {
@@ -146,6 +148,7 @@ impl StatusSources {
             files_expired,
             files_expiring,
             is_nothing_renewed,
+            are_uploads_disabled: !self.accepts_uploads,
             blocked_uploads: text::blocked_uploads(&blocked),
             stale_epoch: matches!(epoch, EpochStatus::Stale { .. }).then(|| epoch.describe()),
         })

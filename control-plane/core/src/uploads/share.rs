@@ -77,13 +77,14 @@ impl UploadPipeline {
     /// Reserves space in an owner's share. `upload` is the ID of the upload that the bytes continue, if any.
     ///
     /// # Errors
-    /// [`Refusal::SpoolFull`] if they do not fit.
+    /// [`Refusal::SpoolFull`] if they do not fit; [`Refusal::UploadsDisabled`], for every upload protocol.
     pub(crate) async fn reserve_spool(
         &self,
         owner: &str,
         bytes: u64,
         upload: Option<&str>,
     ) -> Result<SpoolReservation, Refusal> {
+        self.check_enabled()?;
         let usage = self.0.spool_shares.0.get_with_by_ref(owner, Arc::default);
         let mut reservation = SpoolReservation { owner: owner.to_owned(), usage, bytes: 0 };
         self.grow_reservation(&mut reservation, bytes, upload).await?;

@@ -79,6 +79,9 @@ pub async fn import(
     caller: &Caller,
     request: admin::ImportCatalogRequest,
 ) -> Result<admin::ImportCatalogResponse, Refusal> {
+    if request.renew {
+        importer.0.intake.check_enabled()?;
+    }
     let existing = match find(records, caller, &request.vault).await {
         Err(Refusal::NoVault { .. }) if request.create_vault => None,
         found => Some(found?),

@@ -49,6 +49,7 @@ pub fn check_upload(
     key: &str,
     size: Option<u64>,
 ) -> S3Result<()> {
+    s3.intake.check_enabled().map_err(|refusal| audit_refusal(s3, caller, refusal))?;
     if ObjectKey::parse(key)?.file_name().is_none()
         && size.is_some_and(|size| size > MAX_MARKER_BYTES)
     {

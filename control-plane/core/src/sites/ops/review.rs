@@ -54,6 +54,7 @@ pub(super) async fn run(
     if !request.preview {
         caller.needs(Scope::SitesDeploy)?;
     }
+    intake.check_enabled()?;
     let acceptance = parse_acceptance(&request.allow, &request.accept)?;
     let mut target = Target {
         hosts: vec![format!("{}.{}", request.site, sites.config.domain)],

@@ -49,6 +49,12 @@ fn funds(facts: &mut Facts) -> &mut FundingFacts {
     facts.funding.as_mut().unwrap().as_mut().unwrap()
 }
 
+/// Removes the wallets, and disables uploads.
+fn disable_uploads(facts: &mut Facts, is_nothing_renewed: bool) {
+    *funds(facts) =
+        FundingFacts { are_uploads_disabled: true, is_nothing_renewed, ..FundingFacts::default() };
+}
+
 fn drain(facts: &mut Facts, regions: &[&str]) {
     facts.serving.drained_regions = Ok(regions.iter().map(ToString::to_string).collect());
 }
@@ -140,6 +146,8 @@ fn funding_is_ok_only_with_a_date_and_without_problems() {
         (|it| funds(it).files_failing = 2, "warning", "2 files failed to renew."),
         (|it| funds(it).files_expiring = 2, "warning", "2 files will expire within 14 days"),
         (|it| funds(it).is_nothing_renewed = true, "ok", "No stored file is set to renew"),
+        (|it| disable_uploads(it, true), "ok", "Uploads are disabled and no file renews"),
+        (|it| disable_uploads(it, false), "unknown", "The funding date is unknown"),
         (|it| funds(it).is_budget_spent = true, "warning", "The deployment's daily budget"),
         (|it| funds(it).blocked_uploads = Some("blocked".into()), "warning", "Blocked."),
         (|it| funds(it).stale_epoch = Some("stale".into()), "warning", "Stale."),

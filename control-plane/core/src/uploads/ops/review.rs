@@ -34,9 +34,11 @@ const MAX_FILES: usize = 50_000;
 pub async fn review(
     records: &Records,
     sites: &SiteHosting,
+    intake: &UploadPipeline,
     caller: &Caller,
     request: admin::ReviewUploadRequest,
 ) -> Result<admin::ReviewUploadResponse, Refusal> {
+    intake.check_enabled()?;
     let count = request.files.len();
     if count > MAX_FILES {
         let problem = format!("has {count} entries; the maximum is {MAX_FILES}, so split the list");

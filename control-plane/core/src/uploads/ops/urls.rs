@@ -49,6 +49,7 @@ pub async fn create(
     request: admin::CreateUploadUrlRequest,
 ) -> Result<admin::CreateUploadUrlResponse, Refusal> {
     let vault = vaults::ops::find(records, caller, &request.vault).await?;
+    intake.check_enabled()?;
     if vault.settings.is_encrypted {
         let problem = "has end-to-end encryption, which upload URLs do not support; \
                        use a vault with server-side encryption";
