@@ -4,33 +4,33 @@
 //! interrupted one, and a key that is missing next to a configuration file was lost.
 
 mod backups;
+pub(crate) mod enable_uploads;
 mod existing;
+mod files;
+mod next_steps;
 mod public_api;
+mod publisher;
 mod rehearsal;
 
 use std::{
-    fs::{self, File, Permissions},
-    io::{self, Write as _},
-    os::unix::fs::{PermissionsExt as _, chown},
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt as _,
     path::{self, Path, PathBuf},
 };
 
 use anyhow::{Context as _, Result, ensure};
-use data_encoding::HEXLOWER;
-use tempfile::NamedTempFile;
 use wcdn_backup::{keys::NamedKey, recovery_file::RecoveryFile};
 use wcdn_config::{Config, is_host_name};
 use wcdn_daemon::secret::Key;
 use wcdn_gossip::frame::SigningKey;
-use wcdn_proto::billing::parse_wal;
 
 /// The directory that the systemd units read.
 const SYSTEM_DIR: &str = "/etc/wcdn";
 
-/// The control plane's group, which may read the publisher's secret. systemd passes the other keys as credentials.
+/// The group of the control plane's service.
 const GROUP: &str = "wcdn-control-plane";
 
-const PUBLISHER_SECRET: &str = "publisher.jwt";
+const CONTROL_PLANE_FILE: &str = "control-plane.toml";
 
 /// The file that records the database's network, even after the configuration has been edited or moved away.
 const NETWORK_FILE: &str = "network";
@@ -40,17 +40,11 @@ const NETWORK_ADVICE: &str =
 
 const REHEARSAL_ADVICE: &str = "a rehearsal needs a directory of its own, so pass another --dir";
 
-const PUBLISHER_FILE: &str = "publisher.env";
-
 /// Where systemd keeps the database. `store.path` reaches it through a symbolic link, which systemd recreates.
 const PRIVATE_DATABASE: &str = "/var/lib/private/wcdn-control-plane/control-plane.db";
 
-const TEMPLATES: [(&str, &str); 4] = [
-    ("control-plane.toml", include_str!("init/control-plane.toml")),
-    ("edge.toml", include_str!("init/edge.toml")),
-    (PUBLISHER_FILE, include_str!("init/publisher.env")),
-    (NETWORK_FILE, "{network}\n"),
-];
+const CONTROL_PLANE_TEMPLATE: &str = include_str!("init/control-plane.toml");
+const EDGE_TEMPLATE: &str = include_str!("init/edge.toml");
 
 const IF_PUBLIC_NETWORK: [(&str, &str); 2] = [("network", "testnet"), ("network", "mainnet")];
 
@@ -72,9 +66,12 @@ pub(crate) struct InitArgs {
     /// from this server.
     #[arg(long)]
     public_api: bool,
-    /// Maximum amount to spend on storage in any 24 hours.
-    #[arg(long, value_name = "WAL", default_value = "20", value_parser = parse_budget)]
-    daily_budget: u64,
+    /// Only serve files that are already on Walrus, without a publisher, a wallet or the walrus program. To accept uploads
+    /// later, run `enable-uploads`.
+    #[arg(long, conflicts_with = "daily_budget")]
+    no_uploads: bool,
+    #[command(flatten)]
+    publisher: publisher::PublisherArgs,
     /// Directory to write to. The systemd units read only the default one.
     #[arg(long, default_value = SYSTEM_DIR, value_parser = parse_dir)]
     dir: PathBuf,
@@ -98,33 +95,31 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     let saved = args.backups.read_recovery_file(has_keys)?;
     let key = |name: &'static str| choose_key(dir, name, saved.as_ref()).map(|bytes| (name, bytes));
     let signing = key("signing.key")?;
-    let keys = [key("cluster.key")?, signing, key("master.key")?, key(PUBLISHER_SECRET)?];
+    let mut keys = vec![key("cluster.key")?, signing, key("master.key")?];
+    if !args.no_uploads {
+        keys.push(key(publisher::SECRET_FILE)?);
+    }
     let issuer_key = SigningKey::from_seed(&signing.1).public().to_string();
-    let mut configs =
-        TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
-    let [(config_path, control_plane), (_, edge), ..] = &mut configs;
-    if args.public_api {
-        public_api::configure(args.host(), control_plane, edge);
-    }
-    if is_rehearsal {
-        rehearsal::configure(dir, control_plane, edge)?;
-    }
+    let (mut control_plane, edge) = args.render_configs(&issuer_key)?;
+    let config_path = dir.join(CONTROL_PLANE_FILE);
     // After a complete run, the recovery file may have been moved off the server.
     let recipient =
-        saved.as_ref().map(RecoveryFile::recipient).or_else(|| configured_recipient(config_path));
+        saved.as_ref().map(RecoveryFile::recipient).or_else(|| configured_recipient(&config_path));
     let new_file_path = args.backups.recovery_path().filter(|_| recipient.is_none());
     let new_file = generate_recovery_file(&keys);
     let recipient =
         args.backups.recovery_path().map(|_| recipient.unwrap_or_else(|| new_file.recipient()));
-    *control_plane += &args.backups.render(dir, recipient);
+    control_plane += &args.backups.render(dir, recipient);
     if !config_path.exists() {
         args.backups.require_choice()?;
     }
-    let config: Config = toml::from_str(control_plane)?;
+    let config: Config = toml::from_str(&control_plane)?;
     config.check()?;
-    let mut configs = Vec::from(configs);
-    // The simulator is a rehearsal's publisher.
-    configs.retain(|(path, _)| !(is_rehearsal && path.ends_with(PUBLISHER_FILE)));
+    let mut configs = vec![(config_path, control_plane), (dir.join("edge.toml"), edge)];
+    if !args.no_uploads {
+        configs.extend(publisher::env_file(dir, &args.network));
+    }
+    configs.push((dir.join(NETWORK_FILE), format!("{}\n", args.network)));
 
     let private_database = is_system.then_some(Path::new(PRIVATE_DATABASE));
     // With any other --dir, `store.path` is the database of the system's installation.
@@ -136,7 +131,8 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     }
     let is_installed = database.is_some() || configs.iter().any(|(path, _)| path.exists());
     // No stored data depends on the publisher's secret, so a new one is harmless.
-    for (name, _) in keys.iter().filter(|(name, _)| is_installed && *name != PUBLISHER_SECRET) {
+    for (name, _) in keys.iter().filter(|(name, _)| is_installed && *name != publisher::SECRET_FILE)
+    {
         let path = dir.join(name);
         ensure!(
             path.exists()
@@ -156,13 +152,10 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
             .with_context(|| format!("cannot create {}", dir.display()))?;
     }
     for (name, bytes) in keys {
-        create(dir, &dir.join(name), &format!("{}\n", HEXLOWER.encode(&bytes)), 0o600)?;
+        files::create_key(&dir.join(name), &bytes)?;
     }
-    if group.is_some() {
-        let path = dir.join(PUBLISHER_SECRET);
-        chown(&path, None, group)
-            .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o640)))
-            .with_context(|| format!("cannot let the group {GROUP} read {}", path.display()))?;
+    if !args.no_uploads {
+        publisher::share_secret(dir, group)?;
     }
     if let Some(path) = new_file_path {
         new_file.write(path)?;
@@ -170,16 +163,13 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     }
     args.backups.prepare_destination(dir, group)?;
     for (path, text) in &configs {
-        create(dir, path, text, 0o644)?;
+        files::create_config(path, text)?;
     }
-    let is_replacement = saved.is_some() && !has_keys;
     if is_rehearsal {
         rehearsal::create_state_dir(dir)?;
-        let recover_from = args.backups.recovery_path().filter(|_| is_replacement);
-        rehearsal::print_next_steps(dir, &config, recover_from);
-    } else {
-        args.print_next_steps(&config, is_replacement);
     }
+    let is_replacement = saved.is_some() && !has_keys;
+    next_steps::print_after_init(args, &config, is_replacement);
     Ok(())
 }
 
@@ -230,77 +220,34 @@ impl InitArgs {
         Ok(())
     }
 
+    /// Returns the control plane's configuration without its `[backup]` section, and the edge's.
+    fn render_configs(&self, issuer_key: &str) -> Result<(String, String)> {
+        let mut control_plane = self.render(CONTROL_PLANE_TEMPLATE, issuer_key);
+        let mut edge = self.render(EDGE_TEMPLATE, issuer_key);
+        if self.no_uploads {
+            let disabled = format!("\n[uploads]\n{}enabled = false\n", publisher::DISABLED_COMMENT);
+            control_plane = control_plane.replace("\n[uploads]\n", &disabled);
+        }
+        if self.public_api {
+            public_api::configure(self.host(), &mut control_plane, &mut edge);
+        }
+        if self.network == rehearsal::NETWORK {
+            rehearsal::configure(&self.dir, &mut control_plane, &mut edge)?;
+        }
+        if !self.no_uploads {
+            control_plane += &self.publisher.render_settings(&self.dir, &self.network)?;
+        }
+        Ok((control_plane, edge))
+    }
+
     fn render(&self, template: &str, issuer_key: &str) -> String {
         template
             .replace("{network}", &self.network)
             .replace("{host}", self.host())
             .replace("{agree_to_terms}", &self.agree_to_acme_terms.to_string())
-            .replace("{daily_budget}", &self.daily_budget.to_string())
-            // The testnet faucet gives out only small amounts.
-            .replace("{balance}", if self.network == "testnet" { "1" } else { "6" })
             .replace("{issuer_key}", issuer_key)
             .replace("{dir}", &self.dir.to_string_lossy())
     }
-
-    fn print_next_steps(&self, config: &Config, is_replacement: bool) {
-        let host = self.host();
-        let dir = &self.dir;
-        let last_steps = match is_replacement {
-            true => replacement_steps(config),
-            false => new_server_steps(config, &self.network),
-        };
-        println!(
-            "\nNext steps:\n\
-             1. {}\n\
-             2. Point {host} at this server, and open TCP ports 80 and 443.\n   \
-             Sites cannot use this name or its subdomains.\n\
-             3. With walrus installed in /usr/local/bin, start the services:\n     \
-             systemctl enable --now wcdn-publisher wcdn-control-plane wcdn-node\n\
-             {last_steps}",
-            self.backups.next_step(dir, is_replacement),
-        );
-        if self.public_api {
-            public_api::print_next_step(host);
-        }
-        if dir.as_path() != Path::new(SYSTEM_DIR) {
-            println!(
-                "\nThe systemd units in step 3 read only {SYSTEM_DIR}. To use them, run init without --dir."
-            );
-        }
-    }
-}
-
-/// Returns the steps after the first start of a new server.
-fn new_server_steps(config: &Config, network: &str) -> String {
-    let (funding, exchange) = if network == "testnet" {
-        (
-            "Request 8 SUI at https://faucet.sui.io for",
-            "   Then exchange half of it for WAL:\n     wcdn-publisher get-wal\n",
-        )
-    } else {
-        ("Send at least 20 WAL and 15 SUI to", "")
-    };
-    format!(
-        "4. {funding} the first address that this command prints:\n     \
-         wcdn-publisher wallets\n{exchange}\
-         5. Log in:\n     \
-         wcdn login http://{} --api-key-file {}",
-        config.listen.http,
-        config.store.path.with_file_name("first.key").display(),
-    )
-}
-
-/// Returns the steps after the first start of a replacement, which has the wallets and API keys of the lost server.
-fn replacement_steps(config: &Config) -> String {
-    format!(
-        "4. Log in with one of your existing API keys, and check the server:\n     \
-         wcdn login http://{} --api-key-file FILE\n     \
-         wcdn doctor\n\
-         5. Only if you could not restore the wallets, fund the first address that this \
-         command prints:\n     \
-         wcdn-publisher wallets",
-        config.listen.http,
-    )
 }
 
 /// Returns the key from its file, or else from the recovery file, or else a new one.
@@ -322,7 +269,7 @@ fn choose_key(dir: &Path, name: &str, recovery_file: Option<&RecoveryFile>) -> R
 }
 
 fn generate_recovery_file(keys: &[(&str, [u8; 32])]) -> RecoveryFile {
-    let keys = keys.iter().filter(|(name, _)| *name != PUBLISHER_SECRET);
+    let keys = keys.iter().filter(|(name, _)| *name != publisher::SECRET_FILE);
     RecoveryFile::generate(
         keys.map(|&(name, bytes)| NamedKey { name: name.to_owned(), key: bytes.into() }).collect(),
     )
@@ -332,25 +279,6 @@ fn configured_recipient(path: &Path) -> Option<String> {
     // Not a `Config`, because the file may have settings that this version rejects.
     let settings: toml::Table = fs::read_to_string(path).ok()?.parse().ok()?;
     Some(settings.get("backup")?.get("initial_recipient")?.as_str()?.to_owned())
-}
-
-/// Creates a file in `dir` atomically, unless it exists.
-fn create(dir: &Path, path: &Path, text: &str, mode: u32) -> Result<()> {
-    if path.exists() {
-        println!("kept    {}", path.display());
-        return Ok(());
-    }
-    let write = || -> io::Result<()> {
-        let mut file = NamedTempFile::new_in(dir)?;
-        file.write_all(text.as_bytes())?;
-        file.as_file().set_permissions(Permissions::from_mode(mode))?;
-        file.as_file().sync_all()?;
-        file.persist_noclobber(path)?;
-        File::open(dir)?.sync_all()
-    };
-    write().with_context(|| format!("cannot create {}", path.display()))?;
-    println!("created {}", path.display());
-    Ok(())
 }
 
 fn find_group() -> Result<u32> {
@@ -369,13 +297,6 @@ fn parse_host(text: &str) -> Result<String, &'static str> {
     (is_host_name(&host) && host.contains('.'))
         .then_some(host)
         .ok_or("expected a public host name such as cdn.example.com, not a URL or an IP address")
-}
-
-/// Returns the budget in FROST. Rejects zero, which the configuration reads as unlimited.
-fn parse_budget(text: &str) -> Result<u64, &'static str> {
-    parse_wal(text)
-        .filter(|frost| *frost > 0 && i64::try_from(*frost).is_ok())
-        .ok_or("expected an amount of WAL above zero, such as 20 or 0.5")
 }
 
 /// Returns an absolute path that needs no escaping in TOML.

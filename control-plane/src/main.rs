@@ -55,14 +55,22 @@ struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create the keys and configuration files for a single server with a control plane, an edge and a publisher.
+    /// Create the keys and configuration files for a single server with a control plane, an edge and, optionally, a publisher.
     ///
     /// Run it as root. It starts no service and never overwrites a file. If it is interrupted, run it again.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane init --network testnet --host cdn.example.com --agree-to-acme-terms \
-        --backup-to /var/backups/wcdn"
+        --backup-to /var/backups/wcdn\n  \
+        wcdn-control-plane init --network mainnet --host cdn.example.com --agree-to-acme-terms \
+        --backup-to none --no-uploads"
     )]
     Init(init::InitArgs),
+    /// Add a publisher to a single server that was configured with `init --no-uploads`.
+    ///
+    /// Run it as root. It creates the publisher's files, sets uploads.enabled, and appends the publisher's settings to
+    /// control-plane.toml. The keys, the database and all other settings stay as they are. It starts no service.
+    #[command(after_help = "Examples:\n  wcdn-control-plane enable-uploads --daily-budget 5")]
+    EnableUploads(init::enable_uploads::EnableUploadsArgs),
     /// Create an API key and print its secret once. A running control plane accepts the key immediately.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml create-key admin\n  \
@@ -209,6 +217,7 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
     let store = &config.store;
     match command {
         Command::Init(args) => init::run(&args)?,
+        Command::EnableUploads(args) => init::enable_uploads::run(&args)?,
         Command::CreateKey { name, scopes } => {
             let scopes = if scopes.is_empty() { Scopes::ALL } else { scopes.into_iter().collect() };
             let key = commands::create_key(store, &name, scopes).await.map_err(Failure::other)?;

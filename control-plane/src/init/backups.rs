@@ -133,7 +133,11 @@ impl BackupArgs {
     }
 
     /// Returns the first of the next steps.
-    pub(super) fn next_step(&self, dir: &Path, is_replacement: bool) -> String {
+    pub(super) fn next_step(&self, dir: &Path, is_replacement: bool, has_wallets: bool) -> String {
+        let (restored, restore_wallets) = match has_wallets {
+            true => (", the database and the wallets", "\n     tar -C / -xf wallets.tar"),
+            false => (" and the database", ""),
+        };
         let mut lines = Vec::new();
         lines.extend(self.credentials_path(dir).map(|path| {
             format!(
@@ -143,11 +147,11 @@ impl BackupArgs {
         }));
         lines.push(match self.recovery_path() {
             Some(path) if is_replacement => format!(
-                "Restore your saved configuration, the database and the wallets:\n     \
+                "Restore your saved configuration{restored}:\n     \
                  tar -C {0} -xf config.tar\n     \
-                 wcdn-control-plane --config {0}/control-plane.toml recover --recovery-file {1}\n     \
-                 tar -C / -xf wallets.tar\n   \
-                 Without config.tar, repeat your changes to the configuration, including the \
+                 wcdn-control-plane --config {0}/control-plane.toml recover --recovery-file {1}\
+                 {restore_wallets}\n   \
+                 Without config.tar, repeat your changes to the configuration, including any \
                  daily budget.",
                 dir.display(),
                 path.display()

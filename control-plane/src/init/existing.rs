@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use toml::{Table, Value};
 
 /// The settings of both TOML files that depend on a flag or a key. A new flag needs an entry.
@@ -33,7 +33,9 @@ pub(super) fn check(path: &Path, rendered: &str) -> Result<()> {
         let existing = existing.parse::<Table>().with_context(|| {
             format!("{name} already exists and is not valid TOML, so nothing was changed")
         })?;
-        conflicting_setting(&existing, &rendered.parse()?)
+        let rendered: Table = rendered.parse()?;
+        check_uploads(path, &existing, &rendered)?;
+        conflicting_setting(&existing, &rendered)
     } else {
         // This is publisher.env, or the network file, which the caller has checked.
         (network_line(&existing) != network_line(rendered)).then(|| NETWORK_VARIABLE.to_owned())
@@ -45,6 +47,24 @@ pub(super) fn check(path: &Path, rendered: &str) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Fails if `--no-uploads` disagrees with the existing file.
+fn check_uploads(path: &Path, existing: &Table, rendered: &Table) -> Result<()> {
+    let (state, advice) = match accepts_uploads(existing) {
+        true => ("accepts", "omit --no-uploads, or set uploads.enabled = false there"),
+        false => ("rejects", "pass --no-uploads, or run `wcdn-control-plane enable-uploads`"),
+    };
+    ensure!(
+        accepts_uploads(existing) == accepts_uploads(rendered),
+        "{} already exists and {state} uploads, so nothing was changed; {advice}",
+        path.display()
+    );
+    Ok(())
+}
+
+fn accepts_uploads(settings: &Table) -> bool {
+    lookup(settings, "uploads", "enabled").and_then(Value::as_bool).unwrap_or(true)
 }
 
 fn conflicting_setting(existing: &Table, rendered: &Table) -> Option<String> {

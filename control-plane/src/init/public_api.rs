@@ -26,6 +26,6 @@ pub(super) fn configure(host: &str, control_plane: &mut String, edge: &mut Strin
     );
 }
 
-pub(super) fn print_next_step(host: &str) {
-    println!("6. Open TCP port {PORT}. The API and the dashboard are at https://{host}:{PORT}");
+pub(super) fn next_step(host: &str) -> String {
+    format!("Open TCP port {PORT}. The API and the dashboard are at https://{host}:{PORT}")
 }

@@ -10,14 +10,17 @@ use std::{
 
 use anyhow::{Context as _, Result, ensure};
 use toml::{Table, Value};
-use wcdn_config::Config;
 
 use super::{InitArgs, SYSTEM_DIR};
 
 pub(super) const NETWORK: &str = "local";
 
+/// The value of `node.url` in the edge's overrides.
+pub(super) const EDGE_URL: &str = "http://127.0.0.1:4510";
+
 const CONTROL_PLANE_OVERRIDES: &str = include_str!("rehearsal/control-plane.toml");
 const EDGE_OVERRIDES: &str = include_str!("rehearsal/edge.toml");
+const PUBLISHER_OVERRIDES: &str = include_str!("rehearsal/publisher.toml");
 
 /// The settings of production that need a certificate authority.
 const TLS_SETTINGS: [(&str, &str); 3] = [("listen", "tls"), ("tls", "acme"), ("sites", "acme")];
@@ -60,44 +63,18 @@ pub(super) fn configure(dir: &Path, control_plane: &mut String, edge: &mut Strin
     Ok(())
 }
 
+/// Returns the publisher's rendered settings with the overrides applied.
+pub(super) fn configure_publisher(text: &str) -> Result<String> {
+    let mut settings: Table = text.parse()?;
+    merge(&mut settings, PUBLISHER_OVERRIDES.parse()?);
+    Ok(settings.to_string())
+}
+
 /// Creates the private directory for the database and the cache, as systemd does in production.
 pub(super) fn create_state_dir(dir: &Path) -> Result<()> {
     let path = state_dir(dir);
     let created = DirBuilder::new().recursive(true).mode(0o700).create(&path);
     created.with_context(|| format!("cannot create {}", path.display()))
-}
-
-/// Prints the next steps. `recover_from` is the recovery file if this server replaces a lost one.
-pub(super) fn print_next_steps(dir: &Path, config: &Config, recover_from: Option<&Path>) {
-    let dir = dir.display();
-    let (first_step, key_file) = match recover_from {
-        Some(path) => (
-            format!(
-                "With the simulator still running, recover the database:\n     \
-                 wcdn-control-plane --config {dir}/control-plane.toml recover --recovery-file {}",
-                path.display()
-            ),
-            PathBuf::from("FILE_WITH_AN_EXISTING_KEY"),
-        ),
-        None => (
-            "Start the Walrus simulator, unless it is running:\n     \
-             wcdn-dev --data simulator walrus > simulator.log 2>&1 &"
-                .to_owned(),
-            config.store.path.with_file_name("first.key"),
-        ),
-    };
-    println!(
-        "\nNext steps:\n\
-         1. {first_step}\n\
-         2. Start the control plane and the edge:\n     \
-         wcdn-control-plane --config {dir}/control-plane.toml > control-plane.log 2>&1 &\n     \
-         wcdn-node --config {dir}/edge.toml > edge.log 2>&1 &\n\
-         3. Log in:\n     \
-         wcdn login http://{} --profile rehearsal --api-key-file {}\n\
-         4. Continue with docs/production/rehearsal.md.",
-        config.listen.http,
-        key_file.display(),
-    );
 }
 
 fn state_dir(dir: &Path) -> PathBuf {

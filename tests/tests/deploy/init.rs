@@ -1,4 +1,4 @@
-//! `wcdn-control-plane init`.
+//! `wcdn-control-plane init` and `enable-uploads`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,10 +22,31 @@ const NO_BACKUPS: &str = "--backup-to none";
 const KEYS: [&str; 4] = ["cluster.key", "signing.key", "master.key", "publisher.jwt"];
 const CONFIGS: [&str; 4] = ["control-plane.toml", "edge.toml", "publisher.env", "network"];
 
-fn init(dir: &Path, flags: &str) -> Output {
+fn run(subcommand: &str, dir: &Path, flags: &str) -> Output {
     let mut command = Command::new(program("wcdn-control-plane"));
-    command.env_clear().args(["init", "--dir"]).arg(dir).args(flags.split_whitespace());
+    command.env_clear().args([subcommand, "--dir"]).arg(dir).args(flags.split_whitespace());
     command.output().unwrap()
+}
+
+fn init(dir: &Path, flags: &str) -> Output {
+    run("init", dir, flags)
+}
+
+fn enable_uploads(dir: &Path, flags: &str) -> Output {
+    run("enable-uploads", dir, flags)
+}
+
+/// Checks both configurations, and the key files that they name.
+fn assert_valid(dir: &Path) {
+    for (name, config) in ["wcdn-control-plane", "wcdn-node"].into_iter().zip(CONFIGS) {
+        let mut check = Command::new(program(name));
+        check.env_clear().args(["--check-config", "--config"]).arg(dir.join(config));
+        assert_eq!(told(check.output().unwrap()), "", "{name}");
+    }
+}
+
+fn control_plane_config(dir: &Path) -> wcdn_control_plane::Config {
+    toml::from_str(&contents(dir)["control-plane.toml"]).unwrap()
 }
 
 fn initialized() -> TempDir {
@@ -60,11 +81,7 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         let dir = parent.path().join("new folder");
         let flags = format!("{FLAGS} {budget}").replace("mainnet", network);
         assert_eq!(told(init(&dir, &flags)), "");
-        for (name, config) in ["wcdn-control-plane", "wcdn-node"].into_iter().zip(CONFIGS) {
-            let mut check = Command::new(program(name));
-            check.env_clear().args(["--check-config", "--config"]).arg(dir.join(config));
-            assert_eq!(told(check.output().unwrap()), "", "{name}");
-        }
+        assert_valid(&dir);
         let files = contents(&dir);
         assert!(CONFIGS.iter().all(|name| files[*name].contains(network)));
         assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
@@ -241,13 +258,91 @@ fn a_rehearsal_rejects_flags_that_involve_other_hosts() {
 
 #[test]
 fn only_a_new_server_needs_a_choice_about_backups() {
-    for flags in [FLAGS, LOCAL] {
+    for flags in [FLAGS, LOCAL, &format!("{FLAGS} --no-uploads")] {
         let dir = tempfile::tempdir().unwrap();
         let without_choice = flags.replace(NO_BACKUPS, "");
         assert_rejected(dir.path(), &without_choice, 1, "--backup-to is missing");
         assert_eq!(told(init(dir.path(), flags)), "");
         assert_eq!(told(init(dir.path(), &without_choice)), "");
     }
+}
+
+#[test]
+fn a_server_without_uploads_has_no_publisher_until_they_are_enabled() {
+    let testnet = format!("{} --public-api", FLAGS.replace("mainnet", "testnet"));
+    for flags in [FLAGS, &testnet, LOCAL] {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path();
+        let without_uploads = format!("{flags} --no-uploads");
+        let steps = String::from_utf8(init(dir, &without_uploads).stdout).unwrap();
+        assert!(
+            steps.contains("vaults import blobs") && steps.contains("enable-uploads"),
+            "{steps}"
+        );
+        for word in ["publisher", "wallet", "/usr/local/bin"] {
+            assert!(!steps.contains(word), "{steps}");
+        }
+        assert_valid(dir);
+        let config = control_plane_config(dir);
+        assert!(!config.uploads.enabled && config.base_pool().publishers.is_empty());
+        assert!(contents(dir).keys().all(|name| !name.contains("publisher")));
+        assert_eq!(told(init(dir, &without_uploads)), "");
+        assert_rejected(dir, flags, 1, "run `wcdn-control-plane enable-uploads`");
+
+        let steps = String::from_utf8(enable_uploads(dir, "--daily-budget 3").stdout).unwrap();
+        assert!(steps.contains("Backups are off"), "{steps}");
+        assert_eq!(steps.contains("wcdn-publisher wallets"), flags != LOCAL, "{steps}");
+        assert_valid(dir);
+        assert_rejected(dir, &without_uploads, 1, "omit --no-uploads");
+
+        // The result is the server that init configures with uploads.
+        let (files, config) = (contents(dir), control_plane_config(dir));
+        fs::remove_file(dir.join("control-plane.toml")).unwrap();
+        assert_eq!(told(init(dir, &format!("{flags} --daily-budget 3"))), "");
+        assert_eq!(control_plane_config(dir), config);
+        assert!(contents(dir).keys().eq(files.keys()));
+    }
+}
+
+#[test]
+fn enabling_uploads_keeps_the_keys_and_the_edits_of_the_operator() {
+    let home = tempfile::tempdir().unwrap();
+    let dir = home.path();
+    assert!(told(enable_uploads(dir, "")).contains("run `wcdn-control-plane init` first"));
+    assert_eq!(told(init(dir, &format!("{FLAGS} --no-uploads"))), "");
+    let path = dir.join("control-plane.toml");
+    let edited = fs::read_to_string(&path)
+        .unwrap()
+        .replace("enabled = false", "'enabled'=false # for now")
+        .replace("10 GiB", "20 GiB");
+
+    for (addition, expected) in
+        [("[storing]\nepochs = 5", "already has a [[publisher]] or [storing]"), ("[", "is invalid")]
+    {
+        fs::write(&path, format!("{edited}{addition}")).unwrap();
+        let before = contents(dir);
+        let error = told(enable_uploads(dir, ""));
+        assert!(error.contains(expected), "{error}");
+        assert_eq!(contents(dir), before);
+    }
+
+    fs::write(&path, format!("{edited}# no line break")).unwrap();
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
+    fs::write(dir.join("publisher.env"), "PUBLISHER_NETWORK=mainnet\n# edited\n").unwrap();
+    let mut before = contents(dir);
+    assert_eq!(told(enable_uploads(dir, "")), "");
+    let after = contents(dir);
+    let old = before.remove("control-plane.toml").unwrap();
+    let new = &after["control-plane.toml"];
+    let is_lost = |line: &&str| !new.lines().any(|kept| kept == *line);
+    let lost = Vec::from_iter(old.lines().filter(is_lost));
+    assert!(lost.len() == 2 && lost[0].starts_with("# This server has no publisher"), "{lost:?}");
+    assert!(new.contains("\n'enabled'=true # for now\n"), "{new}");
+    assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    assert!(before.iter().all(|(name, text)| after[name] == *text));
+
+    assert_eq!(told(enable_uploads(dir, "--daily-budget 1")), "");
+    assert_eq!(contents(dir), after);
 }
 
 #[test]
@@ -272,6 +367,7 @@ fn invalid_flags_write_nothing() {
         ("cdn.example.com", "192.0.2.1", "a public host name"),
         ("cdn.example.com", "localhost", "a public host name"),
         ("mainnet", "mainnet --daily-budget 0", "above zero"),
+        ("mainnet", "mainnet --no-uploads --daily-budget 1", "cannot be used with"),
     ] {
         assert_rejected(dir.path(), &FLAGS.replace(from, to), 2, expected);
     }

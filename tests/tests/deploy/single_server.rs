@@ -47,6 +47,15 @@ fn root_recovers_the_backups_of_the_service_on_an_empty_server() {
 
 #[test]
 #[ignore = "needs Linux namespaces"]
+fn a_server_without_uploads_serves_thumbnails_over_tls_and_can_enable_uploads() {
+    let prepare = include_str!("single_server/no_uploads_before.sh").to_owned();
+    let check = include_str!("single_server/no_uploads_after.sh").to_owned();
+    let install = commands(GUIDE, "Install without uploads");
+    assert_eq!(told(run_on_server(&[vec![prepare], install, vec![check]].concat())), "");
+}
+
+#[test]
+#[ignore = "needs Linux namespaces"]
 fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
     let install = commands(GUIDE, "Install");
     assert_eq!(install.len(), 10, "{install:#?}");
