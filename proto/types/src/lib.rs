@@ -13,6 +13,7 @@
 //! - [`site`]: the names under which edges look up sites
 //! - [`walrus_site`]: names and limits of Walrus Sites
 //! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
+//! - [`WalrusRef`]: an ID or URL of Walrus content, as an import accepts it
 //! - [`Denylist`]: lists of what is not to be served
 //! - [`removal_slot`]: where an id stands in the table of removals
 //! - [`latency`]: how long viewers wait, so that it can be added up
@@ -67,6 +68,7 @@ pub mod typos;
 mod u256;
 pub mod vault_replica;
 mod vault_url;
+mod walrus_ref;
 pub mod walrus_site;
 pub mod written;
 
@@ -101,5 +103,6 @@ pub use size::{ByteSize, InvalidByteSize};
 pub use slot::{REMOVAL_SLOTS, removal_slot};
 pub use span::{InvalidSpan, Span};
 pub use vault_url::VaultUrl;
+pub use walrus_ref::{InvalidWalrusRef, WalrusRef};
 #[allow(deprecated)]
 pub use {moment::moment_ms, named::composed};
