@@ -28,7 +28,7 @@ pub(crate) enum InvalidList {
         #[source]
         cause: DenylistTooLarge,
     },
-    #[error("{} invalid, so nothing was sent: {told}; use --lenient to skip invalid lines", count(*wrong as u64, "line"))]
+    #[error("{} invalid, so nothing was sent: {told}; use --lenient to skip invalid rows", count(*wrong as u64, "row"))]
     Rows { wrong: usize, told: String },
     #[error("{} contains no IDs; check that it is the right file and that it downloaded completely", path.display())]
     Nothing { path: PathBuf },

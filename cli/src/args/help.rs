@@ -136,11 +136,16 @@ JSON output:
 
 pub(super) const IMPORT_LIST: &str = "\
 List format:
-  The import list is a table, such as the one that `wcdn vaults export --list` writes. Cells are separated by commas, semicolons, \
-  tabs or \"|\". The file name column can be named name, path or file. The ID column can be named quiltPatchId, blobId, id \
-  or url. The content type column is named type. Without a header row, columns are recognized by their content. Title rows \
-  above the header are skipped. A line that starts with # is a comment, unless one of its cells is an ID or a column header. \
-  In place of an ID, you can give a URL that contains the ID. A file without a name is named after its ID.
+  The list is a table, such as the one that `wcdn vaults export --list` writes. Cells are separated by commas, semicolons, \
+  tabs or \"|\". The file name column can be titled name, path or file, the ID column id or url, and the content type column \
+  type. Without a header row, columns are recognized by their content. A line that starts with # is a comment, unless one of \
+  its cells is an ID or a column header.
+
+  An ID is a blob, quilt, patch or Sui object ID, or the URL of the content on an aggregator. A blob without a name is named \
+  after its ID. A quilt's name selects one of its files, or is the folder for all of them.
+
+  The list can also be the JSON of a publisher, the walrus CLI, Mysten's SDK or /v1/quilts/ID/patches, or the output of \
+  `site-builder sitemap`.
 
 JSON output:
   {files: [{name, id, size}], failures: [{name, problem}], dryRun, renewalCostFrost}

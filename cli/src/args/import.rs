@@ -24,11 +24,14 @@ pub(crate) enum ImportCommand {
         "wcdn vaults import tusky old-account --vault-prefix tusky-",
     ]) + help::IMPORT_TUSKY)]
     Tusky(ImportAccountArgs),
-    /// Add files that are already on Walrus to a vault, from a list of names and IDs
+    /// Add files that are already on Walrus to a vault, from a list of IDs, URLs or JSON
     ///
-    /// If a file name already exists in the vault, that file gets a new version. To add local files, use `wcdn upload`.
+    /// A quilt (a batch of files in one blob) is imported as its files. If a file name already exists in the vault, that file gets a new version. To add local files, use `wcdn upload`.
     #[command(name = "blobs")]
-    #[command(after_long_help = examples(&["wcdn vaults import blobs files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
+    #[command(after_long_help = examples(&[
+        "wcdn vaults import blobs files.csv --vault photos --dry-run",
+        "wcdn vaults import blobs publisher-response.json --vault photos",
+    ]) + help::IMPORT_LIST)]
     List(ImportListArgs),
     /// Add the files of an exported catalog to a vault, with their encryption keys
     ///
@@ -80,7 +83,7 @@ pub(crate) struct ImportListArgs {
     /// Renew the files, including those that were imported before. By default, WCDN buys no storage for them
     #[arg(long)]
     pub(crate) renew: bool,
-    /// Skip invalid lines. By default, a single invalid line cancels the whole import
+    /// Skip invalid rows. By default, a single invalid row cancels the whole import
     #[arg(long)]
     pub(crate) lenient: bool,
 }

@@ -15,7 +15,9 @@ mod names;
 pub mod ops;
 mod presence;
 mod quilt_lengths;
+mod quilts;
 mod reading;
+mod resolving;
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -32,7 +34,7 @@ use wcdn_walrus::Encoding;
 
 pub(crate) use self::linking::ExistingWalrusContent;
 pub(crate) use self::linking::check_vault_renews;
-use self::presence::ContentPresenceProber;
+use self::{presence::ContentPresenceProber, quilts::QuiltInspector};
 use crate::{
     committee::CommitteeTracker,
     fleet::Nodes,
@@ -67,6 +69,7 @@ struct ImporterInner {
     /// The value of `storing.epochs`.
     default_epochs: u32,
     sources: ContentPresenceProber,
+    quilts: QuiltInspector,
     wake: Notify,
 }
 
@@ -115,6 +118,7 @@ impl Importer {
             network: config.walrus.network,
             default_epochs,
             sources,
+            quilts: QuiltInspector::new(encoding),
             wake,
         }))
     }

@@ -112,7 +112,8 @@ pub(crate) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
 /// Import files that are already on Walrus
 ///
 /// Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
-/// the import adds a new version of that file.
+/// the import adds a new version of that file. A quilt is imported as its files, 100 per request: while `next` is
+/// not null, send the same request again with that `cursor`.
 #[utoipa::path(post, path = "/imports/files", tag = "imports", operation_id = "importFiles",
     request_body = ImportFilesRequest,
     responses((status = 200, body = ImportFilesResults)))]

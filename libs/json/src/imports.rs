@@ -99,7 +99,7 @@ pub struct ImportFilesRequest {
     /// ID or name of the destination vault.
     #[schema(example = "example")]
     vault: String,
-    /// Up to 100 files to add.
+    /// Up to 100 files or quilts to add.
     files: Vec<FileToImport>,
     /// Preview the import without adding any files.
     #[serde(default)]
@@ -109,16 +109,22 @@ pub struct ImportFilesRequest {
     /// for them.
     #[serde(default)]
     renew: bool,
+    /// The `next` value of the previous response to the same request. Omit it for the first page.
+    #[serde(default)]
+    cursor: Option<String>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[schema(as = ListedFile)]
 struct FileToImport {
+    /// Name of the file in the vault. For a quilt, the name of one of its files, or a folder for all of them. If
+    /// omitted, a file in a quilt keeps its name, and any other file is named after its ID.
+    #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     name: String,
-    /// ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
-    /// ID).
+    /// A blob, quilt, quilt patch or Sui object ID, or the URL of the content on an aggregator or edge. A blob ID can
+    /// be decimal. A quilt (a batch of files in one blob) is imported as its files.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
     blob_id: String,
     #[serde(default)]
@@ -134,7 +140,10 @@ struct FileToImport {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ListedResults)]
 pub struct ImportFilesResults {
+    /// Up to 100 results, in the order of the request. A quilt has one for each of its files.
     results: Vec<ImportedFileResult>,
+    /// Null unless the request's quilts have more files. To import them, send the request again with this `cursor`.
+    next: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -144,6 +153,8 @@ struct ImportedFileResult {
     name: String,
     /// ID of the added file. Null in a dry run, or if the file was not added.
     id: Option<String>,
+    /// Blob ID or quilt patch ID of the file. Null if the file was not added.
+    blob_id: Option<String>,
     /// Size in bytes, as reported by Walrus. Null if the file was not added.
     size: Option<u64>,
     /// Estimated cost of renewing the imported file's storage on Walrus. The cost applies if the storage is about to
@@ -209,7 +220,7 @@ impl From<admin::ImportFile> for ImportFile {
 
 impl From<ImportFilesRequest> for admin::ImportFilesRequest {
     fn from(list: ImportFilesRequest) -> Self {
-        let ImportFilesRequest { vault, files, dry_run, renew } = list;
+        let ImportFilesRequest { vault, files, dry_run, renew, cursor } = list;
         let file = |file: FileToImport| admin::ListedFile {
             name: file.name,
             content_id: file.blob_id,
@@ -217,7 +228,8 @@ impl From<ImportFilesRequest> for admin::ImportFilesRequest {
             tags: file.tags,
             size: file.size,
         };
-        Self { vault, files: files.into_iter().map(file).collect(), dry_run, renew }
+        let page_token = cursor.unwrap_or_default();
+        Self { vault, files: files.into_iter().map(file).collect(), dry_run, renew, page_token }
     }
 }
 
@@ -226,11 +238,13 @@ impl From<admin::ImportFilesResponse> for ImportFilesResults {
         let result = |result: admin::ListedResult| ImportedFileResult {
             name: result.name,
             id: some(result.file),
+            blob_id: some(result.content_id),
             size: result.reason.is_empty().then_some(result.size),
             renewal_cost_frost: Some(result.renewal_cost_frost).filter(|frost| *frost > 0),
             code: some(result.reason),
             problem: some(result.message),
         };
-        Self { results: response.results.into_iter().map(result).collect() }
+        let next = some(response.next_page_token);
+        Self { results: response.results.into_iter().map(result).collect(), next }
     }
 }

@@ -91,8 +91,8 @@ pub enum QuiltError {
     },
 }
 
-/// The only version there is.
-const VERSION: u8 = 1;
+/// The format version, which is the first byte of every quilt.
+pub const VERSION: u8 = 1;
 
 /// Version and length before the index.
 const INDEX_PREFIX: usize = 5;

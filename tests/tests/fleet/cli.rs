@@ -4,6 +4,8 @@
 mod explicit_targets;
 #[path = "cli/grammar.rs"]
 mod grammar;
+#[path = "cli/imports.rs"]
+mod imports;
 #[path = "cli/login.rs"]
 mod login;
 #[path = "cli/names_only.rs"]

@@ -33,8 +33,11 @@ const BATCH_SIZE: usize = 100;
 /// Maximum size of a list, in bytes.
 const MAX_LIST_BYTES: u64 = 256 << 20;
 
-/// Maximum number of invalid lines or warnings to print.
+/// Maximum number of problems or warnings to print.
 const MAX_PRINTED_PROBLEMS: usize = 100;
+
+/// Maximum number of lines that are listed for one problem.
+const MAX_LINES_PER_PROBLEM: usize = 10;
 
 /// A parsed list, ready to import.
 pub(in crate::commands) struct ListImport {
@@ -74,7 +77,8 @@ impl ListImport {
         if text.len() as u64 > MAX_LIST_BYTES {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
-        let table::ParsedFileList { rows, invalid_rows, warnings } = table::parse_file_list(&text);
+        let table::ParsedFileList { rows, invalid_rows, warnings, is_json } =
+            table::parse_file_list(&text);
         for warning in warnings.iter().take(MAX_PRINTED_PROBLEMS) {
             complain(warning);
         }
@@ -82,7 +86,8 @@ impl ListImport {
             complain(&format!("and {} more warnings", warnings.len() - MAX_PRINTED_PROBLEMS));
         }
         if !invalid_rows.is_empty() {
-            let details = describe_invalid_rows(&invalid_rows);
+            let details =
+                describe_invalid_rows(&invalid_rows, if is_json { "entry" } else { "line" });
             match args.lenient {
                 true => complain(&format!("skipped: {details}")),
                 false => {
@@ -104,18 +109,24 @@ impl ListImport {
     ) -> Result<CommandOutcome, Failure> {
         // The control plane may wait for storage nodes before it adds each batch.
         client.raise_call_timeout(std::time::Duration::from_secs(30));
-        let (mut results, total) = (Vec::with_capacity(self.rows.len()), self.rows.len());
+        let mut results = Vec::with_capacity(self.rows.len());
         let progress = Progress::new(output.is_quiet());
-        for rows in self.rows.chunks(BATCH_SIZE) {
-            let sent = results.len();
-            let response = self.send_batch(client, rows).await.inspect_err(|_| progress.clear());
-            results.extend(response.map_err(|failure| failure.partly(sent, total))?.results);
-            progress.changed(&format!(
-                "processed {} of {}",
-                results.len(),
-                count(total as u64, "file")
-            ));
+        for (batch, rows) in self.rows.chunks(BATCH_SIZE).enumerate() {
+            // A batch with quilts can have more files than one response.
+            let mut page_token = Some(String::new());
+            while let Some(token) = page_token {
+                let response = self.send_batch(client, rows, token).await.map_err(|failure| {
+                    progress.clear();
+                    failure.partly(batch * BATCH_SIZE, self.rows.len())
+                })?;
+                results.extend(response.results);
+                page_token = Some(response.next_page_token).filter(|next| !next.is_empty());
+                let unsent = self.rows.len() - batch * BATCH_SIZE - rows.len();
+                let known = count((results.len() + unsent) as u64, "file");
+                progress.changed(&format!("processed {} of {known}", results.len()));
+            }
         }
+        let total = results.len();
         progress.clear();
         self.print_results(output, &results)?;
         match results.iter().filter(|result| !result.reason.is_empty()).count() {
@@ -131,6 +142,7 @@ impl ListImport {
         &self,
         client: &mut Client,
         rows: &[FileRow],
+        page_token: String,
     ) -> Result<ImportFilesResponse, Failure> {
         let file = |row: &FileRow| ListedFile {
             name: row.name.clone(),
@@ -144,6 +156,7 @@ impl ListImport {
             files: rows.iter().map(file).collect(),
             dry_run: self.args.dry_run,
             renew: self.args.renew,
+            page_token,
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.import_files(request).await;
         match client.call(CALL_LABEL, request.clone(), rpc).await {
@@ -158,7 +171,7 @@ impl ListImport {
     fn print_results(&self, output: &Output, results: &[ListedResult]) -> io::Result<()> {
         let (failed, succeeded): (Vec<_>, Vec<_>) =
             results.iter().partition(|result| !result.reason.is_empty());
-        let cost = renewal_cost(&self.rows, results);
+        let cost = renewal_cost(results);
         if output.is_json() {
             return output.document(&ListImportJson {
                 files: succeeded.into_iter().map(ImportedFileJson::from).collect(),
@@ -195,22 +208,31 @@ impl ListImport {
 }
 
 /// Adds up the purchases that follow the import, in FROST. Files in one blob share a purchase.
-fn renewal_cost(rows: &[FileRow], results: &[ListedResult]) -> Option<u64> {
-    let blob = |row: &FileRow| match row.content {
-        ContentId::Blob(blob) => blob,
-        ContentId::Patch(patch) => patch.quilt(),
-    };
-    let costs = rows.iter().map(blob).zip(results.iter().map(|it| it.renewal_cost_frost));
-    let by_blob: BTreeMap<_, _> = costs.filter(|(_, frost)| *frost > 0).collect();
-    by_blob.into_values().reduce(u64::saturating_add)
+fn renewal_cost(results: &[ListedResult]) -> Option<u64> {
+    let due = results.iter().filter(|result| result.renewal_cost_frost > 0);
+    let costs = due.map(|result| {
+        let blob = result.content_id.parse::<ContentId>().ok().map(|content| content.blob());
+        (blob, result.renewal_cost_frost)
+    });
+    BTreeMap::from_iter(costs).into_values().reduce(u64::saturating_add)
 }
 
-fn describe_invalid_rows(invalid_rows: &[InvalidRow]) -> String {
-    let line = |it: &InvalidRow| format!("line {} ({})", it.line, it.problem);
-    let lines: Vec<String> = invalid_rows.iter().take(MAX_PRINTED_PROBLEMS).map(line).collect();
-    match invalid_rows.len().saturating_sub(MAX_PRINTED_PROBLEMS) {
-        0 => lines.join("; "),
-        more => format!("{}; and {more} more", lines.join("; ")),
+/// Lists the invalid rows by `unit` and number. Consecutive rows with the same problem share one description.
+fn describe_invalid_rows(invalid_rows: &[InvalidRow], unit: &str) -> String {
+    let describe = |rows: &[InvalidRow]| {
+        let numbers = rows.iter().take(MAX_LINES_PER_PROBLEM).map(|row| row.line.to_string());
+        let numbers = Vec::from_iter(numbers).join(", ");
+        let problem = &rows[0].problem;
+        match rows.len().saturating_sub(MAX_LINES_PER_PROBLEM) {
+            0 => format!("{unit} {numbers} ({problem})"),
+            more => format!("{unit} {numbers} and {more} more ({problem})"),
+        }
+    };
+    let mut groups = invalid_rows.chunk_by(|a, b| a.problem == b.problem);
+    let described = Vec::from_iter(groups.by_ref().take(MAX_PRINTED_PROBLEMS).map(describe));
+    match groups.map(<[InvalidRow]>::len).sum::<usize>() {
+        0 => described.join("; "),
+        more => format!("{}; and {more} more", described.join("; ")),
     }
 }
 
@@ -240,15 +262,23 @@ mod tests {
     fn a_quilt_counts_once_in_the_renewal_cost() {
         let [blob, quilt] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
         let [first, second] = [1, 2].map(|n| QuiltPatchId::new(quilt, n, n + 1).unwrap());
-        let rows =
-            table::parse_file_list(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n")).rows;
-        let costs = |costs: [u64; 3]| {
-            costs.map(|renewal_cost_frost| ListedResult {
-                renewal_cost_frost,
-                ..ListedResult::default()
-            })
+        let results = |costs: [u64; 3]| {
+            let ids = [blob.to_string(), first.to_string(), second.to_string()];
+            let results = ids.into_iter().zip(costs).map(|(content_id, renewal_cost_frost)| {
+                ListedResult { content_id, renewal_cost_frost, ..ListedResult::default() }
+            });
+            Vec::from_iter(results)
         };
-        assert_eq!(renewal_cost(&rows, &costs([5, 70, 70])), Some(75));
-        assert_eq!(renewal_cost(&rows, &costs([0; 3])), None);
+        assert_eq!(renewal_cost(&results([5, 70, 70])), Some(75));
+        assert_eq!(renewal_cost(&results([0; 3])), None);
+    }
+
+    #[test]
+    fn a_repeated_problem_is_described_once() {
+        let row = |line: u64| InvalidRow { line, problem: (line > 1).to_string() };
+        assert_eq!(
+            describe_invalid_rows(&Vec::from_iter((1..=94).map(row)), "line"),
+            "line 1 (false); line 2, 3, 4, 5, 6, 7, 8, 9, 10, 11 and 83 more (true)"
+        );
     }
 }

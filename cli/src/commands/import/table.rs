@@ -1,13 +1,16 @@
-//! Parses a user's file list: a table of names and IDs, with columns in any order. Does no I/O.
+//! Parses a user's file list: a table of names and IDs with columns in any order, JSON, or a sitemap. Does no I/O.
 
 mod columns;
+mod json;
+mod row_id;
+mod sitemap;
 #[cfg(test)]
 mod tests;
 
 use std::collections::HashSet;
 
 use csv::{ReaderBuilder, StringRecord};
-use wcdn_proto::{ContentId, RemovalTarget};
+use wcdn_proto::WalrusRef;
 
 use self::columns::{ColumnLayout, has_content_id_cell, is_header};
 
@@ -18,13 +21,16 @@ pub(super) struct ParsedFileList {
     pub(super) invalid_rows: Vec<InvalidRow>,
     /// Notes on lines that could also have been read in another way.
     pub(super) warnings: Vec<String>,
+    /// Whether invalid rows are numbered by JSON entry instead of by line.
+    pub(super) is_json: bool,
 }
 
 /// A file parsed from one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FileRow {
+    /// Empty if the control plane chooses the name.
     pub(super) name: String,
-    pub(super) content: ContentId,
+    pub(super) content: WalrusRef,
     /// Empty if the list does not specify one.
     pub(super) media_type: String,
     /// The size in an exported list, by which the control plane recognizes ciphertext.
@@ -34,7 +40,7 @@ pub(super) struct FileRow {
 /// A line that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct InvalidRow {
-    /// 1-based line number.
+    /// 1-based number of the line or the JSON entry.
     pub(super) line: u64,
     pub(super) problem: String,
 }
@@ -51,8 +57,22 @@ const COMMENT_ESCAPE_MARKER: char = '\0';
 const TRUNCATED_NAME: &str = "the file name may continue in the next cell; put the whole name in double quotes, \
                               or give every column a title in a header row";
 
+const ENCRYPTED: &str = "the file is encrypted; use `wcdn vaults export` with --catalog or --to";
+
 /// Reads a list. Of rows with the same name and ID the last one is kept, because a file's last version becomes its current one.
 pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
+    let mut list = match json::is_json(text) {
+        true => json::parse(text),
+        false => sitemap::parse(text).unwrap_or_else(|| parse_table(text)),
+    };
+    let mut seen = HashSet::new();
+    list.rows.reverse();
+    list.rows.retain(|row| seen.insert((row.name.clone(), row.content.clone())));
+    list.rows.reverse();
+    list
+}
+
+fn parse_table(text: &str) -> ParsedFileList {
     let (mut list, separator) = (ParsedFileList::default(), detect_separator(text));
     let text = escape_comment_like_data_lines(text, separator, &mut list.warnings);
     let mut reader = csv_reader_builder(separator).comment(Some(b'#')).from_reader(text.as_bytes());
@@ -70,14 +90,16 @@ pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
         }
         match columns.parse_row(&record) {
             Ok(_) if columns.is_encrypted(&record) => {
-                let problem =
-                    "the file is encrypted; use `wcdn vaults export` with --catalog or --to"
-                        .to_owned();
+                let problem = ENCRYPTED.to_owned();
                 list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
             }
             Ok(row) if separator != b'\t' && columns.is_name_truncated(&record, &row.name) => {
                 let problem = TRUNCATED_NAME.to_owned();
                 list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
+            }
+            // A table of patch IDs can span many quilts, whose files often have the same names.
+            Ok(row) if row.name.is_empty() && matches!(row.content, WalrusRef::Patch(_)) => {
+                list.rows.push(FileRow { name: row.content.to_string(), ..row });
             }
             Ok(row) => list.rows.push(row),
             Err(_) if columns.is_split(&record) => {
@@ -96,10 +118,6 @@ pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
             }
         }
     }
-    let mut seen = HashSet::new();
-    list.rows.reverse();
-    list.rows.retain(|row: &FileRow| seen.insert((row.name.clone(), row.content)));
-    list.rows.reverse();
     list
 }
 
@@ -177,7 +195,15 @@ fn is_blank(record: &StringRecord) -> bool {
 
 /// Whether a line contains an ID anywhere, even a damaged one.
 fn contains_id_like_text(record: &StringRecord) -> bool {
-    record.iter().any(|cell| RemovalTarget::within(cell).next().is_some())
+    let is_id_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    let has_mixed_case = |word: &str| {
+        let mut pairs = word.as_bytes().windows(2);
+        pairs.any(|pair| pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase())
+    };
+    let mut words = record.iter().flat_map(|cell| cell.split(move |c: char| !is_id_char(c)));
+    words.any(|word| {
+        word.parse::<WalrusRef>().is_ok() || (30..=60).contains(&word.len()) && has_mixed_case(word)
+    })
 }
 
 fn line_number(record: &StringRecord) -> u64 {

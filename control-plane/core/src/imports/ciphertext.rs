@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use wcdn_crypto::content::{ContentKey, HEADER_LEN, ciphertext_len};
 use wcdn_proto::ContentId;
 use wcdn_site::media_type::MediaType;
 use wcdn_store::{files::media_type::for_name, members::model::is_sealed};
 use wcdn_walrus::{Aggregator, BlobResponse};
 
-use super::{Importer, linking::ExistingWalrusContent};
+use super::{
+    Importer,
+    linking::ExistingWalrusContent,
+    presence::{ProbeFailure, query_sources},
+};
 use crate::refusal::Refusal;
 
 pub(super) const AGE_MEDIA_TYPE: &str = "application/vnd.age";
@@ -87,18 +91,13 @@ impl Importer {
     }
 }
 
-/// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the others.
+/// Returns whether the content starts with an age header, or `None` if no source returns it in time.
 async fn is_age_file(sources: &[Aggregator], content: ContentId, limit: Duration) -> Option<bool> {
-    let deadline = Instant::now() + limit;
-    for (index, source) in sources.iter().enumerate() {
-        let sources_left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
-        let share = deadline.saturating_duration_since(Instant::now()) / sources_left;
-        if let Ok(Some((header, _))) = timeout(share, Box::pin(read_header(source, content))).await
-        {
-            return Some(is_sealed(&header));
-        }
-    }
-    None
+    let request = move |source: Aggregator| async move {
+        let header = Box::pin(read_header(&source, content)).await;
+        header.map(|(header, _)| is_sealed(&header)).ok_or(ProbeFailure::Unanswered)
+    };
+    query_sources(sources, limit, request).await.ok()
 }
 
 /// Returns whether a file would be served as a specific format other than age.

@@ -12,7 +12,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::{Importer, ImporterInner, presence::ContentPresence};
+use super::{Importer, ImporterInner};
 use crate::{refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
 
 /// Content on Walrus that a vault can link to.
@@ -29,7 +29,7 @@ pub(crate) struct ExistingWalrusContent {
 }
 
 impl Importer {
-    /// Looks up content that a vault is to link to.
+    /// Looks up content that a vault is to link to. `known_bytes` is its size, if a source has just reported it.
     ///
     /// # Errors
     /// [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
@@ -37,17 +37,18 @@ impl Importer {
         &self,
         vault: &Vault,
         content: ContentId,
+        known_bytes: Option<u64>,
         renews: bool,
     ) -> Result<ExistingWalrusContent, Refusal> {
-        let (presence, (end_epoch, quilt_bytes)) = tokio::join!(
-            self.0.sources.probe(&content),
-            self.0.end_epoch_and_quilt_size(content, renews)
-        );
-        let bytes = match presence {
-            ContentPresence::Present { bytes } => bytes,
-            ContentPresence::Absent => return Err(Refusal::NoContent { id: content }),
-            ContentPresence::Unknown => return Err(Refusal::NoSource { id: content }),
+        let length = async {
+            match known_bytes {
+                Some(bytes) => Ok(bytes),
+                None => self.0.sources.length(content).await,
+            }
         };
+        let (length, (end_epoch, quilt_bytes)) =
+            tokio::join!(length, self.0.end_epoch_and_quilt_size(content, renews));
+        let bytes = length.map_err(|failure| failure.into_refusal(content))?;
         let next_epoch = self.0.committees.epoch().map_or(0, |current| current.saturating_add(1));
         let is_due = renews && end_epoch <= next_epoch;
         let renewal_cost_frost =
@@ -106,10 +107,7 @@ impl ImporterInner {
             if !is_quilt {
                 return None;
             }
-            match self.sources.probe(&ContentId::Blob(blob)).await {
-                ContentPresence::Present { bytes } => Some(bytes),
-                ContentPresence::Absent | ContentPresence::Unknown => None,
-            }
+            self.sources.length(ContentId::Blob(blob)).await.ok()
         };
         let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
         let end_epoch = status.and_then(|status| self.committees.guaranteed_end_epoch(status));

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1::ImportState;
 use wcdn_store::imports::model::{FileImportResult, Import, ImportFile, LinkedContent};
 use wcdn_tusky::{Content, RemoteId, Tusky};
 
-use super::{ImportStopReason, ImportWorker, error_chain, presence::ContentPresence};
+use super::{ImportStopReason, ImportWorker, error_chain, presence::ProbeFailure};
 use crate::{jobs::RetryForever as _, refusal::Refusal, uploads::UploadSpec};
 
 /// Maximum concurrent file transfers from an account.
@@ -97,12 +97,12 @@ impl ImportWorker {
         let Some(content) = file.content else {
             return self.download_and_ingest(account, import, file, spec).await;
         };
-        let bytes = match self.shared.sources.probe(&content).await {
-            ContentPresence::Present { bytes } => bytes,
+        let bytes = match self.shared.sources.length(content).await {
+            Ok(bytes) => bytes,
             // Trust the size that the account reported.
-            ContentPresence::Unknown => file.bytes,
+            Err(ProbeFailure::Unanswered) => file.bytes,
             // Tusky may still have content that has expired on Walrus.
-            ContentPresence::Absent => {
+            Err(ProbeFailure::Absent) => {
                 return self.download_and_ingest(account, import, file, spec).await;
             }
         };

@@ -1,38 +1,17 @@
-//! Files that come over from elsewhere: accounts, and what a list names.
+//! Operations that start, inspect and stop the import of an account.
 
 pub mod catalog;
+pub mod listed;
 
-use std::collections::BTreeMap;
-
-use futures_util::{StreamExt as _, stream};
-use wcdn_proto::{
-    ContentId,
-    pb::admin::v1::{self as admin, ImportOutcome, ImportState},
-};
+use wcdn_proto::pb::admin::v1::{self as admin, ImportOutcome, ImportState};
 use wcdn_store::{
     imports::model::{Import, ImportCounts, ImportId},
     keys::model::is_legible,
     now_ms,
-    vaults::model::Vault,
 };
 
-use super::{
-    ExistingWalrusContent, Importer, check_vault_renews, ciphertext, linking::check_not_encrypted,
-};
-use crate::{
-    auth::{Caller, Operation},
-    ops::{page::PageBuilder, parse},
-    purge::ops::note_refused,
-    records::Records,
-    refusal::Refusal,
-    uploads::UploadSpec,
-    vaults::ops,
-};
-
-/// Files that a list may name in one call, and how many of them are looked for at once: all together take less time than a
-/// call may.
-const MAX_LISTED: usize = 100;
-const AT_ONCE: usize = 50;
+use super::Importer;
+use crate::{auth::Caller, ops::page::PageBuilder, records::Records, refusal::Refusal};
 
 /// Characters of what names of vaults begin with.
 const MAX_PREFIX: usize = 50;
@@ -127,92 +106,6 @@ pub async fn stop(
     Ok(admin::StopImportResponse { import: Some(import.to_wire()) })
 }
 
-/// Adds what a list names, each by itself: what one lacks hinders no other.
-pub async fn add(
-    records: &Records,
-    importing: &Importer,
-    caller: &Caller,
-    request: admin::ImportFilesRequest,
-) -> Result<admin::ImportFilesResponse, Refusal> {
-    let admin::ImportFilesRequest { vault, files, dry_run, renew } = request;
-    let vault = ops::find(records, caller, &vault).await?;
-    if renew {
-        importing.0.intake.check_enabled()?;
-        check_vault_renews(&vault)?;
-    }
-    if files.is_empty() || files.len() > MAX_LISTED {
-        let problem = format!("has {} entries; expected 1 to {MAX_LISTED}", files.len());
-        return Err(Refusal::invalid("files", problem));
-    }
-    let looking = files.into_iter().map(|file| {
-        let vault = vault.clone();
-        async move {
-            let name = file.name.clone();
-            (name, Box::pin(found(importing, caller, vault, file, renew)).await)
-        }
-    });
-    let looked: Vec<_> = stream::iter(looking).buffered(AT_ONCE).collect().await;
-    let mut results = Vec::with_capacity(looked.len());
-    // One after the other: those of one name are its versions in the order of the list.
-    for (name, found) in looked {
-        let added = match found {
-            Ok((_, linkable)) if dry_run => Ok((String::new(), linkable)),
-            Ok((head, linkable)) => {
-                let added = Box::pin(importing.import_by_reference(&head, linkable)).await;
-                added.map(|file| (file.to_string(), linkable))
-            }
-            Err(refusal) => Err(refusal),
-        };
-        if let Err(refusal) = &added {
-            note_refused(
-                records,
-                const { Operation::ImportFiles.audit_action() },
-                caller.author(),
-                refusal,
-            );
-        }
-        results.push(result(name, added)?);
-    }
-    Ok(admin::ImportFilesResponse { results })
-}
-
-/// A file of a list, and how many bytes Walrus has of it.
-async fn found(
-    importing: &Importer,
-    caller: &Caller,
-    vault: Vault,
-    file: admin::ListedFile,
-    renews: bool,
-) -> Result<(UploadSpec, ExistingWalrusContent), Refusal> {
-    let content = file.content_id.parse::<ContentId>();
-    let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
-    let mut head = UploadSpec {
-        vault,
-        name: parse::portable_path(&file.name)
-            .map_err(|problem| Refusal::invalid("name", problem))?,
-        tags: parse::tags(file.tags)?,
-        metadata: BTreeMap::new(),
-        epochs: 0,
-        max_file: 0,
-        media_type: media_type(file.media_type)?,
-        size: file.size,
-        author: caller.author(),
-        fence: None,
-        headers: Default::default(),
-        is_type_final: false,
-        remaining_files: None,
-    };
-    check_not_encrypted(&head.vault)?;
-    let linkable = importing.resolve_content(&head.vault, content, renews).await?;
-    check_size(caller, linkable.bytes)?;
-    ciphertext::check_listed_size(head.size, linkable.bytes)?;
-    if importing.is_mislabeled_age_file(&head.media_type, head.name.as_str(), linkable).await {
-        ciphertext::AGE_MEDIA_TYPE.clone_into(&mut head.media_type);
-        head.is_type_final = true;
-    }
-    Ok((head, linkable))
-}
-
 /// Applies a tenant's file size limit, because an imported file is stored again when its vault renews.
 fn check_size(caller: &Caller, bytes: u64) -> Result<(), Refusal> {
     let most = caller.key.settings.max_file;
@@ -220,35 +113,6 @@ fn check_size(caller: &Caller, bytes: u64) -> Result<(), Refusal> {
         return Err(Refusal::FileTooLarge { most });
     }
     Ok(())
-}
-
-/// What became of one of many. A store that fails ends all of it.
-fn result(
-    name: String,
-    added: Result<(String, ExistingWalrusContent), Refusal>,
-) -> Result<admin::ListedResult, Refusal> {
-    let told = admin::ListedResult { name, ..admin::ListedResult::default() };
-    match added {
-        Ok((file, ExistingWalrusContent { bytes: size, renewal_cost_frost, .. })) => {
-            Ok(admin::ListedResult { file, size, renewal_cost_frost, ..told })
-        }
-        Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
-        Err(refusal) => {
-            let (reason, message) = (refusal.reason().to_owned(), refusal.message());
-            Ok(admin::ListedResult { reason, message, ..told })
-        }
-    }
-}
-
-/// What somebody says that a file is: it is told to browsers as it stands.
-fn media_type(said: String) -> Result<String, Refusal> {
-    let is_short = said.len() <= 100 && said.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    match is_short && (said.is_empty() || said.contains('/')) {
-        true => Ok(said),
-        false => {
-            Err(Refusal::invalid("media_type", "is not a valid media type, such as image/png"))
-        }
-    }
 }
 
 fn prefix(text: String) -> Result<String, Refusal> {

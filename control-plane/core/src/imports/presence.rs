@@ -1,17 +1,20 @@
-//! Checks whether content is on Walrus, by querying an edge, which verifies what it serves, and then aggregators.
+//! Queries about content on Walrus. They go to an edge, which verifies what it serves, and then to aggregators.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
-use rand::seq::SliceRandom as _;
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::time::{Instant, timeout};
-use wcdn_proto::ContentId;
-use wcdn_store::origins::model::target::{Kind, Target};
-use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, HttpClient, HttpOptions};
+use wcdn_proto::{BlobId, ContentId, ObjectId, pb::edge::v1::ContentOnly};
+use wcdn_walrus::{
+    Aggregator, AggregatorError, Encoding, HttpClient, HttpOptions, ResolvedObject,
+    quilt::QuiltIndex,
+};
 
 use crate::{
-    fleet::{Nodes, tracker::State},
+    fleet::Nodes,
     origins::Monitor,
-    publishing::sources::pick_edges,
+    publishing::sources::{pick_aggregators, pick_edges},
+    refusal::Refusal,
 };
 
 /// The edges and aggregators that can be queried.
@@ -21,92 +24,151 @@ pub(super) struct ContentPresenceProber {
     http: HttpClient,
 }
 
-/// Result of a presence check.
+/// The reason why no source answered a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ContentPresence {
-    /// The content exists and has this size.
-    Present { bytes: u64 },
-    /// Every source that responded reported it missing.
+pub(super) enum ProbeFailure {
+    /// Every source that responded reported the content missing.
     Absent,
-    /// No source responded in time.
-    Unknown,
+    /// Every source failed or timed out.
+    Unanswered,
 }
 
-/// Number of edges and of aggregators queried per check.
+/// Number of edges and of aggregators per query.
 const MAX_EDGES_PER_PROBE: usize = 1;
 const MAX_AGGREGATORS_PER_PROBE: usize = 2;
 
-/// Total timeout of one check. A client that sends a list waits for up to two checks.
+/// Total timeout of one query. A client that sends a list waits for several in a row.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Total timeout for a quilt's index, on which all of its files depend.
+const INDEX_TIMEOUT: Duration = Duration::from_secs(8);
 
 impl ContentPresenceProber {
     pub(super) fn new(nodes: Arc<Nodes>, health: Monitor) -> Self {
         Self { nodes, health, http: HttpClient::new(HttpOptions::default()) }
     }
 
-    /// Checks whether the content is on Walrus. One positive response is enough.
-    pub(super) async fn probe(&self, content: &ContentId) -> ContentPresence {
-        probe_in_order(&self.endpoints_to_probe(), content).await
+    /// Returns the length of the content, which shows that it is on Walrus. One positive response is enough.
+    pub(super) async fn length(&self, content: ContentId) -> Result<u64, ProbeFailure> {
+        let request = move |source: Aggregator| fetch_length(source, content);
+        query_sources(&self.endpoints_to_probe(), PROBE_TIMEOUT, request).await
     }
 
-    /// Picks edges that serve any content to a control plane.
+    /// Returns the first byte of a blob that has `length` bytes.
+    pub(super) async fn first_byte(&self, blob: BlobId, length: u64) -> Result<u8, ProbeFailure> {
+        let request = move |source: Aggregator| fetch_first_byte(source, blob, length);
+        query_sources(&self.endpoints_to_probe(), PROBE_TIMEOUT, request).await
+    }
+
+    pub(super) async fn quilt_index(
+        &self,
+        encoding: Encoding,
+        quilt: BlobId,
+    ) -> Result<QuiltIndex, ProbeFailure> {
+        let request = move |source: Aggregator| async move {
+            source.files(encoding, &quilt).await.map_err(ProbeFailure::from)
+        };
+        query_sources(&self.endpoints_to_probe(), INDEX_TIMEOUT, request).await
+    }
+
+    /// Looks up a Sui object. Edges are skipped: they cannot verify the result, and report a guessed media type like an attribute.
+    pub(super) async fn resolve_object(
+        &self,
+        object: ObjectId,
+    ) -> Result<ResolvedObject, ProbeFailure> {
+        let request = move |source: Aggregator| async move {
+            source.resolve_object(&object).await.map_err(ProbeFailure::from)
+        };
+        query_sources(&pick_aggregators(&self.health), PROBE_TIMEOUT, request).await
+    }
+
+    /// Picks edges, with the token that marks a control plane's reads.
     pub(super) fn edges(&self) -> Vec<Aggregator> {
         pick_edges(&self.nodes, &self.http)
     }
 
+    /// Picks an edge, followed by aggregators.
     pub(super) fn endpoints_to_probe(&self) -> Vec<Aggregator> {
-        let nodes = self.nodes.tracker.lock().nodes(Instant::now());
-        let live = nodes.iter().filter(|node| matches!(node.state, State::Live));
-        let urls = live.filter_map(|node| {
-            Some((&node.who.region, node.who.edge_url.parse::<BaseUrl>().ok()?))
-        });
-        let mut edges: Vec<BaseUrl> = urls.collect::<BTreeMap<_, _>>().into_values().collect();
-        edges.shuffle(&mut rand::rng());
-        let mut aggregators = Target::all(&self.health.pools.now());
-        aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
-        aggregators.shuffle(&mut rand::rng());
+        // With `content.only = "pinned"`, an edge returns 403 for uncached content, even to a control plane.
+        let is_pinned_only = self.nodes.sessions.any_serves_only(ContentOnly::Pinned);
+        let edges = if is_pinned_only { Vec::new() } else { self.edges() };
+        let aggregators = pick_aggregators(&self.health).into_iter();
         let edges = edges.into_iter().take(MAX_EDGES_PER_PROBE);
-        let edges = edges.map(|url| Aggregator::new(self.http.clone(), url));
-        let aggregators = aggregators.iter().take(MAX_AGGREGATORS_PER_PROBE);
-        edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
+        edges.chain(aggregators.take(MAX_AGGREGATORS_PER_PROBE)).collect()
     }
 }
 
-/// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the
-/// others.
-async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> ContentPresence {
-    let (mut presence, deadline) = (ContentPresence::Unknown, Instant::now() + PROBE_TIMEOUT);
-    for (source, sources_left) in sources.iter().zip((1..=sources.len()).rev()) {
-        let remaining = deadline.saturating_duration_since(Instant::now());
-        let share = remaining / u32::try_from(sources_left).unwrap_or(u32::MAX);
-        match timeout(share, fetch_content_length(source, content)).await {
-            Ok(Ok(bytes)) => return ContentPresence::Present { bytes },
-            Ok(Err(AggregatorError::BlobNotFound | AggregatorError::PatchNotFound)) => {
-                presence = ContentPresence::Absent;
-            }
-            Ok(Err(_)) | Err(_) => {}
+impl ProbeFailure {
+    pub(super) fn into_refusal(self, id: ContentId) -> Refusal {
+        match self {
+            Self::Absent => Refusal::NoContent { id },
+            Self::Unanswered => Refusal::NoSource { id },
         }
     }
-    presence
 }
 
-/// Returns the length of the content. The content is expected to exist, so a cached 404 is bypassed.
-async fn fetch_content_length(
-    source: &Aggregator,
-    content: &ContentId,
-) -> Result<u64, AggregatorError> {
-    let source = source.bypassing_cached_404();
-    match content {
-        ContentId::Patch(patch) => Ok(source.file(patch).await?.total()),
-        ContentId::Blob(id) => source.blob_length(id).await,
+impl From<AggregatorError> for ProbeFailure {
+    fn from(error: AggregatorError) -> Self {
+        if error.is_not_found() { Self::Absent } else { Self::Unanswered }
     }
+}
+
+/// Returns the first successful result of `request`. The content is expected to exist, so a cached 404 is bypassed.
+///
+/// The next source is queried when one fails or has used its share of `limit`. A slow source can still win afterwards.
+pub(super) async fn query_sources<T, F>(
+    sources: &[Aggregator],
+    limit: Duration,
+    request: impl Fn(Aggregator) -> F,
+) -> Result<T, ProbeFailure>
+where
+    F: Future<Output = Result<T, ProbeFailure>>,
+{
+    let deadline = Instant::now() + limit;
+    let mut failure = ProbeFailure::Unanswered;
+    let mut waiting = sources.iter();
+    let mut running = FuturesUnordered::new();
+    while Instant::now() < deadline {
+        if let Some(source) = waiting.next() {
+            running.push(Box::pin(request(source.bypassing_cached_404())));
+        }
+        let shares = u32::try_from(waiting.len() + 1).unwrap_or(u32::MAX);
+        let share = deadline.saturating_duration_since(Instant::now()) / shares;
+        match timeout(share, running.next()).await {
+            Ok(Some(Ok(result))) => return Ok(result),
+            Ok(Some(Err(ProbeFailure::Absent))) => failure = ProbeFailure::Absent,
+            Ok(Some(Err(ProbeFailure::Unanswered))) | Err(_) => {}
+            Ok(None) => break,
+        }
+    }
+    Err(failure)
+}
+
+async fn fetch_length(source: Aggregator, content: ContentId) -> Result<u64, ProbeFailure> {
+    match content {
+        ContentId::Patch(patch) => Ok(source.file(&patch).await?.total()),
+        ContentId::Blob(id) => Ok(source.blob_length(&id).await?),
+    }
+}
+
+async fn fetch_first_byte(
+    source: Aggregator,
+    blob: BlobId,
+    length: u64,
+) -> Result<u8, ProbeFailure> {
+    let mut response = Box::pin(source.blob_part(&blob, 0..=0, Some(length))).await?;
+    while let Ok(Some(chunk)) = response.chunk().await {
+        if let Some(byte) = chunk.first() {
+            return Ok(*byte);
+        }
+    }
+    Err(ProbeFailure::Unanswered)
 }
 
 #[cfg(test)]
 mod tests {
     use axum::{Router, routing::get};
     use tokio::net::TcpListener;
-    use wcdn_proto::BlobId;
 
     use super::*;
 
@@ -122,9 +184,10 @@ mod tests {
         let content = ContentId::Blob(BlobId::from_bytes([7; 32]));
         // As those answer who know no ranges.
         let router = Router::new().route("/v1/blobs/{id}", get(|| async { "seven b" }));
+        let request = move |source: Aggregator| fetch_length(source, content);
         tokio::select! {
             _ = axum::serve(other, router).into_future() => unreachable!("it serves on"),
-            found = probe_in_order(&sources, &content) => assert_eq!(found, ContentPresence::Present { bytes: 7 }),
+            found = query_sources(&sources, PROBE_TIMEOUT, request) => assert_eq!(found, Ok(7)),
         }
         drop(silent);
     }

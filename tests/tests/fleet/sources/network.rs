@@ -223,6 +223,8 @@ impl Network {
         let files: Vec<_> = unlisted_blobs(contents).iter().map(link).collect();
         let list = json!({"vault": VAULT, "files": files}).to_string();
         success(self.api.ask(Method::POST, "/imports/files", "application/json", list).await);
+        // The import reads through an edge, which may be the reader.
+        self.fleet.operator().purge(&unlisted_blobs(contents)).await;
         keep_warm_in(&self.api, VAULT, self.fleet.cluster.edges()[READER].region.as_str()).await;
     }
 

@@ -3,13 +3,30 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use csv::StringRecord;
-use wcdn_proto::{ContentId, InvalidLine, written::unescape_spreadsheet_formulas};
+use wcdn_proto::{InvalidWalrusRef, WalrusRef, written::unescape_spreadsheet_formulas};
 
-use super::{FileRow, InvalidRow, ParsedFileList, line_number};
+use super::{
+    FileRow, InvalidRow, ParsedFileList, line_number,
+    row_id::{self, InvalidRowId},
+};
 
-/// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
-const ID_COLUMN_HEADERS: [&str; 9] =
-    ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
+/// Titles of ID columns. They only separate a file's IDs from others in its row, such as a thumbnail's.
+const ID_COLUMN_HEADERS: [&str; 12] = [
+    "quiltpatchid",
+    "patchid",
+    "contentid",
+    "blobid",
+    "blob",
+    "quiltid",
+    "objectid",
+    "blobobjectid",
+    "id",
+    "cid",
+    "url",
+    "link",
+];
+/// Titles that outrank the others. Next to them, Tusky lists a blob ID that is unrelated to the quilt and is not stored.
+const PATCH_COLUMN_HEADERS: [&str; 2] = ["quiltpatchid", "patchid"];
 /// Titles of name columns, in order of precedence.
 const NAME_COLUMN_HEADERS: [&str; 11] = [
     "path",
@@ -33,6 +50,8 @@ const VERSION_COLUMN_HEADER: &str = "version";
 #[derive(Debug, Default)]
 pub(super) struct ColumnLayout {
     ids: Vec<usize>,
+    /// The ID columns that outrank the others.
+    patch_ids: Vec<usize>,
     name: Option<usize>,
     media_type: Option<usize>,
     /// Set only for an export. Earlier releases wrote no `encryption` column.
@@ -83,10 +102,32 @@ impl ColumnLayout {
                 &sample[index][name]
             ));
         }
+        columns.drop_titles_without_ids(rows);
         (columns, Some(index))
     }
 
-    fn from_header(header: &StringRecord) -> Self {
+    /// Ignores the ID titles if the rows have their content elsewhere, such as when `id` is a row number or an NFT.
+    pub(super) fn drop_titles_without_ids(&mut self, rows: &[StringRecord]) {
+        // `None` without IDs, `Some(false)` with only Sui objects, and otherwise `Some(true)`.
+        let best_id = |is_titled: bool| {
+            let cells = rows.iter().flat_map(|row| row.iter().enumerate());
+            let cells = cells.filter(|(index, _)| {
+                self.ids.contains(index) == is_titled && self.name != Some(*index)
+            });
+            let ids = cells.filter_map(|(_, cell)| cell.parse::<WalrusRef>().ok());
+            ids.map(|id| id.blob().is_some()).max()
+        };
+        let is_export = self.keeps_whitespace;
+        if !is_export && best_id(true) < best_id(false) {
+            self.ids.clear();
+        }
+    }
+
+    pub(super) fn has_id_titles(&self) -> bool {
+        !self.ids.is_empty()
+    }
+
+    pub(super) fn from_header(header: &StringRecord) -> Self {
         let titles: Vec<String> = header.iter().map(normalize_column_header).collect();
         let find_columns = |candidates: &[&str]| -> Vec<usize> {
             candidates.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
@@ -97,6 +138,7 @@ impl ColumnLayout {
         let export_column = |name: &str| titles.iter().position(|title| is_export && title == name);
         Self {
             ids: find_columns(&ID_COLUMN_HEADERS),
+            patch_ids: find_columns(&PATCH_COLUMN_HEADERS),
             name,
             media_type,
             size: export_column("size"),
@@ -169,33 +211,49 @@ impl ColumnLayout {
         chosen
     }
 
-    pub(super) fn parse_row(&self, record: &StringRecord) -> Result<FileRow, InvalidLine> {
+    pub(super) fn parse_row(&self, record: &StringRecord) -> Result<FileRow, InvalidRowId> {
         let cell = |index: &usize| record.get(*index).unwrap_or_default().trim();
-        let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
-            false => (self.ids.iter().map(cell).collect(), Vec::new()),
-            true => record.iter().map(str::trim).partition(|cell| is_content_id(cell)),
-        };
-        let mut ids = ids.into_iter().filter(|id| !id.is_empty()).map(ContentId::named);
-        let first = ids.next().unwrap_or_else(|| ContentId::named(cell(&0)));
-        // If no cell has an ID, the first one explains the error.
-        let content = first.or_else(|problem| ids.find_map(Result::ok).ok_or(problem))?;
+        let content = self.choose_id(record)?;
         let name = match &self.name {
             Some(index) if self.keeps_whitespace => {
                 unescape_spreadsheet_formulas(record.get(*index).unwrap_or_default())
             }
             Some(index) => cell(index).to_owned(),
             None if self.header_width.is_some() => String::new(),
-            None => guess_file_name_cell(&others).to_owned(),
+            None => guess_file_name_cell(record, &content).to_owned(),
         };
-        let name = if name.is_empty() { content.to_string() } else { name };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
         let size = self.size.as_ref().and_then(|index| cell(index).parse().ok());
         Ok(FileRow { name, content, media_type, size })
     }
 
+    /// Returns the content of a row. Titles say which columns to read, but never what kind of ID they hold.
+    fn choose_id(&self, record: &StringRecord) -> Result<WalrusRef, InvalidRowId> {
+        let cells: Vec<Result<WalrusRef, InvalidWalrusRef>> =
+            record.iter().map(str::parse).collect();
+        let ids_in = |columns: &[usize]| -> Vec<WalrusRef> {
+            columns.iter().filter_map(|index| cells.get(*index)?.clone().ok()).collect()
+        };
+        let unnamed = Vec::from_iter((0..cells.len()).filter(|index| self.name != Some(*index)));
+        let all = ids_in(&unnamed);
+        let by_precedence = match self.ids.is_empty() {
+            true => [all.clone(), ids_in(self.name.as_slice())],
+            false => [ids_in(&self.patch_ids), ids_in(&self.ids)],
+        };
+        for listed in by_precedence {
+            if let Some(content) = row_id::choose(&listed, &all)? {
+                return Ok(content);
+            }
+        }
+        // The first cell that should have an ID explains the error.
+        let mut titled = self.ids.iter().filter_map(|index| record.get(*index));
+        let cell = titled.find(|cell| !cell.trim().is_empty()).or(record.get(0));
+        Ok(cell.unwrap_or_default().parse::<WalrusRef>()?)
+    }
+
     /// Whether an unquoted separator seems to have cut `name` short, as in `ID,press, photo.txt`.
     pub(super) fn is_name_truncated(&self, record: &StringRecord, name: &str) -> bool {
-        if has_extension(name) || is_content_id(name) {
+        if name.is_empty() || has_extension(name) || is_content_id(name) {
             return false;
         }
         let surplus = record.len().saturating_sub(self.header_width.unwrap_or(0));
@@ -233,15 +291,24 @@ pub(super) fn is_header(record: &StringRecord) -> bool {
     })
 }
 
-/// Returns the first cell that is not empty, unless it is a row number in front of a file name.
-fn guess_file_name_cell<'a>(cells: &[&'a str]) -> &'a str {
-    let mut cells = cells.iter().copied().filter(|cell| !cell.is_empty());
-    let first = cells.next().unwrap_or_default();
-    cells.find(|cell| is_numeric(first) && has_extension(cell)).unwrap_or(first)
+/// Returns the first cell that is neither empty nor an ID, unless it is a row number in front of a file name.
+///
+/// Without such a cell, a Sui object names the content, such as the NFT that shows it.
+fn guess_file_name_cell<'a>(record: &'a StringRecord, content: &WalrusRef) -> &'a str {
+    let cells = || record.iter().map(str::trim).filter(|cell| !cell.is_empty());
+    let mut texts = cells().filter(|cell| !is_content_id(cell));
+    let Some(first) = texts.next() else {
+        let is_other_object = |cell: &&str| {
+            let id = cell.parse::<WalrusRef>();
+            !cell.contains('/') && id.is_ok_and(|id| id.blob().is_none() && id != *content)
+        };
+        return cells().find(is_other_object).unwrap_or_default();
+    };
+    texts.find(|cell| is_numeric(first) && has_extension(cell)).unwrap_or(first)
 }
 
 fn is_content_id(cell: &str) -> bool {
-    ContentId::named(cell).is_ok()
+    cell.parse::<WalrusRef>().is_ok()
 }
 
 /// Whether a cell is a number, a size or a date.

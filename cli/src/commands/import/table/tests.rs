@@ -1,5 +1,6 @@
 use proptest::prelude::*;
-use wcdn_proto::{BlobId, QuiltPatchId, written::escape_spreadsheet_formulas};
+use serde_json::json;
+use wcdn_proto::{BlobId, ContentId, ObjectId, QuiltPatchId, written::escape_spreadsheet_formulas};
 
 use super::*;
 
@@ -29,6 +30,7 @@ fn blob(n: u8) -> BlobId {
 }
 
 fn row(name: &str, content: ContentId) -> FileRow {
+    let content = content.to_string().parse().unwrap();
     FileRow { name: name.to_owned(), content, media_type: String::new(), size: None }
 }
 
@@ -54,7 +56,7 @@ fn names_and_ids_are_found_in_any_column_order() {
         let expected = vec![row("cat.jpg", first), row("dog.jpg", second)];
         assert_eq!(read(&text), (expected, Vec::new()), "{text}");
     }
-    assert_eq!(read(&one.to_string()).0, [row(&one.to_string(), first)]);
+    assert_eq!(read(&one.to_string()).0, [row("", first)]);
 }
 
 #[test]
@@ -69,6 +71,89 @@ fn quilt_patch_id_takes_precedence_over_the_blob_id() {
     let first = FileRow { media_type, ..row("a, b", ContentId::Patch(patch)) };
     assert_eq!(rows, [first, row("c", ContentId::Blob(blob(2)))]);
     assert!(damaged.is_empty());
+}
+
+/// Returns each row of a valid list as `NAME=ID`.
+fn summary(text: &str) -> String {
+    let (rows, invalid) = read(text);
+    assert_eq!(invalid, [], "{text}");
+    Vec::from_iter(rows.iter().map(|row| format!("{}={}", row.name, row.content))).join(" ")
+}
+
+#[test]
+fn the_most_specific_id_wins_under_any_title() {
+    let [quilt, other] = [blob(1), blob(2)];
+    let patch = QuiltPatchId::new(quilt, 1, 2).unwrap();
+    let object = ObjectId::from_bytes([3; 32]);
+    let url = format!("/v1/blobs/by-quilt-id/{quilt}/b");
+    for (text, expected) in [
+        (format!("name,id,blobId\na,{patch},{quilt}"), format!("a={patch}")),
+        (format!("name,blobId,source\na,{quilt},/cdn/{patch}"), format!("a={patch}")),
+        (format!("name,patchId,id\na,{quilt},{patch}"), format!("a={patch}")),
+        (format!("a,{quilt},{object},{patch}"), format!("a={patch}")),
+        (format!("name,blobId,url\na,{quilt},{url}"), format!("a={url}")),
+        (format!("name,blobId,thumbnail\na,{other},{patch}"), format!("a={other}")),
+        (format!("id,name,image\n{object},a,{other}"), format!("a={other}")),
+        (format!("name,objectId\na,{object}"), format!("a={object}")),
+        (format!("{object},{other}"), format!("{object}={other}")),
+        (format!("{patch}\n{quilt}\n{object}"), format!("{patch}={patch} ={quilt} ={object}")),
+        (format!("[draft] a,{other}"), format!("[draft] a={other}")),
+    ] {
+        assert_eq!(summary(&text), expected, "{text}");
+    }
+    for text in [format!("a,{quilt},{other}"), format!("name,id,url\na,{other},{patch}")] {
+        assert!(read(&text).1[0].problem.contains("IDs of different content"), "{text}");
+    }
+}
+
+#[test]
+fn the_json_of_walrus_tools_is_read() {
+    let id = blob(1).to_string();
+    let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap().to_string();
+    let object = ObjectId::from_bytes([3; 32]).to_string();
+    let blob_object = json!({"id": object, "blobId": id, "size": 9, "storage": {"id": "0x4"}});
+    let created = json!({"newlyCreated": {"blobObject": blob_object, "cost": 1}});
+    let certified = json!({"alreadyCertified": {"blobId": id, "object": object, "endEpoch": 9}});
+    let files = json!([{"identifier": "/a", "quiltPatchId": patch}]);
+    let stored = |path: &str| json!({"blobStoreResult": created, "path": path});
+    for (list, expected) in [
+        (created.clone(), format!("={id}")),
+        (certified.clone(), format!("={id}")),
+        (json!({"blobStoreResult": certified, "storedQuiltBlobs": files}), format!("/a={patch}")),
+        (json!([stored("./img/a"), stored("/home/ann/b")]), format!("img/a={id} b={id}")),
+        (json!([blob_object]), format!("={id}")),
+        (json!([{"id": patch, "blobId": id, "blobObject": blob_object}]), format!("={patch}")),
+        (json!([{"identifier": "a", "patch_id": patch, "tags": {}}]), format!("a={patch}")),
+        (json!([[id], {"name": "a", "image": object}]), format!("={id} a={object}")),
+    ] {
+        assert_eq!(summary(&format!("{list:#}")), expected, "{list}");
+    }
+    assert_eq!(summary(&format!("{created}\n{files}")), format!("={id} /a={patch}"));
+    let tagged = json!({"patch_id": patch, "tags": {"Content-Type": "image/png"}});
+    assert_eq!(read(&tagged.to_string()).0[0].media_type, "image/png");
+
+    let invalid = json!({"markedInvalid": {"blobId": id}});
+    for (text, expected) in [
+        (json!({"blobStoreResult": invalid, "storedQuiltBlobs": files}).to_string(), "an error"),
+        (json!([stored("/a/b"), stored("/c/b")]).to_string(), "the same name"),
+        (json!({"size": 1}).to_string(), "no blob, patch or object ID"),
+        (format!("[{created:#},"), "invalid JSON"),
+    ] {
+        let problems = read(&text).1;
+        assert!(problems.len() == 1 && problems[0].problem.contains(expected), "{problems:?}");
+    }
+}
+
+#[test]
+fn a_sitemap_is_read_without_its_log_lines() {
+    let id = blob(1);
+    let patch = QuiltPatchId::new(id, 1, 2).unwrap();
+    let object = ObjectId::from_bytes([3; 32]);
+    let text = format!(
+        "Using {object} for {id}\n-----\n Resource path   Blob / Quilt Patch ID  Expiration\n-----\n \
+         /a,  b.html   {patch}  {object}  2027-01-01 \n /c   {id}         -\n-----\n"
+    );
+    assert_eq!(summary(&text), format!("/a,  b.html={patch} /c={id}"));
 }
 
 #[test]
@@ -139,7 +224,7 @@ fn names_are_found_under_unknown_titles_and_below_title_rows() {
         assert_eq!(names(text).0, ["cat.jpg", "dog.jpg"], "{text}");
     }
     let (named, warnings) = names("blob_id,size\nA,17\n");
-    assert_eq!((named, warnings.len()), (vec![blob(1).to_string()], 1));
+    assert_eq!((named, warnings.len()), (vec![String::new()], 1));
 }
 
 #[test]
@@ -184,6 +269,13 @@ fn a_name_with_an_unquoted_separator_is_not_truncated() {
 }
 
 proptest! {
+    #[test]
+    fn no_json_or_sitemap_makes_the_reader_panic(
+        text in r#"(\[\{|\{"id":|Resource path  x\n)([\[\]{},:/ \né1]|"id"|"path"|"blobStoreResult"){0,30}"#,
+    ) {
+        prop_assert!(read(&text).0.is_empty());
+    }
+
     #[test]
     fn no_list_makes_the_reader_panic(text in "[a-z,;\"\t\n#=]{0,200}") {
         let (rows, damaged) = read(&text);

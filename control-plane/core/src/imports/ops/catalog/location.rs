@@ -34,12 +34,18 @@ pub(super) async fn locate(
     for ids in version.parts.chunks(CONCURRENT_PARTS) {
         let mut lookups = Vec::new();
         for id in ids {
-            lookups.push(Box::pin(importer.resolve_content(vault, ContentId::Blob(*id), renews)));
+            lookups.push(Box::pin(importer.resolve_content(
+                vault,
+                ContentId::Blob(*id),
+                None,
+                renews,
+            )));
         }
         found.extend(try_join_all(lookups).await?);
     }
     let Some(&first) = found.first() else {
-        let whole = Box::pin(importer.resolve_content(vault, version.content, renews)).await?;
+        let whole =
+            Box::pin(importer.resolve_content(vault, version.content, None, renews)).await?;
         return Ok(Location { whole, first: whole, parts: Vec::new() });
     };
     if found.iter().any(|part| part.bytes == 0) {

@@ -1,0 +1,370 @@
+//! Imports a list of content that is already on Walrus. A row that fails does not affect the others.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, future::join_all, stream};
+use wcdn_proto::{ContentId, WalrusRef, pb::admin::v1 as admin};
+use wcdn_site::media_type::MediaType;
+use wcdn_store::{files::model::FileName, vaults::model::Vault};
+
+use super::check_size;
+use crate::{
+    auth::{Caller, Operation},
+    imports::{
+        ExistingWalrusContent, Importer, check_vault_renews, ciphertext,
+        linking::check_not_encrypted,
+        resolving::{ResolvedFile, Row, relative_name},
+    },
+    ops::parse,
+    purge::ops::note_refused,
+    records::Records,
+    refusal::Refusal,
+    uploads::UploadSpec,
+    vaults,
+};
+
+/// Maximum rows in a request, and files in a response.
+const MAX_FILES: usize = 100;
+
+/// Number of rows or files that are looked up at once, so that a request ends before its timeout.
+const CONCURRENT_LOOKUPS: usize = 50;
+
+/// One request's list and destination.
+struct ListImport<'a> {
+    records: &'a Records,
+    importer: &'a Importer,
+    caller: &'a Caller,
+    vault: Vault,
+    request: admin::ImportFilesRequest,
+}
+
+/// A position in a list: the index of a row, and of a file among those that the row stands for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Cursor {
+    row: usize,
+    file: usize,
+}
+
+/// The files that one request imports.
+#[derive(Default)]
+struct Page {
+    /// Each file with the index of its row. A row that cannot be resolved has one entry.
+    files: Vec<(usize, Result<ResolvedFile, Refusal>)>,
+    next: Option<Cursor>,
+}
+
+/// A file that is on Walrus, and may be added to the vault.
+struct CheckedFile {
+    spec: UploadSpec,
+    found: ExistingWalrusContent,
+}
+
+pub async fn import(
+    records: &Records,
+    importer: &Importer,
+    caller: &Caller,
+    request: admin::ImportFilesRequest,
+) -> Result<admin::ImportFilesResponse, Refusal> {
+    let vault = vaults::ops::find(records, caller, &request.vault).await?;
+    if request.renew {
+        importer.0.intake.check_enabled()?;
+        check_vault_renews(&vault)?;
+    }
+    let rows = request.files.len();
+    if rows == 0 || rows > MAX_FILES {
+        let problem = format!("has {rows} entries; expected 1 to {MAX_FILES}");
+        return Err(Refusal::invalid("files", problem));
+    }
+    let start = Cursor::parse(&request.page_token, rows)?;
+    let import = ListImport { records, importer, caller, vault, request };
+    Box::pin(import.run(start)).await
+}
+
+impl ListImport<'_> {
+    async fn run(&self, start: Cursor) -> Result<admin::ImportFilesResponse, Refusal> {
+        let page = self.resolve_page(start).await;
+        let mut checks = Vec::with_capacity(page.files.len());
+        for (row, file) in page.files {
+            checks.push(Box::pin(self.check_entry(row, file)));
+        }
+        let checked: Vec<_> = stream::iter(checks).buffered(CONCURRENT_LOOKUPS).collect().await;
+        let mut results = Vec::with_capacity(checked.len());
+        // Files with the same name become its versions, so they are added in the order of the list.
+        for (row, name, file) in checked {
+            let added = match file {
+                Ok(file) => Box::pin(self.add(row, file)).await,
+                Err(refusal) => Err(refusal),
+            };
+            let result = added.or_else(|refusal| self.report_failure(refusal))?;
+            results.push(admin::ListedResult { name, ..result });
+        }
+        let next_page_token = page.next.map(Cursor::to_token).unwrap_or_default();
+        Ok(admin::ImportFilesResponse { results, next_page_token })
+    }
+
+    /// Resolves rows from `start` until the page is full. No lookup is cancelled, so the next page finds its quilts cached.
+    async fn resolve_page(&self, start: Cursor) -> Page {
+        let rows = self.request.files.len();
+        let mut page = Page::default();
+        let mut at = start;
+        while page.next.is_none() && at.row < rows {
+            // The rest of a quilt may fill the page by itself.
+            let count = if at.file > 0 { 1 } else { CONCURRENT_LOOKUPS };
+            let mut lookups = Vec::with_capacity(count);
+            for row in (at.row..rows).take(count) {
+                lookups.push(Box::pin(self.resolve_row(row)));
+            }
+            for files in join_all(lookups).await {
+                if page.next.is_none() {
+                    page.add_row(at, files, rows);
+                    at = Cursor { row: at.row + 1, file: 0 };
+                }
+            }
+        }
+        page
+    }
+
+    async fn resolve_row(&self, index: usize) -> Result<Vec<ResolvedFile>, Refusal> {
+        let row = self.parse_row(index)?;
+        self.importer.resolve_row(&row).await
+    }
+
+    /// Validates a row before any request to Walrus, and once for all of its files.
+    fn parse_row(&self, index: usize) -> Result<Row<'_>, Refusal> {
+        let rows = &self.request.files;
+        let row = &rows[index];
+        let reference = row.content_id.parse::<WalrusRef>().map_err(|error| {
+            let shown: String = row.content_id.chars().take(100).collect();
+            Refusal::invalid("content_id", format!("is {shown:?}; {error}"))
+        })?;
+        let path = relative_name(&row.name).trim_end_matches('/');
+        if !path.is_empty() {
+            file_name(path)?;
+        }
+        parse::tags(row.tags.clone())?;
+        if !row.media_type.is_empty() && !is_media_type(&row.media_type) {
+            let problem = "is not a valid media type, such as image/png";
+            return Err(Refusal::invalid("media_type", problem));
+        }
+        check_not_encrypted(&self.vault)?;
+        let shares_id =
+            rows.iter().any(|it| it.content_id == row.content_id && it.name != row.name);
+        Ok(Row { name: &row.name, reference, shares_id })
+    }
+
+    /// Checks an entry of a page. Returns its row, the name for its result, and the outcome.
+    async fn check_entry(
+        &self,
+        row: usize,
+        file: Result<ResolvedFile, Refusal>,
+    ) -> (usize, String, Result<CheckedFile, Refusal>) {
+        let listed = &self.request.files[row];
+        let name = match &file {
+            Ok(file) if !file.is_whole_row || listed.name.is_empty() => &file.name,
+            Err(_) if listed.name.is_empty() => &listed.content_id,
+            _ => &listed.name,
+        };
+        let name = name.clone();
+        match file {
+            Ok(file) => (row, name, self.check_file(listed, file).await),
+            Err(refusal) => (row, name, Err(refusal)),
+        }
+    }
+
+    async fn check_file(
+        &self,
+        row: &admin::ListedFile,
+        file: ResolvedFile,
+    ) -> Result<CheckedFile, Refusal> {
+        let mut spec = UploadSpec {
+            vault: self.vault.clone(),
+            name: file_name(&file.name)?,
+            tags: parse::tags(row.tags.clone())?,
+            metadata: BTreeMap::new(),
+            epochs: 0,
+            max_file: 0,
+            media_type: choose_media_type(row, &file),
+            size: row.size.filter(|_| file.is_whole_row),
+            author: self.caller.author(),
+            fence: None,
+            headers: Default::default(),
+            is_type_final: false,
+            remaining_files: None,
+        };
+        let importer = self.importer;
+        let lookup =
+            importer.resolve_content(&self.vault, file.content, file.bytes, self.request.renew);
+        let found = Box::pin(lookup).await?;
+        check_size(self.caller, found.bytes)?;
+        ciphertext::check_listed_size(spec.size, found.bytes)?;
+        if importer.is_mislabeled_age_file(&spec.media_type, spec.name.as_str(), found).await {
+            ciphertext::AGE_MEDIA_TYPE.clone_into(&mut spec.media_type);
+            spec.is_type_final = true;
+        }
+        Ok(CheckedFile { spec, found })
+    }
+
+    /// Adds a file, unless this is a dry run. The result has no name yet.
+    async fn add(&self, row: usize, file: CheckedFile) -> Result<admin::ListedResult, Refusal> {
+        let CheckedFile { spec, found } = file;
+        if self.request.files[row].name.is_empty() && matches!(found.content, ContentId::Patch(_)) {
+            Box::pin(self.check_name_is_free(&spec.name, found.content)).await?;
+        }
+        let file = match self.request.dry_run {
+            true => String::new(),
+            false => Box::pin(self.importer.import_by_reference(&spec, found)).await?.to_string(),
+        };
+        Ok(admin::ListedResult {
+            file,
+            size: found.bytes,
+            renewal_cost_frost: found.renewal_cost_frost,
+            content_id: found.content.to_string(),
+            ..admin::ListedResult::default()
+        })
+    }
+
+    /// Keeps a name that only a quilt supplied from replacing a file. Unrelated quilts share names, such as `file-0`.
+    async fn check_name_is_free(&self, name: &FileName, content: ContentId) -> Result<(), Refusal> {
+        let store = &self.records.store;
+        let vault = &self.vault.id;
+        if store.in_time(store.find_file_by_name(vault.as_str(), name)).await?.is_none() {
+            return Ok(());
+        }
+        let same = store.find_file_by_name_and_content(vault, name, &content);
+        if store.in_time(same).await?.is_some() {
+            return Ok(());
+        }
+        let problem = format!(
+            "is missing, and the vault has other content under the name that {content} has in its \
+             quilt; name the row after a file or folder, or name it \"/\" to replace existing files"
+        );
+        Err(Refusal::invalid("name", problem))
+    }
+
+    /// Audits a file's failure and returns its result. A database failure ends the whole request.
+    fn report_failure(&self, refusal: Refusal) -> Result<admin::ListedResult, Refusal> {
+        let action = const { Operation::ImportFiles.audit_action() };
+        note_refused(self.records, action, self.caller.author(), &refusal);
+        if matches!(refusal, Refusal::StoreFailed) {
+            return Err(refusal);
+        }
+        Ok(admin::ListedResult {
+            reason: refusal.reason().to_owned(),
+            message: refusal.message(),
+            ..admin::ListedResult::default()
+        })
+    }
+}
+
+impl Cursor {
+    fn parse(token: &str, rows: usize) -> Result<Self, Refusal> {
+        if token.is_empty() {
+            return Ok(Self::default());
+        }
+        let cursor = token.split_once('.').and_then(|(row, file)| {
+            Some(Self { row: row.parse().ok()?, file: file.parse().ok()? })
+        });
+        cursor.filter(|cursor| cursor.row < rows).ok_or_else(|| {
+            let problem = "is invalid; send the same list with the value of the previous response";
+            Refusal::invalid("page_token", problem)
+        })
+    }
+
+    fn to_token(self) -> String {
+        format!("{}.{}", self.row, self.file)
+    }
+}
+
+impl Page {
+    /// Adds as many files from `at` on as fit, and sets `next` if the page is full before the end of the list's `rows`.
+    fn add_row(&mut self, at: Cursor, files: Result<Vec<ResolvedFile>, Refusal>, rows: usize) {
+        match files {
+            Ok(files) => {
+                let room = MAX_FILES - self.files.len();
+                if files.len().saturating_sub(at.file) > room {
+                    self.next = Some(Cursor { row: at.row, file: at.file + room });
+                }
+                let files = files.into_iter().skip(at.file).take(room);
+                self.files.extend(files.map(|file| (at.row, Ok(file))));
+            }
+            Err(refusal) => self.files.push((at.row, Err(refusal))),
+        }
+        if self.next.is_none() && self.files.len() == MAX_FILES && at.row + 1 < rows {
+            self.next = Some(Cursor { row: at.row + 1, file: 0 });
+        }
+    }
+}
+
+fn file_name(text: &str) -> Result<FileName, Refusal> {
+    parse::portable_path(text).map_err(|problem| Refusal::invalid("name", problem))
+}
+
+/// Returns the row's media type, or else a specific one that Walrus records. Empty if there is neither.
+fn choose_media_type(row: &admin::ListedFile, file: &ResolvedFile) -> String {
+    if file.is_whole_row && !row.media_type.is_empty() {
+        return row.media_type.clone();
+    }
+    let recorded = MediaType::declared(&file.recorded_type).filter(|media| !media.is_generic());
+    recorded.map(|media| media.as_str().to_owned()).unwrap_or_default()
+}
+
+fn is_media_type(text: &str) -> bool {
+    text.len() <= 100 && text.contains('/') && text.bytes().all(|byte| matches!(byte, b' '..=b'~'))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use wcdn_proto::BlobId;
+
+    use super::*;
+
+    /// Resolves a row to `count` files, which are named by their index. A row of 0 files fails.
+    fn resolve(count: usize) -> Result<Vec<ResolvedFile>, Refusal> {
+        let file = |index: usize| ResolvedFile {
+            name: index.to_string(),
+            content: ContentId::Blob(BlobId::from_bytes([1; 32])),
+            bytes: None,
+            recorded_type: String::new(),
+            is_whole_row: false,
+        };
+        if count == 0 { Err(Refusal::NoCopy) } else { Ok((0..count).map(file).collect()) }
+    }
+
+    proptest! {
+        #[test]
+        fn pages_cover_every_file_once(
+            counts in prop::collection::vec(prop_oneof![0..3_usize, 98..102_usize, 200..250_usize], 1..8),
+        ) {
+            let mut seen = Vec::new();
+            let mut token = Some(String::new());
+            while let Some(text) = token {
+                let mut at = Cursor::parse(&text, counts.len()).unwrap();
+                let mut page = Page::default();
+                while page.next.is_none() && at.row < counts.len() {
+                    page.add_row(at, resolve(counts[at.row]), counts.len());
+                    at = Cursor { row: at.row + 1, file: 0 };
+                }
+                prop_assert!((1..=MAX_FILES).contains(&page.files.len()));
+                token = page.next.map(Cursor::to_token);
+                let names = page.files.into_iter().map(|(row, file)| (row, file.ok().map(|it| it.name)));
+                seen.extend(names);
+            }
+            let mut expected = Vec::new();
+            for (row, count) in counts.into_iter().enumerate() {
+                if count == 0 {
+                    expected.push((row, None));
+                }
+                expected.extend((0..count).map(|index| (row, Some(index.to_string()))));
+            }
+            prop_assert_eq!(seen, expected);
+        }
+
+        #[test]
+        fn a_cursor_never_points_beyond_the_list(token in "[0-9.+a-]{0,24}") {
+            if let Ok(cursor) = Cursor::parse(&token, 3) {
+                prop_assert!(cursor.row < 3);
+            }
+        }
+    }
+}
