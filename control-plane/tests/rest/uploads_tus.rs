@@ -66,6 +66,17 @@ async fn became(stage: &Stage, upload: &str, spool: &Path, bytes: &[u8]) -> serd
 }
 
 #[tokio::test]
+async fn an_upload_cannot_resume_after_uploads_are_disabled() {
+    let (mut stage, _) = with_vault(|_| {}).await;
+    let upload = begin(&stage, "a.txt", 4).await;
+    assert_eq!(patch(&stage, &upload, 0, b"ab").await.status, 204);
+    stage.config.uploads.enabled = false;
+    let stage = stage.restart().await;
+    assert_eq!(patch(&stage, &upload, 2, b"cd").await.code(), "UPLOADS_DISABLED");
+    assert_eq!(offset(&stage, &upload).await, 2);
+}
+
+#[tokio::test]
 async fn an_upload_in_parts_becomes_a_file() {
     let (stage, spool) = with_vault(|_| {}).await;
     let bytes = noise(700_000);

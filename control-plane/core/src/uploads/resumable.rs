@@ -123,8 +123,9 @@ impl UploadPipeline {
     /// Acquires the write lease. The upload resumes at the acknowledged offset, or earlier if spooled bytes were lost.
     ///
     /// # Errors
-    /// [`Refusal::UploadBusy`] if another live writer holds the lease.
+    /// [`Refusal::UploadBusy`] if another live writer holds the lease, and [`Refusal::UploadsDisabled`].
     pub async fn resume_upload(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
+        self.check_enabled()?;
         let lapsed = self.0.store.lapsed_reservation(
             id,
             self.idle_cutoff_ms(),

@@ -77,7 +77,7 @@ impl UploadPipeline {
     /// Reserves space in an owner's share. `upload` is the ID of the upload that the bytes continue, if any.
     ///
     /// # Errors
-    /// [`Refusal::SpoolFull`] if they do not fit; [`Refusal::UploadsDisabled`], for every upload protocol.
+    /// [`Refusal::SpoolFull`] if they do not fit; [`Refusal::UploadsDisabled`].
     pub(crate) async fn reserve_spool(
         &self,
         owner: &str,
