@@ -112,6 +112,11 @@ pub fn upstream_uri(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Opt
     is_allowed.then(|| endpoint.api.join(&format!("/{path}{query}")))
 }
 
+/// Returns whether a proxy path, without its leading slash, belongs to Tusky's upload API.
+pub fn is_upload_path(path: &str) -> bool {
+    path.split('/').next() == Some("uploads")
+}
+
 /// Returns whether a path segment is a plain ID or word that is not blocked and cannot traverse to another path.
 fn is_safe_segment(part: &str) -> bool {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);

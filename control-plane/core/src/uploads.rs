@@ -203,7 +203,10 @@ impl UploadPipeline {
     }
 
     /// Rejects a request that would store data on Walrus, if `uploads.enabled` is false.
-    pub(crate) fn check_enabled(&self) -> Result<(), Refusal> {
+    ///
+    /// # Errors
+    /// [`Refusal::UploadsDisabled`].
+    pub fn check_enabled(&self) -> Result<(), Refusal> {
         if self.0.config.enabled { Ok(()) } else { Err(Refusal::UploadsDisabled) }
     }
 

@@ -54,6 +54,9 @@ pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
     let tusky = &call.services.tusky;
     let endpoint = tusky.get(name).ok_or(Problem::NoPath)?.tusky.endpoint();
     let target = tusky_proxy::upstream_uri(endpoint, path, uri.query()).ok_or(Problem::NoPath)?;
+    if !is_read_only && tusky_proxy::is_upload_path(path) {
+        call.services.intake.check_enabled()?;
+    }
     let mut request = Request::new(());
     *request.method_mut() = call.head.method.clone();
     *request.uri_mut() = target;

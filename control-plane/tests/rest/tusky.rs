@@ -51,6 +51,15 @@ async fn status(sender: &mut TcpStream) -> String {
 }
 
 #[tokio::test]
+async fn disabled_uploads_are_not_forwarded() {
+    let (stage, _silent, _home) = scene(|config| config.uploads.enabled = false).await;
+    for (method, path) in [("POST", "/tusky/old/uploads"), ("PATCH", "/tusky/old/uploads/u1")] {
+        let reply = stage.bare(method, path).header("api-key", &stage.key).send().await;
+        assert_eq!(reply.code(), "UPLOADS_DISABLED", "{method}");
+    }
+}
+
+#[tokio::test]
 async fn a_body_that_does_not_end_is_not_waited_for() {
     let hasty = |config: &mut Config| config.limits.call_timeout = "1s".parse().unwrap();
     let (stage, _silent, _home) = scene(hasty).await;
