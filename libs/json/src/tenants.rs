@@ -134,7 +134,7 @@ pub struct UsageSummary {
     /// The 20 vaults whose files expire first, in that order.
     expiries: Vec<NextExpiry>,
     renewals: RenewalForecast,
-    /// The wallets of the deployment. Null if the API key is restricted.
+    /// The wallets of the deployment. Null if the API key is restricted, or if uploads are disabled and no wallet is needed.
     funding: Option<Funding>,
 }
 

@@ -200,7 +200,7 @@ handlers! {
     Suspend                 => tenants::ops::suspend(urls).await;
     Resume                  => tenants::ops::resume(urls).await;
     SetLimits               => tenants::ops::set_limits(urls, storing).await;
-    GetUsageSummary         => tenants::ops::usage::summary(records, committees, planner, storing).await;
+    GetUsageSummary         => tenants::ops::usage::summary(records, committees, planner, storing, intake).await;
     ReserveSiteName         => sites::ops::reserve_name(records).await;
 
     // UploadUrlService

@@ -17,7 +17,8 @@ wcdn status --json >status.log || true
 expect 'nothing needs funding' status.log
 wcdn doctor --json >doctor.log || true
 expect 'not needed, because uploads are disabled' doctor.log
-grep -E '"wallet"|storing.wallets' status.log doctor.log && exit 1
+wcdn usage >usage.log
+grep -E '"wallet"|storing.wallets' status.log doctor.log usage.log && exit 1
 
 wcdn-control-plane enable-uploads
 curl -sSf https://install.wal.app | sh -s -- -n testnet -i /usr/local/bin

@@ -20,7 +20,8 @@ use crate::{
     ops::parse,
     records::Records,
     refusal::Refusal,
-    renewal::{Outlook, RenewalPlanner, funding},
+    renewal::{Group, Outlook, RenewalPlanner, funding},
+    uploads::UploadPipeline,
     vaults,
 };
 
@@ -30,6 +31,7 @@ pub async fn summary(
     committees: &CommitteeTracker,
     planner: &RenewalPlanner,
     storing: &Storing,
+    intake: &UploadPipeline,
     caller: &Caller,
     admin::GetUsageSummaryRequest { owner, vault }: admin::GetUsageSummaryRequest,
 ) -> Result<admin::GetUsageSummaryResponse, Refusal> {
@@ -60,9 +62,11 @@ pub async fn summary(
     let mut census = Arc::new(renewals::visible_census(&whole, &scope, &owner));
     let (outlook, funding) = match &scope {
         VaultScope::All => {
+            let needs_funds = intake.config().enabled || whole.groups.iter().any(Group::renews);
             let outlook = planner.outlook(whole).await?;
             let funding = funding::funding(planner.wallets(), outlook.as_ref());
-            (outlook, Some(funding))
+            let is_relevant = needs_funds || !funding.wallets.is_empty();
+            (outlook, is_relevant.then_some(funding))
         }
         // The real start times would reveal how much other tenants store, so a tenant's renewals are planned on their own.
         VaultScope::Only { owners, .. } => {
