@@ -70,8 +70,10 @@ fn accepts_uploads(settings: &Table) -> bool {
 fn conflicting_setting(existing: &Table, rendered: &Table) -> Option<String> {
     FLAG_SETTINGS
         .into_iter()
-        // An operator may have chosen backups after a first run without the flags.
-        .filter(|(section, key)| *section != "backup" || lookup(rendered, section, key).is_some())
+        // An operator may have chosen backups after a first run without the flags, or kept a publisher for renewals.
+        .filter(|(section, key)| {
+            !matches!(*section, "backup" | "storing") || lookup(rendered, section, key).is_some()
+        })
         .find(|(section, key)| lookup(existing, section, key) != lookup(rendered, section, key))
         .map(|(section, key)| format!("{section}.{key}"))
 }

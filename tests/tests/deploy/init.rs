@@ -293,10 +293,15 @@ fn a_server_without_uploads_has_no_publisher_until_they_are_enabled() {
         assert!(steps.contains("Backups are off"), "{steps}");
         assert_eq!(steps.contains("wcdn-publisher wallets"), flags != LOCAL, "{steps}");
         assert_valid(dir);
-        assert_rejected(dir, &without_uploads, 1, "omit --no-uploads");
+        assert_rejected(dir, &without_uploads, 1, "or set uploads.enabled = false");
+        let files = contents(dir);
+        let config = control_plane_config(dir);
 
-        // The result is the server that init configures with uploads.
-        let (files, config) = (contents(dir), control_plane_config(dir));
+        let disabled = files["control-plane.toml"].replace("enabled = true", "enabled = false");
+        fs::write(dir.join("control-plane.toml"), disabled).unwrap();
+        assert_eq!(told(init(dir, &without_uploads)), "");
+
+        // The result of enable-uploads is the server that init configures with uploads.
         fs::remove_file(dir.join("control-plane.toml")).unwrap();
         assert_eq!(told(init(dir, &format!("{flags} --daily-budget 3"))), "");
         assert_eq!(control_plane_config(dir), config);
