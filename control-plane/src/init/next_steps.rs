@@ -6,6 +6,8 @@ use wcdn_config::Config;
 
 use super::{InitArgs, SYSTEM_DIR, public_api, rehearsal};
 
+const REHEARSAL_CLI: &str = "wcdn --profile rehearsal";
+
 /// Prints the steps after `init`. `is_replacement` is true if the server has the keys of a lost one.
 pub(super) fn print_after_init(args: &InitArgs, config: &Config, is_replacement: bool) {
     let dir = args.dir.as_path();
@@ -46,11 +48,11 @@ pub(super) fn print_after_enable_uploads(dir: &Path, network: &str, config: &Con
         );
         steps.push(funding_step(network));
     }
-    steps.push(
-        "Check the server. If the origin pool lacks the publisher, run the command that this prints:\n     \
-         wcdn doctor"
-            .to_owned(),
-    );
+    let cli = if is_rehearsal { REHEARSAL_CLI } else { "wcdn" };
+    steps.push(format!(
+        "Check the server. If the origin pool lacks the publisher, run the command that this \
+         prints:\n     {cli} doctor"
+    ));
     print(&steps);
     if !is_rehearsal {
         warn_about_directory(dir);
@@ -130,7 +132,7 @@ fn rehearsal_steps(args: &InitArgs, config: &Config, is_replacement: bool) -> Ve
             key_file.display()
         ),
         match args.no_uploads {
-            true => import_step("wcdn --profile rehearsal", rehearsal::EDGE_URL),
+            true => import_step(REHEARSAL_CLI, rehearsal::EDGE_URL),
             false => "Continue with docs/production/rehearsal.md.".to_owned(),
         },
     ]
