@@ -2,7 +2,7 @@
 
 use wcdn_ipfs::{Cid, InvalidCid};
 
-use crate::{ContentId, InvalidLine, RemovalTarget, written};
+use crate::{ContentId, InvalidBlobId, InvalidContentId, InvalidLine, RemovalTarget, written};
 
 /// A parsed reference to content.
 pub(crate) enum ContentRef {
@@ -59,6 +59,7 @@ impl RemovalTarget {
         split_words(text).map(move |word| word.trim_matches(is_punctuation)).flat_map(|word| {
             match Self::named(word) {
                 Ok(content) => vec![Some(content)],
+                Err(InvalidLine::Id(InvalidContentId::Blob(InvalidBlobId::Rounded))) => vec![None],
                 Err(_) if looks_like_malformed_id(word) => vec![None],
                 Err(_) => embedded_refs(word).map(Some).collect(),
             }

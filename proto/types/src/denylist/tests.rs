@@ -136,8 +136,11 @@ fn a_decimal_id_is_the_same_entry_as_its_base64url_form() {
         assert_eq!((blocks(&list), list.damaged), (vec![(id, reason)], 0), "{text}");
     }
     assert_eq!(read(format!("{id}\n!{decimal}").as_bytes()).denies(), 0);
-    let list = read(format!("{} see {decimal}", blob(1)).as_bytes());
-    assert_eq!(list.damaged_lines[0].problem, InvalidLine::IdInReason);
+    let rounded = format!("115266429928251{}", "0".repeat(63));
+    for rest in [format!(" see {decimal}"), format!(",{rounded}")] {
+        let list = read(format!("{}{rest}", blob(1)).as_bytes());
+        assert_eq!(list.damaged_lines[0].problem, InvalidLine::IdInReason, "{rest}");
+    }
 }
 
 #[test]
