@@ -142,7 +142,7 @@ List format:
   its cells is an ID or a column header.
 
   An ID is a blob, quilt, patch or Sui object ID, or the URL of the content on an aggregator. A blob without a name is named \
-  after its ID. A quilt's name selects one of its files, or is the folder for all of them.
+  after its ID. A quilt's name selects one of its files; a name that ends with / is the folder for all of them.
 
   The list can also be the JSON of a publisher, the walrus CLI, Mysten's SDK or /v1/quilts/ID/patches, or the output of \
   `site-builder sitemap`.

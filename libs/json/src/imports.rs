@@ -118,8 +118,8 @@ pub struct ImportFilesRequest {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[schema(as = ListedFile)]
 struct FileToImport {
-    /// Name of the file in the vault. For a quilt, the name of one of its files, or a folder for all of them. If
-    /// omitted, a file in a quilt keeps its name, and any other file is named after its ID.
+    /// Name of the file in the vault. For a quilt, the name of one of its files, or a folder that ends with `/` for
+    /// all of them. If omitted, a file in a quilt keeps its name, and any other file is named after its ID.
     #[serde(default)]
     #[schema(example = "2026/cat.jpg")]
     name: String,

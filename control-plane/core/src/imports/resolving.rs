@@ -25,8 +25,6 @@ pub(super) struct Row<'a> {
     /// Empty if the row has no name.
     pub(super) name: &'a str,
     pub(super) reference: WalrusRef,
-    /// Whether another row lists the same ID under another name. Such names stand for files, and not for folders.
-    pub(super) shares_id: bool,
 }
 
 impl Importer {
@@ -116,9 +114,11 @@ fn select_files(
             );
             Refusal::invalid("content", problem)
         })?,
+        _ if row.name.is_empty() || row.name.ends_with('/') => {
+            return Ok(all_files(row.name, quilt, files));
+        }
         WalrusRef::Blob(_) | WalrusRef::Object(_) => match (find(files, row.name), files) {
             (Some(file), _) => file,
-            (None, _) if is_folder(row) => return Ok(all_files(row.name, quilt, files)),
             (None, [only]) => only,
             (None, _) => {
                 let problem = format!(
@@ -148,16 +148,7 @@ fn find<'a>(files: &'a [QuiltPatch], name: &str) -> Option<&'a QuiltPatch> {
     let exact = files.iter().find(|file| file.identifier == name);
     let name = relative_name(name);
     let relative = || files.iter().find(|file| relative_name(&file.identifier) == name);
-    exact.or_else(relative).filter(|_| !name.is_empty())
-}
-
-/// Returns whether a name that the quilt does not contain is meant as a folder. An extension marks a file, but `v1.2` has none.
-fn is_folder(row: &Row<'_>) -> bool {
-    let has_extension = row.name.rsplit_once('.').is_some_and(|(_, extension)| {
-        extension.bytes().all(|byte| byte.is_ascii_alphanumeric())
-            && extension.bytes().any(|byte| byte.is_ascii_alphabetic())
-    });
-    row.name.is_empty() || row.name.ends_with('/') || !(row.shares_id || has_extension)
+    exact.or_else(relative)
 }
 
 #[cfg(test)]
@@ -179,8 +170,8 @@ mod tests {
     }
 
     /// Returns each selected file as its name and its recorded type, or the error message.
-    fn select(name: &str, reference: WalrusRef, shares_id: bool, files: &[QuiltPatch]) -> String {
-        match select_files(&Row { name, reference, shares_id }, QUILT, files) {
+    fn select(name: &str, reference: WalrusRef, files: &[QuiltPatch]) -> String {
+        match select_files(&Row { name, reference }, QUILT, files) {
             Ok(files) => {
                 let describe =
                     |file: &ResolvedFile| format!("{}={}", file.name, file.recorded_type);
@@ -198,7 +189,6 @@ mod tests {
         for (name, reference, expected) in [
             ("", blob(), "img/a.png=image/x-1 b=image/x-2"),
             ("/", blob(), "img/a.png=image/x-1 b=image/x-2"),
-            ("v1.2", blob(), "v1.2/img/a.png=image/x-1 v1.2/b=image/x-2"),
             ("b/", blob(), "b/img/a.png=image/x-1 b/b=image/x-2"),
             ("img/a.png", blob(), "img/a.png=image/x-1"),
             ("/b", blob(), "b=image/x-2"),
@@ -206,24 +196,24 @@ mod tests {
             ("c.png", by_name("b"), "c.png=image/x-2"),
             ("", WalrusRef::Patch(files[1].id(QUILT)), "b=image/x-2"),
         ] {
-            assert_eq!(select(name, reference, false, &files), expected, "{name}");
+            assert_eq!(select(name, reference, &files), expected, "{name}");
         }
-        assert_eq!(select("c.png", blob(), false, &files[1..]), "c.png=image/x-2");
+        assert_eq!(select("17", blob(), &files[1..]), "17=image/x-2");
     }
 
     #[test]
     fn a_file_that_the_quilt_lacks_is_an_error() {
         let files = files();
         let missing = WalrusRef::QuiltFile { quilt: QUILT, identifier: "c".into() };
-        for (name, reference, shares_id, expected) in [
-            ("c.png", WalrusRef::Blob(QUILT), false, "is not one of the 2 files"),
-            ("17", WalrusRef::Blob(QUILT), true, "is not one of the 2 files"),
-            ("b", missing, false, "does not contain"),
-            ("", WalrusRef::Patch(files[1].id(QUILT)), false, "was not found"),
+        for (name, reference, expected) in [
+            ("c.png", WalrusRef::Blob(QUILT), "is not one of the 2 files"),
+            ("17", WalrusRef::Blob(QUILT), "is not one of the 2 files"),
+            ("b", missing, "does not contain"),
+            ("", WalrusRef::Patch(files[1].id(QUILT)), "was not found"),
         ] {
             let is_patch = matches!(reference, WalrusRef::Patch(_));
             let files = if is_patch { &files[..1] } else { &files[..] };
-            let message = select(name, reference, shares_id, files);
+            let message = select(name, reference, files);
             assert!(message.contains(expected), "{message}");
         }
     }

@@ -43,7 +43,7 @@ async fn every_form_of_id_imports_its_own_file_on_an_edge_that_serves_only_names
     let object = text(&response["newlyCreated"]["blobObject"]["id"]);
 
     let list = format!(
-        "name,id,blobId\nboth,{patch},{quilt}\nimg/a.png,,{quilt}\nfolder,{quilt_object},\n\
+        "name,id,blobId\nboth,{patch},{quilt}\nimg/a.png,,{quilt}\nfolder/,{quilt_object},\n\
          url,https://a.example/v1/blobs/by-quilt-id/{quilt}/%2Fimg%2Fa.png,{quilt}\n\
          object,https://a.example/v1/blobs/by-object-id/{object},\n"
     );
@@ -78,7 +78,7 @@ async fn every_form_of_id_imports_its_own_file_on_an_edge_that_serves_only_names
     let last = user.post("/imports/files", request).await;
     assert!(text(&last["results"][0]["problem"]).contains("has other content"), "{last}");
     assert_eq!(last["next"], Value::Null);
-    user.cli.write("list", format!("all,{large}\n"));
+    user.cli.write("list", format!("all/,{large}\n"));
     let preview = user.run_json(&format!("{import} --dry-run")).await;
     assert_eq!(preview["files"][100]["name"], "all/b");
 

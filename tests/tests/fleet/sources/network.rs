@@ -219,8 +219,13 @@ impl Network {
     }
 
     async fn keep_warm(&self, contents: &[Content]) {
-        let link = |id: &BlobId| json!({"name": id.to_string(), "blobId": id.to_string()});
-        let files: Vec<_> = unlisted_blobs(contents).iter().map(link).collect();
+        let link = |content: &Content| {
+            let id = content.unlisted_blob?.to_string();
+            // The files of a quilt go into a folder.
+            let suffix = if content.kind == Kind::SlicedRange { "" } else { "/" };
+            Some(json!({"name": format!("{id}{suffix}"), "blobId": id}))
+        };
+        let files: Vec<_> = contents.iter().filter_map(link).collect();
         let list = json!({"vault": VAULT, "files": files}).to_string();
         success(self.api.ask(Method::POST, "/imports/files", "application/json", list).await);
         // The import reads through an edge, which may be the reader.

@@ -131,8 +131,7 @@ impl ListImport<'_> {
 
     /// Validates a row before any request to Walrus, and once for all of its files.
     fn parse_row(&self, index: usize) -> Result<Row<'_>, Refusal> {
-        let rows = &self.request.files;
-        let row = &rows[index];
+        let row = &self.request.files[index];
         let reference = row.content_id.parse::<WalrusRef>().map_err(|error| {
             let shown: String = row.content_id.chars().take(100).collect();
             Refusal::invalid("content_id", format!("is {shown:?}; {error}"))
@@ -147,9 +146,7 @@ impl ListImport<'_> {
             return Err(Refusal::invalid("media_type", problem));
         }
         check_not_encrypted(&self.vault)?;
-        let shares_id =
-            rows.iter().any(|it| it.content_id == row.content_id && it.name != row.name);
-        Ok(Row { name: &row.name, reference, shares_id })
+        Ok(Row { name: &row.name, reference })
     }
 
     /// Checks an entry of a page. Returns its row, the name for its result, and the outcome.
@@ -236,7 +233,7 @@ impl ListImport<'_> {
         }
         let problem = format!(
             "is missing, and the vault has other content under the name that {content} has in its \
-             quilt; name the row after a file or folder, or name it \"/\" to replace existing files"
+             quilt; give the row a name, such as \"folder/\", or \"/\" to replace existing files"
         );
         Err(Refusal::invalid("name", problem))
     }
