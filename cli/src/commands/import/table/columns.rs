@@ -25,6 +25,8 @@ const ID_COLUMN_HEADERS: [&str; 12] = [
     "url",
     "link",
 ];
+/// The ID titles that can also stand for something else, such as a row number, an NFT or a web page.
+const GENERIC_ID_COLUMN_HEADERS: [&str; 5] = ["objectid", "id", "cid", "url", "link"];
 /// Titles that outrank the others. Next to them, Tusky lists a blob ID that is unrelated to the quilt and is not stored.
 const PATCH_COLUMN_HEADERS: [&str; 2] = ["quiltpatchid", "patchid"];
 /// Titles of name columns, in order of precedence.
@@ -52,6 +54,8 @@ pub(super) struct ColumnLayout {
     ids: Vec<usize>,
     /// The ID columns that outrank the others.
     patch_ids: Vec<usize>,
+    /// Whether a title such as `blobId` shows where the content is, even if its cells are empty or damaged.
+    has_walrus_title: bool,
     name: Option<usize>,
     media_type: Option<usize>,
     /// Set only for an export. Earlier releases wrote no `encryption` column.
@@ -106,7 +110,7 @@ impl ColumnLayout {
         (columns, Some(index))
     }
 
-    /// Ignores the ID titles if the rows have their content elsewhere, such as when `id` is a row number or an NFT.
+    /// Ignores generic ID titles if the rows have their content elsewhere, such as when `id` is a row number or an NFT.
     pub(super) fn drop_titles_without_ids(&mut self, rows: &[StringRecord]) {
         // `None` without IDs, `Some(false)` with only Sui objects, and otherwise `Some(true)`.
         let best_id = |is_titled: bool| {
@@ -117,8 +121,7 @@ impl ColumnLayout {
             let ids = cells.filter_map(|(_, cell)| cell.parse::<WalrusRef>().ok());
             ids.map(|id| id.blob().is_some()).max()
         };
-        let is_export = self.keeps_whitespace;
-        if !is_export && best_id(true) < best_id(false) {
+        if !self.has_walrus_title && best_id(true) < best_id(false) {
             self.ids.clear();
         }
     }
@@ -139,6 +142,7 @@ impl ColumnLayout {
         Self {
             ids: find_columns(&ID_COLUMN_HEADERS),
             patch_ids: find_columns(&PATCH_COLUMN_HEADERS),
+            has_walrus_title: header.iter().any(is_walrus_title),
             name,
             media_type,
             size: export_column("size"),
@@ -245,9 +249,10 @@ impl ColumnLayout {
                 return Ok(content);
             }
         }
-        // The first cell that should have an ID explains the error.
+        // The first cell that should have an ID explains the error. A row can also have an ID as its name and only cell.
+        let first = record.get(0).filter(|_| self.ids.is_empty() || self.name == Some(0));
         let mut titled = self.ids.iter().filter_map(|index| record.get(*index));
-        let cell = titled.find(|cell| !cell.trim().is_empty()).or(record.get(0));
+        let cell = titled.find(|cell| !cell.trim().is_empty()).or(first);
         Ok(cell.unwrap_or_default().parse::<WalrusRef>()?)
     }
 
@@ -289,6 +294,13 @@ pub(super) fn is_header(record: &StringRecord) -> bool {
     record.iter().map(normalize_column_header).any(|it| {
         ID_COLUMN_HEADERS.contains(&it.as_str()) || NAME_COLUMN_HEADERS.contains(&it.as_str())
     })
+}
+
+/// Whether a title can only stand for content on Walrus.
+pub(super) fn is_walrus_title(title: &str) -> bool {
+    let title = normalize_column_header(title);
+    ID_COLUMN_HEADERS.contains(&title.as_str())
+        && !GENERIC_ID_COLUMN_HEADERS.contains(&title.as_str())
 }
 
 /// Returns the first cell that is neither empty nor an ID, unless it is a row number in front of a file name.

@@ -7,7 +7,10 @@ use std::{collections::HashMap, slice};
 use csv::StringRecord;
 use serde_json::{Deserializer, Value, value::RawValue};
 
-use super::{FileRow, InvalidRow, ParsedFileList, columns::ColumnLayout};
+use super::{
+    FileRow, InvalidRow, ParsedFileList,
+    columns::{ColumnLayout, has_content_id_cell, is_walrus_title},
+};
 
 const NO_ID: &str = "no blob, patch or object ID found; give the entry an \"id\"";
 
@@ -79,7 +82,7 @@ impl JsonReader {
         let (titles, cells) = flatten(entry);
         let mut columns = ColumnLayout::from_header(&titles);
         columns.drop_titles_without_ids(slice::from_ref(&cells));
-        if !columns.has_id_titles() && !super::columns::has_content_id_cell(&cells) {
+        if !columns.has_id_titles() && !has_content_id_cell(&cells) {
             return Err(NO_ID.to_owned());
         }
         let mut row = columns.parse_row(&cells).map_err(|problem| problem.to_string())?;
@@ -125,6 +128,8 @@ fn flatten(entry: &Value) -> (StringRecord, StringRecord) {
         let cell = match value {
             Value::String(text) => text.clone(),
             Value::Number(number) => number.to_string(),
+            // An entry without its ID must not fall back to another one, such as its thumbnail's.
+            Value::Null if is_walrus_title(title) => String::new(),
             _ => return,
         };
         titles.push_field(title);

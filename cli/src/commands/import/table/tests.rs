@@ -107,6 +107,19 @@ fn the_most_specific_id_wins_under_any_title() {
 }
 
 #[test]
+fn another_id_does_not_replace_a_missing_or_damaged_blob_id() {
+    let thumbnail = blob(1).to_string();
+    for text in [
+        format!("thumbnail,name,blobId\n{thumbnail},a,"),
+        json!({"name": "a", "blobId": "damaged", "thumbnail": thumbnail}).to_string(),
+        json!({"name": "a", "blobId": null, "thumbnail": thumbnail}).to_string(),
+    ] {
+        let (rows, invalid) = read(&text);
+        assert_eq!((rows.len(), invalid.len()), (0, 1), "{text}");
+    }
+}
+
+#[test]
 fn the_json_of_walrus_tools_is_read() {
     let id = blob(1).to_string();
     let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap().to_string();
