@@ -193,7 +193,7 @@ fn is_blank(record: &StringRecord) -> bool {
     cells.next().is_none_or(|cell| cell.starts_with("sep=") && cells.next().is_none())
 }
 
-/// Whether a line contains an ID anywhere, even a damaged one.
+/// Whether a line contains a blob or patch ID anywhere, even a damaged one. A title can mention a Sui address.
 fn contains_id_like_text(record: &StringRecord) -> bool {
     let is_id_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     let has_mixed_case = |word: &str| {
@@ -202,7 +202,8 @@ fn contains_id_like_text(record: &StringRecord) -> bool {
     };
     let mut words = record.iter().flat_map(|cell| cell.split(move |c: char| !is_id_char(c)));
     words.any(|word| {
-        word.parse::<WalrusRef>().is_ok() || (30..=60).contains(&word.len()) && has_mixed_case(word)
+        word.parse::<WalrusRef>().is_ok_and(|id| id.blob().is_some())
+            || (30..=60).contains(&word.len()) && has_mixed_case(word)
     })
 }
 

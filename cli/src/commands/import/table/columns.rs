@@ -168,7 +168,8 @@ impl ColumnLayout {
             .filter(|index| !self.ids.contains(index) && self.media_type != Some(*index));
         let unknown: Vec<usize> = unknown.filter(|index| !values(*index).is_empty()).collect();
         let is_text = |index: &usize| {
-            values(*index).into_iter().any(|it| !is_numeric(it) && !is_content_id(it))
+            let mut cells = values(*index).into_iter();
+            cells.any(|it| is_object_id(it) || !(is_numeric(it) || is_content_id(it)))
         };
         let texts: Vec<usize> = unknown.iter().copied().filter(is_text).collect();
         let are_file_names = |index: &usize| {
@@ -310,17 +311,19 @@ fn guess_file_name_cell<'a>(record: &'a StringRecord, content: &WalrusRef) -> &'
     let cells = || record.iter().map(str::trim).filter(|cell| !cell.is_empty());
     let mut texts = cells().filter(|cell| !is_content_id(cell));
     let Some(first) = texts.next() else {
-        let is_other_object = |cell: &&str| {
-            let id = cell.parse::<WalrusRef>();
-            !cell.contains('/') && id.is_ok_and(|id| id.blob().is_none() && id != *content)
-        };
-        return cells().find(is_other_object).unwrap_or_default();
+        let object = cells().find(|cell| is_object_id(cell) && content.blob().is_some());
+        return object.unwrap_or_default();
     };
     texts.find(|cell| is_numeric(first) && has_extension(cell)).unwrap_or(first)
 }
 
 fn is_content_id(cell: &str) -> bool {
     cell.parse::<WalrusRef>().is_ok()
+}
+
+/// Whether a cell is a Sui object ID, and not a URL with one.
+fn is_object_id(cell: &str) -> bool {
+    !cell.contains('/') && matches!(cell.parse::<WalrusRef>(), Ok(WalrusRef::Object(_)))
 }
 
 /// Whether a cell is a number, a size or a date.

@@ -96,6 +96,8 @@ fn the_most_specific_id_wins_under_any_title() {
         (format!("id,name,image\n{object},a,{other}"), format!("a={other}")),
         (format!("name,objectId\na,{object}"), format!("a={object}")),
         (format!("{object},{other}"), format!("{object}={other}")),
+        (format!("nft,blobId\n{object},{other}"), format!("{object}={other}")),
+        (format!("Blobs of {object}\nname,id\na,{other}"), format!("a={other}")),
         (format!("{patch}\n{quilt}\n{object}"), format!("{patch}={patch} ={quilt} ={object}")),
         (format!("[draft] a,{other}"), format!("[draft] a={other}")),
     ] {
