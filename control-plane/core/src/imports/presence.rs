@@ -87,14 +87,16 @@ impl ContentPresenceProber {
         pick_edges(&self.nodes, &self.http)
     }
 
-    /// Picks an edge, followed by aggregators.
+    /// Picks an edge and aggregators, in the order in which to query them.
     pub(super) fn endpoints_to_probe(&self) -> Vec<Aggregator> {
-        // With `content.only = "pinned"`, an edge returns 403 for uncached content, even to a control plane.
-        let is_pinned_only = self.nodes.sessions.any_serves_only(ContentOnly::Pinned);
-        let edges = if is_pinned_only { Vec::new() } else { self.edges() };
-        let aggregators = pick_aggregators(&self.health).into_iter();
-        let edges = edges.into_iter().take(MAX_EDGES_PER_PROBE);
-        edges.chain(aggregators.take(MAX_AGGREGATORS_PER_PROBE)).collect()
+        let edges = self.edges().into_iter().take(MAX_EDGES_PER_PROBE);
+        let aggregators = pick_aggregators(&self.health);
+        let aggregators = aggregators.into_iter().take(MAX_AGGREGATORS_PER_PROBE);
+        // With `content.only = "pinned"`, an edge returns 403 for uncached content, but may have the only reachable copy of a pin.
+        if self.nodes.sessions.any_serves_only(ContentOnly::Pinned) {
+            return aggregators.chain(edges).collect();
+        }
+        edges.chain(aggregators).collect()
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) async fn measure_warm_quilts(
 }
 
 async fn request_length(sources: &ContentPresenceProber, quilt: BlobId) -> Option<u64> {
-    // The edge comes last: it would fetch the quilt, whereas an aggregator reads only its metadata.
+    // Aggregators go before an edge that would fetch the quilt, because they read only its metadata.
     for source in sources.endpoints_to_probe().into_iter().rev() {
         let response = timeout(SOURCE_TIMEOUT, Box::pin(source.blob_length(&quilt))).await;
         if let Ok(Ok(length @ 1..)) = response {
