@@ -56,7 +56,10 @@ impl QuiltInspector {
     ) -> Result<BlobKind, Refusal> {
         let content = ContentId::Blob(blob);
         let refusal = |failure: ProbeFailure| failure.into_refusal(content);
-        if !self.indexes.contains_key(&blob) {
+        // A pending entry proves nothing: a forged patch ID can name any blob as its quilt.
+        let is_known_quilt =
+            self.indexes.get(&blob).is_some_and(|entry| matches!(entry.get(), Some(Ok(_))));
+        if !is_known_quilt {
             let bytes = sources.length(content).await.map_err(refusal)?;
             // An aggregator returns 500 for the index of a plain blob, as it does for its own failures.
             if Shape::of(self.encoding, bytes).is_err()
