@@ -211,8 +211,9 @@ impl ListImport {
 fn renewal_cost(results: &[ListedResult]) -> Option<u64> {
     let due = results.iter().filter(|result| result.renewal_cost_frost > 0);
     let costs = due.map(|result| {
-        let blob = result.content_id.parse::<ContentId>().ok().map(|content| content.blob());
-        (blob, result.renewal_cost_frost)
+        let blob = result.content_id.parse::<ContentId>().map(|content| content.blob());
+        // A result without an ID counts by itself, so that the estimate is never too low.
+        (blob.map_err(|_| result.name.as_str()), result.renewal_cost_frost)
     });
     BTreeMap::from_iter(costs).into_values().reduce(u64::saturating_add)
 }
@@ -271,6 +272,12 @@ mod tests {
         };
         assert_eq!(renewal_cost(&results([5, 70, 70])), Some(75));
         assert_eq!(renewal_cost(&results([0; 3])), None);
+        let without_ids = ["a", "b"].map(|name| ListedResult {
+            name: name.to_owned(),
+            renewal_cost_frost: 5,
+            ..ListedResult::default()
+        });
+        assert_eq!(renewal_cost(&without_ids), Some(10));
     }
 
     #[test]
