@@ -8,7 +8,7 @@ use std::{
 use wcdn_gossip::frame::IssuerKey;
 use wcdn_proto::{
     BlobId, ByteSize, ContentId, Events, KeyId, NodeId, ObjectId, OriginName, QuiltPatchId, Region,
-    Scopes, Span,
+    Scopes, Span, WalrusRef,
     audit::{AuditChain, AuditEntry, AuditHash, AuditLine},
     link::{Link, LinkToken},
 };
@@ -34,6 +34,7 @@ pub fn ids(data: &[u8]) {
     only_form::<Link>(text);
     only_form::<LinkToken>(text);
     some_form::<ObjectId>(text);
+    some_form::<WalrusRef>(text);
     some_form::<IssuerKey>(text);
     some_form::<ByteSize>(text);
     some_form::<Span>(text);
