@@ -1455,9 +1455,11 @@ export type LinkImage = {
 
 /** A request to add files to a vault when their content is already stored on Walrus. */
 export type LinkList = {
+  /** The `next` value of the previous response to the same request. Omit it for the first page. */
+  cursor?: string | null;
   /** Preview the import without adding any files. */
   dryRun?: boolean;
-  /** Up to 100 files to add. */
+  /** Up to 100 files or quilts to add. */
   files: ListedFile[];
   /**
    * Renew the files, including those that were imported before. The vault must renew. By default, WCDN buys no storage
@@ -1493,18 +1495,24 @@ export type LinkSecret = {
 
 export type ListedFile = {
   /**
-   * ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
-   * ID).
+   * A blob, quilt, quilt patch or Sui object ID, or the URL of the content on an aggregator or edge. A blob ID can
+   * be decimal. A quilt (a batch of files in one blob) is imported as its files.
    */
   blobId: string;
   contentType?: string | null;
-  name: string;
+  /**
+   * Name of the file in the vault. For a quilt, the name of one of its files, or a folder that ends with `/` for
+   * all of them. If omitted, a file in a quilt keeps its name, and any other file is named after its ID.
+   */
+  name?: string;
   /** Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected. */
   size?: number | null;
   tags?: string[];
 };
 
 export type ListedResult = {
+  /** Blob ID or quilt patch ID of the file. Null if the file was not added. */
+  blobId?: string | null;
   /** Error code, if the file was not added. */
   code?: string | null;
   /** ID of the added file. Null in a dry run, or if the file was not added. */
@@ -1524,6 +1532,9 @@ export type ListedResult = {
 
 /** The result of importing each file in the request. */
 export type ListedResults = {
+  /** Null unless the request's quilts have more files. To import them, send the request again with this `cursor`. */
+  next?: string | null;
+  /** Up to 100 results, in the order of the request. A quilt has one for each of its files. */
   results: ListedResult[];
 };
 

@@ -1125,7 +1125,8 @@ class Operations(BaseClient):
         """Import files that are already on Walrus
 
         Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
-        the import adds a new version of that file.
+        the import adds a new version of that file. A quilt is imported as its files, 100 per request: while `next` is
+        not null, send the same request again with that `cursor`.
 
         Requires an API key with the scope `files:write`.
         """

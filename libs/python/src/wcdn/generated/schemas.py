@@ -1725,10 +1725,12 @@ class LinkImage(TypedDict):
 class LinkList(TypedDict):
     """A request to add files to a vault when their content is already stored on Walrus."""
 
+    cursor: NotRequired[str | None]
+    """The `next` value of the previous response to the same request. Omit it for the first page."""
     dryRun: NotRequired[bool]
     """Preview the import without adding any files."""
     files: list[ListedFile]
-    """Up to 100 files to add."""
+    """Up to 100 files or quilts to add."""
     renew: NotRequired[bool]
     """Renew the files, including those that were imported before. The vault must renew. By default, WCDN buys no storage
     for them.
@@ -1763,17 +1765,22 @@ class LinkSecret(TypedDict):
 
 class ListedFile(TypedDict):
     blobId: str
-    """ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
-    ID).
+    """A blob, quilt, quilt patch or Sui object ID, or the URL of the content on an aggregator or edge. A blob ID can
+    be decimal. A quilt (a batch of files in one blob) is imported as its files.
     """
     contentType: NotRequired[str | None]
-    name: str
+    name: NotRequired[str]
+    """Name of the file in the vault. For a quilt, the name of one of its files, or a folder that ends with `/` for
+    all of them. If omitted, a file in a quilt keeps its name, and any other file is named after its ID.
+    """
     size: NotRequired[int | None]
     """Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected."""
     tags: NotRequired[list[str]]
 
 
 class ListedResult(TypedDict):
+    blobId: NotRequired[str | None]
+    """Blob ID or quilt patch ID of the file. Null if the file was not added."""
     code: NotRequired[str | None]
     """Error code, if the file was not added."""
     id: NotRequired[str | None]
@@ -1793,7 +1800,10 @@ class ListedResult(TypedDict):
 class ListedResults(TypedDict):
     """The result of importing each file in the request."""
 
+    next: NotRequired[str | None]
+    """Null unless the request's quilts have more files. To import them, send the request again with this `cursor`."""
     results: list[ListedResult]
+    """Up to 100 results, in the order of the request. A quilt has one for each of its files."""
 
 
 class LogEvent(TypedDict):
