@@ -104,6 +104,7 @@ export function SuspendTenantDialog({ name, close }: Props) {
       command={wcdnCommand("tenants suspend", [name], { reason, wait: true })}
     >
       <p className="mb-3">{text.detail}</p>
+      <p className="mb-3">{text.blobUrls}</p>
       <ReasonField label={text.reason} hint={text.reasonHint} value={input} onChange={setInput} />
     </ConfirmDialog>
   );
