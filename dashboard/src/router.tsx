@@ -2,6 +2,7 @@
 
 import { createRouter } from "@tanstack/react-router";
 import { CircleX } from "lucide-react";
+import { parseSearch, stringifySearch } from "@/format/search";
 import { words } from "@/shell/words";
 import { Panel } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
@@ -9,6 +10,8 @@ import { routeTree } from "./routeTree.gen";
 
 export const router = createRouter({
   routeTree,
+  parseSearch,
+  stringifySearch,
   defaultPreload: "intent",
   scrollRestoration: true,
   defaultErrorComponent: ({ error }) => (

@@ -6,6 +6,7 @@ import { render, screen } from "@testing-library/react";
 import { useLiveStatus } from "@/api/live";
 import { queryClient } from "@/api/queries";
 import { setApiFetch, signIn } from "@/api/session";
+import { parseSearch, stringifySearch } from "@/format/search";
 import { routeTree } from "@/routeTree.gen";
 import { useSecretDialogs } from "@/ui/one-time-secret/store";
 import { type MockHandlers, mockControlPlane } from "./control-plane";
@@ -32,6 +33,8 @@ export async function visitPage(path: string, handlers: MockHandlers = {}) {
   await signIn("wcdn_demo");
   const router = createRouter({
     routeTree,
+    parseSearch,
+    stringifySearch,
     history: createMemoryHistory({ initialEntries: [path] }),
   });
   const page = render(

@@ -18,7 +18,7 @@ describe("the page of the audit log", () => {
   });
 
   it("shows what a change removed and added", async () => {
-    await visitPage("/audit?entry=%221838%22", handlers);
+    await visitPage("/audit?entry=1838", handlers);
     expect((await screen.findByText("10.4.0.0/16")).closest("li")?.textContent).toContain("Added");
     expect(screen.getByText("50", { selector: "bdi" }).closest("li")?.textContent).toContain(
       "Removed",

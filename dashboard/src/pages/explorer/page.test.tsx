@@ -50,6 +50,26 @@ describe("the explorer", () => {
     expect([...requested]).toEqual([url, BLOB]);
   });
 
+  it("opens a link with a decimal blob ID", async () => {
+    const decimal =
+      "115266429928251495341554418733506437537355316002977678939293217155078572499932";
+    const requested = new Set<string>();
+    await visitPage(`/explorer?id=${decimal}`, {
+      explain: ({ id }) => {
+        requested.add(id);
+        return { id, blocked: false, pinned: false, nodes: [], resolvedByHost: false };
+      },
+    });
+    expect(await screen.findByText("Blob ID")).toBeTruthy();
+    expect(screen.getByDisplayValue(decimal)).toBeTruthy();
+    expect([...requested]).toEqual(["3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4"]);
+  });
+
+  it.each(["2024", "1.10", "1e3", "true"])("opens a link that searches for %s", async (text) => {
+    await visitPage(`/explorer?id=${text}`);
+    expect(await screen.findByDisplayValue(text)).toBeTruthy();
+  });
+
   it("shows the cause and the fix of a failing URL as text", async () => {
     const url = "https://cdn.example/cdn/n/photos/cat.jpg";
     const { container } = await visitPage(`/explorer?id=${encodeURIComponent(url)}`, {
