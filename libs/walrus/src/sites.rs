@@ -1,6 +1,7 @@
 //! A Sui full node client that reads Walrus Sites, SuiNS names and blob objects.
 //!
 //! - `names`, `objects`, `fields`, `blobs`: results, and how they are parsed from responses
+//! - `transactions`: who sent an object, and which objects of an address have changed
 //! - `layout`: BCS formats of the Move types
 //! - `error`: classification of failed calls
 //!
@@ -15,30 +16,37 @@ mod names;
 mod objects;
 #[cfg(test)]
 mod tests;
+mod transactions;
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock},
+};
 
 use bytes::Bytes;
 use tonic::{Code, Response, metadata::MetadataMap};
 use wcdn_types::ObjectId;
 
 pub use self::{
-    blobs::{BlobsPage, OwnedBlob},
+    blobs::{BlobObject, BlobsPage, OwnedBlob},
     error::SuiError,
     fields::FieldsPage,
     names::{NameLookup, SuiNsRecord},
     objects::{ObjectKind, SiteObject},
+    transactions::{BlobChanges, HistoryPosition, MAX_BATCH_TRANSACTIONS},
 };
 use crate::{
     BaseUrl, FullNode, Headers, HttpClient,
-    full_node::{BATCH_GET_OBJECTS_PATH, connection::Connection, object_request},
+    full_node::{
+        BATCH_GET_OBJECTS_PATH, connection::Connection, field::named_field_id, object_request,
+    },
     sui::{
         BatchGetObjectsRequest, FieldMask, GetServiceInfoRequest, GetServiceInfoResponse,
         ListDynamicFieldsRequest, ListOwnedObjectsRequest, LookupNameRequest, Object, Timestamp,
     },
 };
 
-/// Maximum number of objects in one call of [`SuiClient::versions`].
+/// Maximum number of objects in one call, such as [`SuiClient::versions`].
 pub const MAX_BATCH_OBJECTS: usize = 1_000;
 
 /// Maximum length of a resource's path in bytes.
@@ -189,11 +197,39 @@ impl SuiClient {
             owner: Some(owner.to_string()),
             page_size: Some(PAGE_SIZE),
             page_token,
-            read_mask: Some(read_mask(&["object_id", "owner", "object_type", "contents"])),
+            read_mask: Some(read_mask(&blobs::BLOB_MASK)),
             object_type: Some(format!("{walrus_package}::{}", blobs::BLOB_TYPE)),
         };
         let response = self.connection().call(LIST_OWNED_OBJECTS_PATH, request).await?;
         observe(response, |page| BlobsPage::parse(walrus_package, owner, page))
+    }
+
+    /// Returns each object in order, or `None` if it does not exist, is wrapped in another object, or is no Walrus blob.
+    pub async fn blob_objects(
+        &self,
+        walrus_package: &ObjectId,
+        ids: &[ObjectId],
+    ) -> Result<Observed<Vec<Option<BlobObject>>>, SuiError> {
+        let parse = |object: Object| BlobObject::parse(walrus_package, object);
+        let Observed { value, checkpoint } = self.objects(ids, &blobs::BLOB_MASK, parse).await?;
+        Ok(Observed { value: value.into_iter().map(Option::flatten).collect(), checkpoint })
+    }
+
+    /// Returns the attributes of each blob object in order, such as `content-type`.
+    pub async fn blob_attributes(
+        &self,
+        ids: &[ObjectId],
+    ) -> Result<Observed<Vec<BTreeMap<String, String>>>, SuiError> {
+        let fields: Vec<ObjectId> =
+            ids.iter().map(|id| named_field_id(id, blobs::ATTRIBUTES_FIELD)).collect();
+        let parse = |field: Object| {
+            let contents = field.contents.as_ref();
+            required(contents.and_then(|it| layout::attributes(it.value())), "contents")
+        };
+        let Observed { value, checkpoint } =
+            self.objects(&fields, &["object_id", "contents"], parse).await?;
+        let value = value.into_iter().map(Option::unwrap_or_default).collect();
+        Ok(Observed { value, checkpoint })
     }
 
     /// Reads one object as a batch, where "not found" cannot be confused with a failure of the whole call.

@@ -172,8 +172,8 @@ impl ExpiryJob {
             });
             let page = response.await?.value;
             for object in &page.blobs {
-                if let Some(blob) = blobs.get_mut(&object.id) {
-                    blob.add_object(object);
+                if let Some(blob) = blobs.get_mut(&object.blob.id) {
+                    blob.add_object(&object.blob);
                 }
             }
             page_token = page.next;

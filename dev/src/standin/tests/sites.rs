@@ -138,11 +138,11 @@ async fn the_owner_of_a_site_owns_its_blob_objects() {
     let site = client.site_object(&PACKAGE, &APP).await.unwrap().value.unwrap();
     standin.sites.set_end_epoch(PAGES, 36);
     let page = client.owned_blobs(&package, &site.owner.unwrap(), None).await.unwrap().value;
-    let mut blobs: Vec<_> = page.blobs.iter().map(|blob| (blob.size, blob.end_epoch)).collect();
+    let mut blobs: Vec<_> = page.blobs.iter().map(|it| (it.blob.size, it.blob.end_epoch)).collect();
     blobs.sort();
     assert_eq!(blobs[..5], [(6, 87), (6, 87), (7, 87), (8, 87), (10, 87)]);
     assert_eq!((blobs.len(), blobs[5].1), (6, 36));
-    assert!(page.blobs.iter().all(|blob| blob.is_certified));
+    assert!(page.blobs.iter().all(|it| it.blob.is_certified));
 }
 
 #[tokio::test]

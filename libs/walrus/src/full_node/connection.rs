@@ -1,9 +1,9 @@
-//! Unary gRPC calls to a full node.
+//! Unary and server-streaming gRPC calls to a full node.
 
 use std::time::Duration;
 
 use http::{StatusCode, uri::PathAndQuery};
-use tonic::{Request, Response, Status, client::Grpc, transport::Channel};
+use tonic::{Request, Response, Status, Streaming, client::Grpc, transport::Channel};
 use tonic_prost::ProstCodec;
 use tower::ServiceExt as _;
 
@@ -29,12 +29,32 @@ impl Connection {
         Self { channel, headers: node.headers.clone() }
     }
 
-    /// Calls the method at `path`.
+    /// Calls the unary method at `path`.
     pub(crate) async fn call<Q, A>(
         &self,
         path: &'static str,
         message: Q,
     ) -> Result<Response<A>, Status>
+    where
+        Q: prost::Message + 'static,
+        A: prost::Message + Default + 'static,
+    {
+        let mut answer = None;
+        let keep_first = |message: A| {
+            answer.get_or_insert(message);
+        };
+        let response = self.stream(path, message, keep_first).await?;
+        let answer = answer.ok_or_else(|| Status::internal("the response has no message"))?;
+        Ok(response.map(|()| answer))
+    }
+
+    /// Calls the method at `path`, and passes each message of the response to `on_message`.
+    pub(crate) async fn stream<Q, A>(
+        &self,
+        path: &'static str,
+        message: Q,
+        mut on_message: impl FnMut(A) + Send,
+    ) -> Result<Response<()>, Status>
     where
         Q: prost::Message + 'static,
         A: prost::Message + Default + 'static,
@@ -46,8 +66,14 @@ impl Connection {
         let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
         let call = async move {
             grpc.ready().await?;
-            grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::<Q, A>::default())
-                .await
+            let path = PathAndQuery::from_static(path);
+            let response: Response<Streaming<A>> =
+                grpc.server_streaming(request, path, ProstCodec::<Q, A>::default()).await?;
+            let (metadata, mut messages, extensions) = response.into_parts();
+            while let Some(message) = messages.message().await? {
+                on_message(message);
+            }
+            Ok::<_, Status>(Response::from_parts(metadata, (), extensions))
         };
         // The timeout of tonic ends when the response headers arrive.
         tokio::time::timeout(CALL_TIMEOUT, Box::pin(call)).await.unwrap_or_else(|_| {

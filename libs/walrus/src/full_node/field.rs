@@ -3,18 +3,33 @@
 use blake2b_simd::Params;
 use wcdn_types::ObjectId;
 
+use crate::bcs::put_string;
+
 /// Domain separator for dynamic field IDs.
 const CHILD_OBJECT_DOMAIN: u8 = 0xf0;
 
 /// BCS type tag of `u64`.
 const U64_TYPE_TAG: u8 = 2;
 
+/// BCS type tag of `vector<u8>`.
+const BYTES_TYPE_TAG: [u8; 2] = [6, 1];
+
 /// Returns the ID of the dynamic field of `parent` with a `u64` key.
 pub fn field_id(parent: &ObjectId, key: u64) -> ObjectId {
+    derive_id(parent, &key.to_le_bytes(), &[U64_TYPE_TAG])
+}
+
+/// Returns the ID of the dynamic field of `parent` whose key is the bytes of `name`.
+pub(crate) fn named_field_id(parent: &ObjectId, name: &str) -> ObjectId {
+    let mut key = Vec::new();
+    put_string(&mut key, name);
+    derive_id(parent, &key, &BYTES_TYPE_TAG)
+}
+
+fn derive_id(parent: &ObjectId, key: &[u8], type_tag: &[u8]) -> ObjectId {
     let mut hash = Params::new().hash_length(32).to_state();
     hash.update(&[CHILD_OBJECT_DOMAIN]).update(parent.as_bytes());
-    // The length of the key, the key, and its type.
-    hash.update(&8_u64.to_le_bytes()).update(&key.to_le_bytes()).update(&[U64_TYPE_TAG]);
+    hash.update(&(key.len() as u64).to_le_bytes()).update(key).update(type_tag);
     let hash = hash.finalize();
     ObjectId::from_bytes(hash.as_bytes().try_into().expect("it has 32 bytes"))
 }

@@ -5,6 +5,7 @@
 mod names;
 mod protobuf;
 mod state;
+mod transactions;
 #[cfg(test)]
 mod wire_tests;
 
@@ -14,6 +15,12 @@ pub use self::{
     state::{
         Balance, DynamicField, GetBalanceRequest, GetBalanceResponse, ListDynamicFieldsRequest,
         ListDynamicFieldsResponse, ListOwnedObjectsRequest, ListOwnedObjectsResponse,
+    },
+    transactions::{
+        AffectedAddressFilter, BatchGetTransactionsRequest, BatchGetTransactionsResponse,
+        ChangedObject, ExecutedTransaction, GetTransactionResult, ListTransactionsRequest,
+        ListTransactionsResponse, QueryEnd, QueryOptions, Transaction, TransactionEffects,
+        TransactionFilter, TransactionLiteral, TransactionTerm, Watermark,
     },
 };
 
@@ -76,6 +83,7 @@ pub struct GetObjectResult {
 
 /// An object, or the error from fetching it.
 #[derive(Clone, PartialEq, prost::Oneof)]
+#[allow(clippy::large_enum_variant, reason = "nearly every result is an object")]
 pub enum Found {
     /// The requested object.
     #[prost(message, tag = "1")]
@@ -114,6 +122,9 @@ pub struct Object {
     /// The object's contents.
     #[prost(message, optional, tag = "8")]
     pub contents: Option<Bcs>,
+    /// Digest of the transaction that last changed the object.
+    #[prost(string, optional, tag = "10")]
+    pub previous_transaction: Option<String>,
     /// The rendered Display template of the object's type.
     #[prost(message, optional, tag = "102")]
     pub display: Option<Display>,

@@ -10,12 +10,15 @@
 //! Redirects    = [pattern | location | status u16]
 //! Blob         = id (32) | registration epoch u32 | blob ID (32) | size u64 | encoding u8 | certification epoch u32?
 //!              | storage id (32) | start epoch u32 | end epoch u32 | …
+//! Attributes   = field id (32) | field name | [key | value]
 //! ```
 //!
 //! Each function returns `None` for a malformed value.
 
 #[cfg(test)]
 pub(super) mod tests;
+
+use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use wcdn_types::{
@@ -83,6 +86,15 @@ pub(super) fn blob(contents: &[u8]) -> Option<OwnedBlob> {
     let is_certified = reader.option(Reader::u32)?.is_some();
     let (_storage_id, _start_epoch) = (reader.array::<32>()?, reader.u32()?);
     Some(OwnedBlob { id, size, end_epoch: reader.u32()?, is_certified })
+}
+
+/// Parses the dynamic field that holds the attributes of a blob object.
+pub(super) fn attributes(field: &[u8]) -> Option<BTreeMap<String, String>> {
+    read_all(field, |reader| {
+        let _id = reader.array::<32>()?;
+        let _name = reader.bytes()?;
+        reader.map()
+    })
 }
 
 /// Returns the bytes of a file's blob ID or patch ID.

@@ -4,7 +4,7 @@ use tonic::{Code, Status};
 use wcdn_types::ObjectId;
 
 use super::{SuiError, layout, printable, required, split_type, verify_id};
-use crate::sui::{BatchGetObjectsResponse, Found, Object};
+use crate::sui::{BatchGetObjectsResponse, Found, Object, Owner};
 
 const SITE_TYPE: &str = "site::Site";
 
@@ -57,10 +57,14 @@ impl SiteObject {
         } else {
             ObjectKind::Other
         };
-        let owner = object.owner.filter(|owner| ADDRESS_OWNER_KINDS.contains(&owner.kind()));
-        let owner = owner.and_then(|owner| owner.address().parse().ok());
+        let owner = object.owner.as_ref().and_then(owning_address);
         Ok(Self { version: required(object.version, "version")?, owner, kind })
     }
+}
+
+/// Returns the owner, if it is an address.
+pub(super) fn owning_address(owner: &Owner) -> Option<ObjectId> {
+    owner.address().parse().ok().filter(|_| ADDRESS_OWNER_KINDS.contains(&owner.kind()))
 }
 
 /// Parses one result for each of `ids`, which is `None` if the object does not exist.

@@ -40,6 +40,7 @@ fn site() -> Object {
         owner: Some(Owner { kind: Some(1), address: Some(OTHER.to_string()) }),
         object_type: Some(format!("{PACKAGE}::site::Site")),
         contents: bcs(&[SITE.as_bytes(), &string("Do\u{1b}cs\n")[..], &[0; 5]].concat()),
+        previous_transaction: Some("Digest".to_owned()),
         display: None,
     }
 }
@@ -271,7 +272,13 @@ async fn owned_blobs_are_listed_by_type_and_owner() {
     assert_eq!(path, "/sui.rpc.v2.StateService/ListOwnedObjects");
     let request = ListOwnedObjectsRequest::decode(request).unwrap();
     assert_eq!((request.owner, request.object_type), (Some(OTHER.to_string()), blob_type));
-    let blobs = vec![layout::blob(&contents).unwrap()];
+    let blobs = vec![BlobObject {
+        id: SITE,
+        version: 7,
+        owner: Some(OTHER),
+        last_transaction: "Digest".to_owned(),
+        blob: layout::blob(&contents).unwrap(),
+    }];
     assert_eq!(result, observed(BlobsPage { blobs, next: None }));
     assert!(is_malformed(list(blob, SITE).await.0));
     assert!(is_malformed(list(Object { contents: bcs(&contents), ..site() }, OTHER).await.0));

@@ -119,3 +119,59 @@ fn a_balance_has_a_total_and_two_parts() {
         b"\x0a\x09\x0a\x01T\x18\x07\x20\x02\x28\x05",
     );
 }
+
+#[test]
+fn transactions_have_a_sender_and_changed_objects() {
+    assert_wire(Object { previous_transaction: text("d"), ..Object::default() }, b"\x52\x01d");
+    let read_mask = Some(FieldMask::default());
+    assert_wire(
+        BatchGetTransactionsRequest { digests: vec!["d".to_owned()], read_mask },
+        b"\x0a\x01d\x12\x00",
+    );
+    let changed = ChangedObject {
+        object_id: text("i"),
+        input_owner: Some(Owner::default()),
+        output_owner: Some(Owner::default()),
+        object_type: text("T"),
+    };
+    let executed = ExecutedTransaction {
+        digest: text("d"),
+        transaction: Some(Transaction { sender: text("s") }),
+        effects: Some(TransactionEffects { changed_objects: vec![changed] }),
+    };
+    assert_wire(
+        executed,
+        b"\x0a\x01d\x12\x03\x2a\x01s\x22\x0c\x62\x0a\x0a\x01i\x2a\x00\x4a\x00\x5a\x01T",
+    );
+    let result = GetTransactionResult {
+        transaction: Some(ExecutedTransaction::default()),
+        error: Some(Status::default()),
+    };
+    assert_wire(
+        BatchGetTransactionsResponse { transactions: vec![result] },
+        b"\x0a\x04\x0a\x00\x12\x00",
+    );
+}
+
+#[test]
+fn transactions_are_listed_by_address_up_to_a_watermark() {
+    let affected_address = Some(AffectedAddressFilter { address: text("a") });
+    let literals = vec![TransactionLiteral { affected_address }];
+    assert_wire(
+        ListTransactionsRequest {
+            read_mask: Some(FieldMask::default()),
+            start_checkpoint: Some(7),
+            filter: Some(TransactionFilter { terms: vec![TransactionTerm { literals }] }),
+            options: Some(QueryOptions { limit: Some(9), after: bytes("c") }),
+        },
+        b"\x0a\x00\x10\x07\x22\x09\x0a\x07\x0a\x05\x1a\x03\x0a\x01a\x2a\x05\x08\x09\x12\x01c",
+    );
+    assert_wire(
+        ListTransactionsResponse {
+            transaction: Some(ExecutedTransaction::default()),
+            watermark: Some(Watermark { cursor: bytes("c"), checkpoint: Some(7) }),
+            end: Some(QueryEnd { reason: Some(5) }),
+        },
+        b"\x0a\x00\x12\x05\x0a\x01c\x10\x07\x1a\x02\x08\x05",
+    );
+}

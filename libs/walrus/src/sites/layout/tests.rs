@@ -128,6 +128,13 @@ fn blobs_have_an_end_epoch() {
 }
 
 #[test]
+fn attributes_follow_the_id_and_the_name_of_their_field() {
+    let field = [vec![0xaa; 32], string("metadata"), vec![1], string("k"), string("v")].concat();
+    assert_eq!(attributes(&field), Some(BTreeMap::from([("k".to_owned(), "v".to_owned())])));
+    assert_eq!(attributes(&field[..field.len() - 1]), None);
+}
+
+#[test]
 fn huge_lengths_are_rejected_without_allocating() {
     let huge = hex("ffffffff0f 0000");
     assert_eq!((routes(&huge), redirects(&huge)), (None, None));
@@ -149,6 +156,9 @@ proptest! {
         prop_assert!(size <= bytes.len() && redirects.capacity() <= 4 + bytes.len());
         prop_assert!(site_name(&bytes).is_none_or(|name| name.capacity() < bytes.len()));
         prop_assert!(blob(&bytes).is_none() || bytes.len() >= 118);
+        let pairs = attributes(&[&[0; 33], &bytes[..]].concat()).unwrap_or_default();
+        let size: usize = pairs.iter().map(|(key, value)| 2 + key.len() + value.len()).sum();
+        prop_assert!(size <= bytes.len());
     }
 
     #[test]
