@@ -29,6 +29,8 @@ pub(crate) mod socket;
 mod storage_node;
 mod store;
 mod symbols;
+mod wallet_routes;
+pub mod wallets;
 
 use std::{collections::HashMap, io, path::PathBuf, sync::Arc, time::Duration};
 
@@ -55,6 +57,7 @@ use self::{
     sites::Sites,
     socket::{Cut, Socket},
     store::Store,
+    wallets::Wallets,
 };
 use crate::latency::Latency;
 
@@ -111,6 +114,8 @@ pub struct Standin {
     pub chain: Arc<Chain>,
     /// Publishes Walrus Sites on the chain.
     pub sites: Sites,
+    /// Stores, sends, extends and deletes blobs with users' own wallets.
+    pub wallets: Wallets,
     publisher: Arc<Daemon>,
     store: Arc<Store>,
     latency: Arc<Mutex<Latency>>,
@@ -245,6 +250,7 @@ impl Standin {
             full_nodes: vec![Arc::clone(&full_node)],
             full_node,
             sites: Sites::new(Arc::clone(&chain), Arc::clone(&store)),
+            wallets: Wallets::new(Arc::clone(&chain), Arc::clone(&store)),
             chain,
             publisher,
             store,

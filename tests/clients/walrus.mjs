@@ -35,6 +35,9 @@ const walrus = new WalrusClient({
   storageNodeClientOptions: { timeout: 600_000 },
 });
 
+/** The value of `QUERY_END_REASON_LEDGER_TIP`. */
+const LEDGER_TIP = 5;
+
 const decode = (base64) => Buffer.from(base64, "base64");
 
 async function checkCommitteeAndPrices() {
@@ -81,6 +84,32 @@ async function checkOwnedObjects() {
   assert.deepEqual(ids, expected.purchases.map((purchase) => purchase.objectId).sort());
 }
 
+/** Checks an object that `sender` stored and transferred, and that its owner has not changed since. */
+async function checkTransfer({ objectId, sender, owner, attributes, startCheckpoint }) {
+  assert.deepEqual(await walrus.readBlobAttributes({ blobObjectId: objectId }), attributes);
+  const ledger = sui.ledgerService;
+  const { object } = await ledger.getObject({ objectId, readMask: { paths: ["previous_transaction"] } }).response;
+  const digest = object.previousTransaction;
+  const request = { digests: [digest], readMask: { paths: ["transaction.sender"] } };
+  const { transactions } = await ledger.batchGetTransactions(request).response;
+  assert.equal(transactions[0].result.transaction.transaction.sender, sender);
+
+  const predicate = { oneofKind: "affectedAddress", affectedAddress: { address: owner } };
+  const { responses } = ledger.listTransactions({
+    readMask: { paths: ["digest", "effects.changed_objects"] },
+    startCheckpoint: BigInt(startCheckpoint),
+    filter: { terms: [{ literals: [{ negated: false, predicate }] }] },
+  });
+  const [item, last, ...rest] = await Array.fromAsync(responses);
+  const [changed] = item.transaction.effects.changedObjects;
+  assert.deepEqual(
+    [item.transaction.digest, changed.objectId, changed.inputOwner.address, changed.outputOwner.address],
+    [digest, objectId, sender, owner],
+  );
+  assert.equal(changed.objectType, await walrus.getBlobType());
+  assert.deepEqual([last.end.reason, typeof last.watermark.checkpoint, rest], [LEDGER_TIP, "bigint", []]);
+}
+
 async function checkRead({ blobId, content }) {
   assert.ok(decode(content).equals(await walrus.readBlob({ blobId })), "the SDK decodes other bytes");
 }
@@ -103,6 +132,7 @@ async function checkBalance({ owner, coinType, spendable, unspendable }) {
 await checkCommitteeAndPrices();
 for (const purchase of expected.purchases) await checkPurchase(purchase);
 await checkOwnedObjects();
+await checkTransfer(expected.transfer);
 await checkRead(expected.purchases[0]);
 await checkQuilt(expected.quilt);
 for (const balance of expected.balances) await checkBalance(balance);

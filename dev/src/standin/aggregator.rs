@@ -82,7 +82,7 @@ async fn by_object(
         let is_told = daemon.faults.lock().missing_object_is_404;
         return Err(if is_told { Aip::BLOB_NOT_FOUND.into() } else { internal().into() });
     };
-    let attributes = daemon.store.attributes(&id);
+    let attributes = daemon.store.objects.attributes(object);
     read(&daemon, &id, is_checked, &asked, &attributes).await
 }
 

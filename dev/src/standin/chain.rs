@@ -2,6 +2,7 @@
 
 pub(super) mod blob_object;
 mod epochs;
+pub(super) mod field;
 mod history;
 pub(super) mod layout;
 pub(super) mod ledger;

@@ -1,11 +1,12 @@
 //! A simulated Sui full node that serves the simulator's [`Chain`] over gRPC and gRPC-web, without TLS.
 //!
-//! It implements each [`Method`] of `sui.rpc.v2`, for the current state only. Like public nodes, it allows each client
+//! It implements each [`Method`] of `sui.rpc.v2`, and keeps no old versions of objects. Like public nodes, it allows each client
 //! 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC status.
 
 mod balances;
 mod lists;
 mod objects;
+mod transactions;
 
 use std::{
     collections::HashMap,
@@ -20,6 +21,7 @@ use std::{
 };
 
 use axum::response::{IntoResponse, Response};
+use futures_util::stream;
 use http::{HeaderValue, StatusCode};
 use hyper_util::{
     rt::{TokioExecutor, TokioIo},
@@ -91,6 +93,8 @@ pub struct FullNodeFaults {
     pub field_index_at: Option<Snapshot>,
     /// Raise the version of an object after each page of its dynamic fields.
     pub touches_site_after_page: bool,
+    /// Act as if the transactions before this checkpoint had been pruned.
+    pub pruned_before: u64,
 }
 
 /// A gRPC method that the full node implements.
@@ -100,6 +104,10 @@ pub enum Method {
     GetObject,
     /// `LedgerService/BatchGetObjects`.
     BatchGetObjects,
+    /// `LedgerService/BatchGetTransactions`.
+    BatchGetTransactions,
+    /// `LedgerService/ListTransactions`.
+    ListTransactions,
     /// `LedgerService/GetServiceInfo`.
     GetServiceInfo,
     /// `StateService/ListDynamicFields`.
@@ -123,6 +131,8 @@ struct Call {
 struct Hook(Box<dyn FnOnce() + Send>);
 
 type Request = http::Request<tonic::body::Body>;
+
+type Messages<T> = stream::Iter<std::vec::IntoIter<Result<T, Status>>>;
 
 /// Rate limit of public full nodes.
 const RATE_LIMIT_CALLS: usize = 100;
@@ -213,6 +223,10 @@ impl FullNode {
         match method {
             Method::GetObject => call.respond(request, Call::get_object).await,
             Method::BatchGetObjects => call.respond(request, Call::batch_get_objects).await,
+            Method::BatchGetTransactions => {
+                call.respond(request, Call::batch_get_transactions).await
+            }
+            Method::ListTransactions => call.stream(request, Call::list_transactions).await,
             Method::GetServiceInfo => call.respond(request, Call::get_service_info).await,
             Method::ListDynamicFields => call.respond(request, Call::list_dynamic_fields).await,
             Method::ListOwnedObjects => call.respond(request, Call::list_owned_objects).await,
@@ -262,6 +276,8 @@ impl Method {
         Some(match path.strip_prefix("/sui.rpc.v2.")? {
             "LedgerService/GetObject" => Self::GetObject,
             "LedgerService/BatchGetObjects" => Self::BatchGetObjects,
+            "LedgerService/BatchGetTransactions" => Self::BatchGetTransactions,
+            "LedgerService/ListTransactions" => Self::ListTransactions,
             "LedgerService/GetServiceInfo" => Self::GetServiceInfo,
             "StateService/ListDynamicFields" => Self::ListDynamicFields,
             "StateService/ListOwnedObjects" => Self::ListOwnedObjects,
@@ -287,7 +303,27 @@ impl Call {
             std::future::ready(method(self, request.into_inner()).map(tonic::Response::new))
         });
         let codec = ProstCodec::<Out, In>::default();
-        let mut response = Grpc::new(codec).unary(service, request).await.into_response();
+        self.with_headers(Grpc::new(codec).unary(service, request).await.into_response())
+    }
+
+    /// Like [`Self::respond`], for a method that responds with a stream of messages.
+    async fn stream<In, Out>(
+        &self,
+        request: Request,
+        method: fn(&Self, In) -> Result<Vec<Out>, Status>,
+    ) -> Response
+    where
+        In: prost::Message + Default + 'static,
+        Out: prost::Message + 'static,
+    {
+        let service = tower::service_fn(|request: tonic::Request<In>| {
+            std::future::ready(method(self, request.into_inner()).map(stream_response))
+        });
+        let codec = ProstCodec::<Out, In>::default();
+        self.with_headers(Grpc::new(codec).server_streaming(service, request).await.into_response())
+    }
+
+    fn with_headers(&self, mut response: Response) -> Response {
         let headers = response.headers_mut();
         headers.insert("x-sui-checkpoint-height", self.state.checkpoint.into());
         headers.insert("x-sui-timestamp-ms", self.state.timestamp_ms.into());
@@ -339,6 +375,11 @@ impl fmt::Debug for Hook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Hook")
     }
+}
+
+fn stream_response<T>(messages: Vec<T>) -> tonic::Response<Messages<T>> {
+    let messages: Vec<Result<T, Status>> = messages.into_iter().map(Ok).collect();
+    tonic::Response::new(stream::iter(messages))
 }
 
 fn timestamp(unix_ms: u64) -> Timestamp {

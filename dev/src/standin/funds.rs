@@ -12,11 +12,12 @@ use wcdn_walrus::{Balance, BlobId, ObjectId};
 use super::{
     Daemon,
     answer::{Refusal, internal},
+    chain::blob_object::publisher_wallet,
     faults::Faults,
 };
 
 /// The Sui address of the publisher's paying wallet, which Walrus calls a sub-wallet.
-pub const WALLET_ADDRESS: ObjectId = ObjectId::from_bytes([0x50; 32]);
+pub const WALLET_ADDRESS: ObjectId = publisher_wallet();
 
 /// The Sui address of the publisher's main wallet, to which an operator sends funds.
 pub const MAIN_WALLET_ADDRESS: ObjectId = ObjectId::from_bytes([0x4d; 32]);

@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 
 use axum::{
     Router,
-    extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State},
+    extract::{DefaultBodyLimit, FromRequest, Query, Request, State},
     response::{IntoResponse, Response},
     routing::put,
 };
@@ -33,8 +33,7 @@ use super::{
     chain::{MAX_EPOCHS_AHEAD, blob_object::BlobObject},
     faults::Faults,
     form,
-    funds::MAIN_WALLET_ADDRESS,
-    path_id::IdPathParam,
+    funds::{MAIN_WALLET_ADDRESS, WALLET_ADDRESS},
     store::{Encoded, KeepError, Term},
 };
 
@@ -58,30 +57,6 @@ const UNCONFIRMED: Aip = Aip {
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {
     Router::new().route("/v1/blobs", put(store)).route("/v1/quilts", put(store_quilt))
-}
-
-/// What the real one does not have: it takes a transaction on Sui to change attributes.
-pub(super) fn own_routes() -> Router<Arc<Daemon>> {
-    Router::new().route("/_attributes/{object_id}", put(set_attributes))
-}
-
-/// Takes JSON whatever its `Content-Type`, as the faults do.
-async fn set_attributes(
-    State(daemon): State<Arc<Daemon>>,
-    Path(IdPathParam(object)): Path<IdPathParam<ObjectId>>,
-    body: Bytes,
-) -> Response {
-    let Some(id) = daemon.store.of_object(&object) else {
-        return (StatusCode::NOT_FOUND, "there is no such object\n").into_response();
-    };
-    match serde_json::from_slice::<Tags>(&body) {
-        Ok(attributes) => {
-            let answer = json_response(StatusCode::OK, &json!(attributes));
-            daemon.store.set_attributes(id, attributes);
-            answer
-        }
-        Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")).into_response(),
-    }
 }
 
 /// The parameters of storing; any other is refused.
@@ -161,7 +136,8 @@ async fn store(
     claims.check_request(&parameters, body.len())?;
     let received = Instant::now();
     let blob = daemon.encode(body).await?;
-    Ok(json_response(StatusCode::OK, &daemon.certify(blob, &parameters, received).await?))
+    let stored = daemon.certify(blob, Tags::new(), &parameters, received).await?;
+    Ok(json_response(StatusCode::OK, &stored))
 }
 
 async fn store_quilt(
@@ -190,7 +166,8 @@ async fn store_quilt(
         })
         .collect();
     let files: Vec<Value> = files.into_values().collect();
-    let stored = daemon.certify(blob, &parameters, received).await?;
+    let attributes = Tags::from([("_walrusBlobType".to_owned(), "quilt".to_owned())]);
+    let stored = daemon.certify(blob, attributes, &parameters, received).await?;
     let answer = json!({"blobStoreResult": stored, "storedQuiltBlobs": files});
     Ok(json_response(StatusCode::OK, &answer))
 }
@@ -216,6 +193,7 @@ impl Daemon {
     async fn certify(
         &self,
         blob: Encoded,
+        attributes: Tags,
         parameters: &Parameters,
         received: Instant,
     ) -> Result<Value, Refusal> {
@@ -261,17 +239,13 @@ impl Daemon {
             return Err(internal().into());
         }
         let storing = self.store.put(blob, term).await;
-        let object_id = storing.map_err(|error| failed(&error))?;
-        let object = BlobObject {
-            id: object_id,
-            owner: parameters.object_owner(),
-            blob: id,
-            size: length as u64,
-            storage: storage_id(&object_id),
-            storage_size: purchase.encoded,
-            term,
-        };
-        self.store.lifetimes.set_object(object);
+        let owner = parameters.object_owner();
+        let object_id = self.object_id(storing.map_err(|error| failed(&error))?, owner);
+        let object = BlobObject::new(object_id, owner, id, length as u64, purchase.encoded, term);
+        if !attributes.is_empty() {
+            self.store.objects.set_attributes(object_id, attributes);
+        }
+        self.store.write_object(WALLET_ADDRESS, object);
         self.memory.wallets.consume_registration(&id, &purchase);
         if faults.silent {
             pending::<()>().await;
@@ -286,13 +260,16 @@ impl Daemon {
         }
         Ok(json!({"newlyCreated": created}))
     }
-}
 
-/// Returns the ID of the `Storage` object inside a `Blob` object: the same hex digits in reverse order.
-fn storage_id(object: &ObjectId) -> ObjectId {
-    let mut bytes = object.as_bytes().map(|byte| byte.rotate_left(4));
-    bytes.reverse();
-    ObjectId::from_bytes(bytes)
+    /// Returns the ID of a new object. The main wallet keeps one object per blob, under an ID that is `derived` from the blob's.
+    fn object_id(&self, derived: ObjectId, owner: ObjectId) -> ObjectId {
+        let is_free = self.store.objects.get(&derived).is_none_or(|old| old.owner == owner);
+        if owner == MAIN_WALLET_ADDRESS && is_free {
+            derived
+        } else {
+            ObjectId::from_bytes(rand::random())
+        }
+    }
 }
 
 fn object_json(object: &BlobObject) -> Value {

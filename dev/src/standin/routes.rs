@@ -11,7 +11,9 @@ use axum::{
 };
 use http::{HeaderValue, Method, header};
 
-use super::{Daemon, Kind, aggregator, control, faults, publisher, storage_node, symbols};
+use super::{
+    Daemon, Kind, aggregator, control, faults, publisher, storage_node, symbols, wallet_routes,
+};
 
 /// The routes of a daemon, with what every one has: routes that no fault touches, faults on the others,
 /// and CORS on everything.
@@ -19,7 +21,7 @@ pub(super) fn with_manners(daemon: Arc<Daemon>) -> Router {
     let status = Router::new().route("/status", axum::routing::get(|| async { "OK" }));
     let (routes, always) = match daemon.kind {
         Kind::Publisher => {
-            (publisher::routes(), status.merge(publisher::own_routes()).merge(control::routes()))
+            (publisher::routes(), status.merge(wallet_routes::routes()).merge(control::routes()))
         }
         Kind::Aggregator => {
             (aggregator::routes(), status.route("/_cache", axum::routing::delete(clear_cache)))

@@ -16,13 +16,11 @@ use wcdn_proto::{BlobId, ObjectId};
 
 pub use self::definition::{SiteDefinition, SiteFile, SiteRedirect};
 pub(super) use self::layout::SITE_ID_KEY;
-use self::{
-    blobs::Content,
-    layout::{FieldKey, Purchase},
-};
+use self::{blobs::Content, layout::Purchase};
 use super::{
     chain::{
         Chain,
+        field::FieldKey,
         ledger::{ChainObject, Owner},
     },
     store::{Store, Term},

@@ -1,6 +1,7 @@
 //! The blobs of the stand-in, and what the chain says of them.
 
 mod lifetimes;
+pub(super) mod objects;
 
 use std::{
     collections::HashMap,
@@ -18,13 +19,11 @@ use tokio::{
     task::spawn_blocking,
     time::Instant,
 };
-use wcdn_walrus::{
-    BlobId, BlobTooLarge, Encoding, ObjectId, SliverHashes, quilt::Tags, symbols::Symbols,
-};
+use wcdn_walrus::{BlobId, BlobTooLarge, Encoding, ObjectId, SliverHashes, symbols::Symbols};
 
-use self::lifetimes::Lifetimes;
 pub(super) use self::lifetimes::Term;
-use super::chain::Chain;
+use self::{lifetimes::Lifetimes, objects::BlobObjects};
+use super::chain::{Chain, blob_object::BlobObject};
 
 /// Blobs by id, in memory and, if there is a folder, in files named by their ids.
 ///
@@ -36,8 +35,7 @@ pub(super) struct Store {
     visible_after: Duration,
     blobs: RwLock<HashMap<BlobId, Arc<Blob>>>,
     pub(super) lifetimes: Lifetimes,
-    /// The attributes of each blob's Sui object. They are not saved.
-    attributes: RwLock<HashMap<BlobId, Tags>>,
+    pub(super) objects: BlobObjects,
     symbols: Mutex<Option<(BlobId, Arc<Symbols>)>>,
 }
 
@@ -52,6 +50,7 @@ struct Blob {
 }
 
 /// A blob that is to be stored.
+#[derive(Debug)]
 pub(super) struct Encoded {
     pub(super) id: BlobId,
     pub(super) bytes: Bytes,
@@ -84,6 +83,7 @@ impl Store {
         dir: Option<PathBuf>,
         visible_after: Duration,
     ) -> io::Result<Self> {
+        let objects = BlobObjects::new(Arc::clone(&chain));
         let lifetimes = Lifetimes::new(chain, dir.clone());
         let mut blobs = HashMap::new();
         if let Some(dir) = &dir {
@@ -98,6 +98,9 @@ impl Store {
                         fs::remove_file(file.path()).await?;
                         lifetimes.remove(&id);
                         continue;
+                    }
+                    if let Some(object) = lifetimes.get(&id).object {
+                        objects.put(object);
                     }
                     let bytes = fs::read(file.path()).await?.into();
                     let (visible_at, metadata) = (Instant::now(), OnceCell::new());
@@ -114,7 +117,7 @@ impl Store {
             visible_after,
             blobs: RwLock::new(blobs),
             lifetimes,
-            attributes: RwLock::default(),
+            objects,
             symbols: Mutex::default(),
         })
     }
@@ -198,20 +201,19 @@ impl Store {
         }
     }
 
-    /// The blob that an object holds.
+    /// Returns the blob of an object. Every blob also resolves under the ID that [`Self::put`] returns.
     pub(super) fn of_object(&self, object: &ObjectId) -> Option<BlobId> {
-        let id = BlobId::from_bytes(flipped(object.as_bytes()));
+        let derived = BlobId::from_bytes(flipped(object.as_bytes()));
+        let id = self.objects.get(object).map_or(derived, |object| object.blob);
         self.blobs.read().contains_key(&id).then_some(id)
     }
 
-    /// Returns the attributes of a blob's Sui object.
-    pub(super) fn attributes(&self, id: &BlobId) -> Tags {
-        self.attributes.read().get(id).cloned().unwrap_or_default()
-    }
-
-    /// Gives a blob that is here these attributes and no others.
-    pub(super) fn set_attributes(&self, id: BlobId, attributes: Tags) {
-        self.attributes.write().insert(id, attributes);
+    /// Writes the next version of an object in a transaction of `sender`, and saves it with its blob.
+    pub(super) fn write_object(&self, sender: ObjectId, object: BlobObject) {
+        let version = self.objects.get(&object.id).map_or(1, |old| old.version + 1);
+        let object = BlobObject { sender, version, ..object };
+        self.objects.put(object);
+        self.lifetimes.set_object(object.blob, Some(object));
     }
 
     /// A blob with the id that follows from its bytes.

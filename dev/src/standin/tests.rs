@@ -1,3 +1,4 @@
+mod blob_objects;
 mod epochs;
 mod faults;
 mod full_node;

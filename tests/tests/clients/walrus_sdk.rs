@@ -14,8 +14,8 @@ use wcdn_dev::standin::{
 };
 use wcdn_tests::{bytes, tools::tool};
 use wcdn_walrus::{
-    Encoding, FullNode, Headers, HttpClient, HttpOptions, Publisher, SUI_COIN_TYPE, StoreOptions,
-    Stored, blob_id,
+    Encoding, FullNode, Headers, HttpClient, HttpOptions, ObjectId, Publisher, SUI_COIN_TYPE,
+    StoreOptions, Stored, blob_id,
     quilt::{self, NewPatch, Tags},
 };
 
@@ -85,6 +85,25 @@ fn build_quilt(encoding: Encoding) -> Value {
     json!({"files": files, "content": BASE64_STANDARD.encode(built.blob)})
 }
 
+/// Stores a blob with one wallet, sends it to another, and describes that for the script.
+async fn transfer(simulator: &Standin) -> Value {
+    let sender = ObjectId::from_bytes([0xb0; 32]);
+    let owner = ObjectId::from_bytes([0xa1; 32]);
+    let start_checkpoint = simulator.chain.snapshot().checkpoint;
+    let attributes = Tags::from([("content-type".to_owned(), "image/png".to_owned())]);
+    let wallets = &simulator.wallets;
+    let object = wallets.store(sender, bytes(4, 100), 3).await.unwrap().object;
+    wallets.set_attributes(object, attributes.clone()).unwrap();
+    wallets.transfer(object, owner).unwrap();
+    json!({
+        "objectId": object.to_string(),
+        "sender": sender.to_string(),
+        "owner": owner.to_string(),
+        "attributes": attributes,
+        "startCheckpoint": start_checkpoint,
+    })
+}
+
 async fn balances(full_node: &FullNode) -> Vec<Value> {
     let mut balances = Vec::new();
     for owner in [MAIN_WALLET_ADDRESS, WALLET_ADDRESS] {
@@ -143,6 +162,7 @@ async fn compare_with_sdks(encoding: Encoding) {
         "shards": committee.n_shards,
         "prices": {"storage": prices.storage, "write": prices.write},
         "purchases": purchases,
+        "transfer": transfer(&simulator).await,
         "quilt": build_quilt(encoding),
         "balances": balances(&full_node).await,
     });

@@ -30,6 +30,8 @@ pub(in crate::standin) struct Ledger {
 pub(in crate::standin) struct ChainObject {
     pub(in crate::standin) id: ObjectId,
     pub(in crate::standin) version: u64,
+    /// The number of the transaction that last changed it. 0 stands for one that every full node has pruned.
+    pub(in crate::standin) last_transaction: usize,
     pub(in crate::standin) object_type: String,
     pub(in crate::standin) owner: Owner,
     /// The Move value in BCS.
@@ -128,7 +130,16 @@ impl ChainObject {
         contents: Vec<u8>,
     ) -> Self {
         let (contents, display) = (contents.into(), BTreeMap::new());
-        Self { id, version: 0, object_type, owner, contents, display, field: None }
+        Self {
+            id,
+            version: 0,
+            last_transaction: 0,
+            object_type,
+            owner,
+            contents,
+            display,
+            field: None,
+        }
     }
 }
 

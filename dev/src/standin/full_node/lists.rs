@@ -12,10 +12,7 @@ use super::{
     Call,
     objects::{OBJECT_FIELDS, ReadMask, parse_id, to_message, validate_mask},
 };
-use crate::standin::chain::{
-    blob_object::BlobObject,
-    ledger::{MoveValue, Owner},
-};
+use crate::standin::chain::ledger::{MoveValue, Owner};
 
 const DEFAULT_PAGE_SIZE: u32 = 50;
 const MAX_PAGE_SIZE: u32 = 1_000;
@@ -72,9 +69,9 @@ impl Call {
         let start = page_start(owner, request.page_token)?;
         let mask = ReadMask { requested: request.read_mask.as_ref(), default: DEFAULT_OBJECT_MASK };
         let wanted_type = request.object_type.as_ref();
-        let purchased = self.node.publisher.store.lifetimes.objects_of(owner);
-        let purchased = purchased.iter().filter(|object| object.id >= start);
-        let purchased: Vec<_> = purchased.map(BlobObject::encode).collect();
+        // One more than a page shows whether another page follows.
+        let limit = MAX_PAGE_SIZE as usize + 1;
+        let purchased = self.node.publisher.store.objects.encode_owned(owner, start, limit);
         let mut owned: Vec<_> = self.state.ledger.owned_by(Owner::Address(owner), start).collect();
         owned.extend(&purchased);
         owned.sort_by_key(|object| object.id);

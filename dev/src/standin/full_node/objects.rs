@@ -79,17 +79,10 @@ impl Call {
         let id = parse_id("object_id", request.object_id.as_deref())?;
         let stored = (self.state.ledger.get(&id).cloned())
             .or_else(|| self.state.ledger.walrus.object(&id))
-            .or_else(|| self.purchased_object(&id))
+            .or_else(|| self.node.publisher.store.objects.encode(&id))
             .filter(|object| request.version.is_none_or(|version| version == object.version))
             .ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         Ok(to_message(&stored, ReadMask { requested: mask, default: DEFAULT_READ_MASK }))
-    }
-
-    /// Returns a `Blob` object that the publisher bought, also on a lagging replica. These are saved with their blobs, and
-    /// are not in the ledger, whose history would need a copy for each purchase.
-    fn purchased_object(&self, id: &ObjectId) -> Option<ChainObject> {
-        let store = &self.node.publisher.store;
-        Some(store.lifetimes.get(&store.of_object(id)?).object?.encode())
     }
 }
 
@@ -109,6 +102,15 @@ pub(super) fn parse_id(field: &str, text: Option<&str>) -> Result<ObjectId, Stat
     text.parse().map_err(|_| Status::invalid_argument(format!("invalid {field}: {text:?}")))
 }
 
+/// Returns the digest of a transaction: its number, written as the Base58 text of 32 bytes. That alphabet has no `0`.
+pub(super) fn digest(number: usize) -> String {
+    format!("A{number:042}").replace('0', "o")
+}
+
+pub(super) fn parse_digest(text: &str) -> Option<usize> {
+    text.strip_prefix('A')?.replace('o', "0").parse().ok()
+}
+
 pub(super) fn to_message(object: &ChainObject, mask: ReadMask<'_>) -> Object {
     let kind = match object.owner {
         Owner::Address(_) => 1,
@@ -125,6 +127,9 @@ pub(super) fn to_message(object: &ChainObject, mask: ReadMask<'_>) -> Object {
         owner: mask.includes("owner").then(owner),
         object_type: mask.includes("object_type").then(|| object.object_type.clone()),
         contents: mask.includes("contents").then(contents),
+        previous_transaction: mask
+            .includes("previous_transaction")
+            .then(|| digest(object.last_transaction)),
         display: (mask.includes("display") && !object.display.is_empty()).then(|| display(object)),
     }
 }

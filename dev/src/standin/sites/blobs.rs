@@ -10,8 +10,11 @@ use wcdn_walrus::{
     quilt::{self, BuildError, BuiltQuilt, NewPatch, Tags},
 };
 
-use super::{SiteFile, examples, layout::hash_id};
-use crate::standin::store::{Encoded, Store, Term};
+use super::{SiteFile, examples};
+use crate::standin::{
+    chain::field::hash_id,
+    store::{Encoded, Store, Term},
+};
 
 /// The location of a file's body.
 #[derive(Debug, Clone, Copy)]

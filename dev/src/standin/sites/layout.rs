@@ -8,8 +8,9 @@ use super::{PACKAGE, SiteDefinition, SiteFile, SiteRedirect};
 use crate::standin::{
     chain::{
         blob_object::BlobObject,
-        layout::{BcsWriter, field_type},
-        ledger::{ChainObject, MoveValue, NameRecord, Owner},
+        field::{FieldKey, hash_id},
+        layout::BcsWriter,
+        ledger::{ChainObject, NameRecord, Owner},
     },
     store::Term,
 };
@@ -23,20 +24,6 @@ const SUINS_REGISTRY: &str = "0xe64cd9db9f829c6cc405d9790bd71567ae07259855f4fba6
 
 /// The key in a SuiNS record's data whose value is the ID of the site.
 pub(in crate::standin) const SITE_ID_KEY: &str = "walrus_site_id";
-
-/// The type tag of `vector<u8>`.
-const BYTES_TAG: [u8; 2] = [0x06, 0x01];
-
-/// The first byte of the type tag of a struct.
-const STRUCT_TAG: u8 = 0x07;
-
-/// The key of a dynamic field, which determines the field's ID.
-#[derive(Debug)]
-pub(super) struct FieldKey {
-    parent: ObjectId,
-    name: MoveValue,
-    type_tag: Vec<u8>,
-}
 
 /// The purchase of a blob.
 #[derive(Debug, Clone, Copy)]
@@ -72,37 +59,6 @@ impl FieldKey {
         let [registry, package] =
             [SUINS_REGISTRY, SUINS_PACKAGE].map(|id| id.parse().expect("the constant is an ID"));
         Self::of_struct(registry, (package, "domain", "Domain"), key)
-    }
-
-    fn of_struct(
-        parent: ObjectId,
-        (package, module, name): (ObjectId, &str, &str),
-        key: BcsWriter,
-    ) -> Self {
-        let mut tag = BcsWriter::default();
-        tag.u8(STRUCT_TAG).put(package.as_bytes()).string(module).string(name).put_length(0);
-        let name = move_value(format!("{package}::{module}::{name}"), key);
-        Self { parent, name, type_tag: tag.0 }
-    }
-
-    fn of_bytes(parent: ObjectId, text: &str) -> Self {
-        let mut key = BcsWriter::default();
-        key.string(text);
-        Self { parent, name: move_value("vector<u8>".to_owned(), key), type_tag: BYTES_TAG.into() }
-    }
-
-    pub(super) fn id(&self) -> ObjectId {
-        let key = &self.name.bcs;
-        let length = (key.len() as u64).to_le_bytes();
-        hash_id(&[&[0xf0], self.parent.as_bytes(), &length, key, &self.type_tag])
-    }
-
-    fn into_field(self, value_type: String, value: BcsWriter) -> ChainObject {
-        let (id, value) = (self.id(), move_value(value_type, value));
-        let contents = [&id.as_bytes()[..], &self.name.bcs, &value.bcs].concat();
-        let object_type = field_type(&self.name.type_name, &value.type_name);
-        let object = ChainObject::new(id, object_type, Owner::Object(self.parent), contents);
-        ChainObject { field: Some((self.name, value)), ..object }
     }
 }
 
@@ -169,21 +125,10 @@ pub(super) fn name_record(name: &str, record: &NameRecord) -> ChainObject {
 pub(super) fn blob(site: ObjectId, owner: ObjectId, purchase: &Purchase) -> ChainObject {
     let Purchase { blob, size, start_epoch, end_epoch } = *purchase;
     let id = hash_id(&[b"blob", site.as_bytes(), blob.as_bytes()]);
-    let storage = hash_id(&[b"storage", id.as_bytes()]);
     // The reserved size differs from the blob's, so that a reader that confuses the two is caught.
     let storage_size = size * 5 + (64 << 20);
     let term = Term { start_epoch, end_epoch, is_permanent: false };
-    BlobObject { id, owner, blob, size, storage, storage_size, term }.encode()
-}
-
-/// Returns the BLAKE2b-256 digest of the concatenated parts as an ID.
-pub(super) fn hash_id(parts: &[&[u8]]) -> ObjectId {
-    let hash = blake2b_simd::Params::new().hash_length(32).hash(&parts.concat());
-    ObjectId::from_bytes(hash.as_bytes().try_into().expect("the digest has 32 bytes"))
-}
-
-fn move_value(type_name: String, value: BcsWriter) -> MoveValue {
-    MoveValue { type_name, bcs: value.0.into() }
+    BlobObject::new(id, owner, blob, size, storage_size, term).encode()
 }
 
 #[cfg(test)]

@@ -2,11 +2,12 @@
 
 use wcdn_proto::ObjectId;
 
-use super::{
-    Sites,
-    layout::{self, FieldKey},
+use super::{Sites, layout};
+use crate::standin::chain::{
+    field::{FieldKey, hash_id},
+    ledger::NameRecord,
+    now_ms,
 };
-use crate::standin::chain::{ledger::NameRecord, now_ms};
 
 const REGISTRATION_MS: u64 = 365 * 86_400_000;
 
@@ -18,10 +19,7 @@ impl Sites {
             let parent = name.split_once('.').and_then(|(_, parent)| ledger.names.get(parent));
             let (nft, expires_at_ms) = match parent {
                 Some(parent) => (parent.nft, 0),
-                None => (
-                    layout::hash_id(&[b"registration", name.as_bytes()]),
-                    now_ms() + REGISTRATION_MS,
-                ),
+                None => (hash_id(&[b"registration", name.as_bytes()]), now_ms() + REGISTRATION_MS),
             };
             let record =
                 NameRecord { id: FieldKey::suins_name(name).id(), nft, expires_at_ms, site };

@@ -4,7 +4,7 @@ use std::{collections::HashMap, io, path::PathBuf, sync::Arc};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use wcdn_walrus::{BlobId, ObjectId};
+use wcdn_walrus::BlobId;
 
 use crate::standin::{
     chain::{Chain, FIRST_EPOCH, MAX_EPOCHS_AHEAD, blob_object::BlobObject},
@@ -30,7 +30,7 @@ pub(in crate::standin) struct Lifetime {
     pub(in crate::standin) bought_until: Option<u32>,
     /// The epoch since which the blob has been certified without a gap.
     pub(in crate::standin) certified_epoch: Option<u32>,
-    /// The object of the publisher's latest certified purchase. As on Sui, it outlasts its term.
+    /// The blob's object that changed last, which is the only one that survives a restart.
     pub(in crate::standin) object: Option<BlobObject>,
 }
 
@@ -85,7 +85,7 @@ impl Lifetimes {
     }
 
     /// Records that storage nodes have the blob for `term`.
-    pub(super) fn certify(&self, id: BlobId, term: Term) {
+    pub(in crate::standin) fn certify(&self, id: BlobId, term: Term) {
         self.update(id, |lifetime| {
             let until = match term.is_permanent {
                 true => &mut lifetime.permanent_until,
@@ -96,16 +96,9 @@ impl Lifetimes {
         });
     }
 
-    /// Records the object of a purchase by the publisher.
-    pub(in crate::standin) fn set_object(&self, object: BlobObject) {
-        self.update(object.blob, |lifetime| lifetime.object = Some(object));
-    }
-
-    /// Returns the objects of the publisher's purchases that belong to `owner`, in any order.
-    pub(in crate::standin) fn objects_of(&self, owner: ObjectId) -> Vec<BlobObject> {
-        let by_blob = self.by_blob.lock();
-        let objects = by_blob.values().filter_map(|lifetime| lifetime.object);
-        objects.filter(|object| object.owner == owner).collect()
+    /// Sets the object that is saved with a blob.
+    pub(in crate::standin) fn set_object(&self, id: BlobId, object: Option<BlobObject>) {
+        self.update(id, |lifetime| lifetime.object = object);
     }
 
     /// Moves the end of a blob's deletable purchases, if it has any.
