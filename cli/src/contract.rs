@@ -4,6 +4,7 @@
 //! deployment. [`CASES`] lists them in order, and a [`Session`] carries the findings of one case to the later ones.
 
 mod aggregator;
+mod blob_objects;
 mod cases;
 mod full_node;
 mod outcome;

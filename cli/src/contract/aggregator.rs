@@ -104,7 +104,7 @@ pub(super) async fn batch_list(session: &Session) -> CaseResult {
 }
 
 pub(super) async fn batch_files(session: &Session) -> CaseResult {
-    let Batch { id, files, index } = stored_batch(session)?;
+    let Batch { id, files, index, .. } = stored_batch(session)?;
     let aggregator = session.aggregator.bypassing_cached_404();
     for file in &files[..FILES_READ.min(files.len())] {
         let patch = index.find(&file.identifier).expect("the index was built from these files");

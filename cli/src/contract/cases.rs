@@ -5,7 +5,8 @@ use std::future::ready;
 use futures_util::future::LocalBoxFuture;
 
 use super::{
-    aggregator, full_node, outcome::CaseResult, publisher, session::Session, storage_nodes, wallets,
+    aggregator, blob_objects, full_node, outcome::CaseResult, publisher, session::Session,
+    storage_nodes, wallets,
 };
 
 /// One assumption, and the code that checks it.
@@ -72,10 +73,10 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "full-node.blob-objects",
-        assumption: "The full node lists the Walrus blob objects of an address, which show when a \
-                     Walrus Site expires.",
+        assumption: "The full node lists the Walrus blob objects of an address. Following a \
+                     wallet and the expiry of Walrus Sites need that.",
         source: "sui-apis:proto/sui/rpc/v2/state_service.proto",
-        run: |session| Box::pin(full_node::blob_objects(session)),
+        run: |session| Box::pin(blob_objects::list(session)),
     },
     Case {
         name: "publisher.route",
@@ -148,6 +149,26 @@ pub(crate) const CASES: &[Case] = &[
                      for each MiB.",
         source: "walrus:crates/walrus-service/src/client/cli/args.rs",
         run: |session| Box::pin(publisher::split(session)),
+    },
+    Case {
+        name: "full-node.sender",
+        assumption: "A blob object names its last transaction, and BatchGetTransactions returns \
+                     the sender of that transaction.",
+        source: "sui:crates/sui-rpc-api/src/grpc/v2/ledger_service/get_transaction.rs",
+        run: |session| Box::pin(blob_objects::sender(session)),
+    },
+    Case {
+        name: "full-node.changes",
+        assumption: "ListTransactions shows a new blob object among the transactions that affect \
+                     its owner.",
+        source: "sui:crates/sui-rpc-api/src/grpc/v2/ledger_service/list_transactions.rs",
+        run: |session| Box::pin(blob_objects::changes(session)),
+    },
+    Case {
+        name: "full-node.attributes",
+        assumption: "The attributes of a blob object are in its dynamic field \"metadata\".",
+        source: "walrus:mainnet-contracts/walrus/sources/system/blob.move",
+        run: |session| Box::pin(blob_objects::attributes(session)),
     },
     Case {
         name: "wallet.payment",

@@ -17,6 +17,7 @@ const MAX_EPOCH_DELAY: Duration = Duration::from_secs(3_600);
 
 pub(super) async fn chain(session: &mut Session) -> CaseResult {
     let info = session.sui.service_info().await?.value;
+    session.first_checkpoint = info.checkpoint;
     let mut public_networks = [Network::Mainnet, Network::Testnet].into_iter();
     let network = public_networks.find(|network| network.to_string() == info.chain);
     ensure(network == session.target.network, || {
@@ -80,13 +81,4 @@ pub(super) async fn dynamic_fields(session: &Session) -> CaseResult {
 pub(super) async fn names(session: &Session) -> CaseResult {
     probe::lookup_name(&session.sui).await?;
     Ok("LookupName responds".to_owned())
-}
-
-pub(super) async fn blob_objects(session: &Session) -> CaseResult {
-    let package = session.sui.object_package(&session.target.staking_object).await?.value;
-    let package =
-        package.ok_or_else(|| Stop::Failed("no type for the staking object".to_owned()))?;
-    let owner = session.target.wallets.first().unwrap_or(&session.target.staking_object);
-    session.sui.owned_blobs(&package, owner, None).await?;
-    Ok("ListOwnedObjects responds".to_owned())
 }

@@ -120,7 +120,7 @@ pub(super) async fn batch(session: &mut Session) -> CaseResult {
     let content = Content::Quilt(files.clone(), built.blob.len() as u64);
     let purchase = session.buy(Order::new(content, SHORT_TERM)).await?;
     let id = check_id(session, &purchase, &built.blob)?;
-    session.batch = Some(Batch { id, files, index: built.index });
+    session.batch = Some(Batch { id, stored: purchase.stored, files, index: built.index });
     Ok(format!("stored quilt {id}"))
 }
 

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use wcdn_probe::aggregator::VerifiedRead;
 use wcdn_walrus::{
     Aggregator, BlobId, CommitteeSnapshot, Encoding, FullNode, HttpClient, HttpOptions, Prices,
-    Purchase, QuiltPart, SliverHashes, quilt::QuiltIndex, sites::SuiClient,
+    Purchase, QuiltPart, SliverHashes, Stored, quilt::QuiltIndex, sites::SuiClient,
 };
 
 use super::{
@@ -28,6 +28,8 @@ pub(crate) struct Session {
     pub(super) spending: Spending,
     /// The time by which every service should know of the latest purchase.
     pub(super) visible_by: Instant,
+    /// The latest checkpoint at the start of the run.
+    pub(super) first_checkpoint: u64,
     pub(super) committee: Option<CommitteeSnapshot>,
     /// The funds of each of the target's wallets before the first purchase.
     pub(super) opening_funds: Option<Vec<Funds>>,
@@ -61,6 +63,7 @@ pub(super) struct Funds {
 #[derive(Debug)]
 pub(super) struct Batch {
     pub(super) id: BlobId,
+    pub(super) stored: Stored,
     pub(super) files: Vec<QuiltPart>,
     pub(super) index: QuiltIndex,
 }
@@ -85,6 +88,7 @@ impl Session {
             encoding: Encoding::PUBLIC,
             spending: Spending::default(),
             visible_by: Instant::now(),
+            first_checkpoint: 0,
             committee: None,
             opening_funds: None,
             upload: None,

@@ -144,7 +144,7 @@ async fn a_failure_shows_what_was_expected_and_received_but_no_credentials() {
         for secret in ["k9Xw2mQ7pLs4", "Hq3vX8nTz5Kd", SECRET, "eyJ", "\x1b"] {
             assert!(!text.contains(secret), "{secret:?} in {text}");
         }
-        assert!(text.contains("Bearer [redacted]") && text.contains("1 of 38 cases"), "{text}");
+        assert!(text.contains("Bearer [redacted]") && text.contains("1 of 41 cases"), "{text}");
         let is_explained = text.contains("FAIL  publisher.upload\n      Expected:  A new blob")
             && text.contains("Received:  the publisher rejected the request")
             && text.contains("Source:    walrus:crates/");

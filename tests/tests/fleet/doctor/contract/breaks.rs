@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use http::{Method as HttpMethod, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use wcdn_dev::standin::full_node::Method;
+use wcdn_walrus::quilt::Tags;
 
 use super::network::Network;
 
@@ -67,6 +68,25 @@ fn break_full_node(network: &Network, case: &str) -> Expected {
         "names" => {
             remove(Method::LookupName);
             only("does not implement the method")
+        }
+        "sender" => {
+            remove(Method::BatchGetTransactions);
+            only("does not implement the method")
+        }
+        "changes" => {
+            remove(Method::ListTransactions);
+            only("ListTransactions is not offered")
+        }
+        "attributes" => {
+            let wallets = network.simulator.wallets.clone();
+            network.publisher.on_response(move |response| {
+                let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+                let created = &body["blobStoreResult"]["newlyCreated"];
+                if let Some(object) = created["blobObject"]["id"].as_str() {
+                    wallets.set_attributes(object.parse().unwrap(), Tags::new()).unwrap();
+                }
+            });
+            only("no attribute marks the quilt")
         }
         _ => panic!("no fault for full-node.{case}"),
     }
@@ -240,7 +260,7 @@ async fn break_storage_nodes(network: &Network, case: &str) -> Expected {
                 state.is_changing = true;
                 state.previous = vec![1, 2, 3, 0];
             });
-            only("did not find the blob")
+            Expected { received: "did not find the blob", also_failing: &["full-node.changes"] }
         }
         _ => panic!("no fault for storage-node.{case}"),
     }
