@@ -12,6 +12,10 @@ use wcdn_proto::{
 /// What stands where there is nothing.
 pub(crate) const NOTHING: &str = "-";
 
+/// The expiry of an imported file for which Walrus reports none.
+pub(crate) const UNKNOWN_EXPIRY: &str = "unknown; to learn it for a deletable blob, import its Sui object ID, \
+                                         or follow its owner with `wcdn vaults follow`";
+
 /// Parses an argument that identifies one blob, and returns the text to send.
 pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
     if let Some(url) = VaultUrl::with_host(text).filter(|_| named_url(text).is_none()) {

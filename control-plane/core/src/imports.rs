@@ -8,12 +8,15 @@
 //! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
 //! account, so resuming after a crash or importing the account again transfers nothing twice.
 
+mod chain;
 mod ciphertext;
+mod expiry;
 mod linking;
 mod moving;
 mod names;
 pub mod ops;
 mod presence;
+mod quilt_cache;
 mod quilt_lengths;
 mod quilts;
 mod reading;
@@ -30,11 +33,12 @@ use wcdn_config::{Config, WalrusNetwork};
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
 use wcdn_store::{Store, StoreError, imports::model::Import, jobs::FencingToken};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
-use wcdn_walrus::Encoding;
+use wcdn_walrus::{BlobStatus, Encoding};
 
+pub use self::chain::ChainReader;
 pub(crate) use self::linking::ExistingWalrusContent;
 pub(crate) use self::linking::check_vault_renews;
-use self::{presence::ContentPresenceProber, quilts::QuiltInspector};
+use self::{presence::ContentPresenceProber, quilt_cache::QuiltCache, quilts::QuiltInspector};
 use crate::{
     committee::CommitteeTracker,
     fleet::Nodes,
@@ -56,6 +60,8 @@ pub struct ImporterDeps {
     pub committees: CommitteeTracker,
     pub nodes: Arc<Nodes>,
     pub health: Monitor,
+    /// `None` if no full node is configured.
+    pub chain: Option<ChainReader>,
 }
 
 struct ImporterInner {
@@ -69,7 +75,10 @@ struct ImporterInner {
     /// The value of `storing.epochs`.
     default_epochs: u32,
     sources: ContentPresenceProber,
+    chain: Option<ChainReader>,
     quilts: QuiltInspector,
+    quilt_statuses: QuiltCache<BlobStatus>,
+    quilt_sizes: QuiltCache<u64>,
     wake: Notify,
 }
 
@@ -103,7 +112,7 @@ const MAX_RETRY_TIME: Duration = Duration::from_secs(3_600);
 
 impl Importer {
     pub fn new(config: &Config, deps: ImporterDeps) -> Self {
-        let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
+        let ImporterDeps { accounts, store, intake, committees, nodes, health, chain } = deps;
         let (end_epochs, sources) =
             (EndEpochResolver::new(committees.clone()), ContentPresenceProber::new(nodes, health));
         let wake = Notify::new();
@@ -118,12 +127,15 @@ impl Importer {
             network: config.walrus.network,
             default_epochs,
             sources,
+            chain,
             quilts: QuiltInspector::new(encoding),
+            quilt_statuses: QuiltCache::new(),
+            quilt_sizes: QuiltCache::new(),
             wake,
         }))
     }
 
-    /// Adds the jobs that run imports and measure imported quilts. They run on one control plane at a time.
+    /// Adds the jobs that run imports, measure imported quilts and refresh their expiry. They run on one control plane at a time.
     pub fn add_jobs(&self, jobs: &Jobs) {
         let shared = Arc::clone(&self.0);
         jobs.add_singleton("importing", move |fence, leased| {
@@ -137,6 +149,10 @@ impl Importer {
                 quilt_lengths::measure_warm_quilts(&shared.store, &shared.sources, fence).boxed()
             });
             leased.add(measure.every(quilt_lengths::POLL_INTERVAL));
+            let refresh = Job::new("refresh-import-expiry", Arc::clone(&shared), move |shared| {
+                shared.refresh_expiry(fence).boxed()
+            });
+            leased.add(refresh.every(expiry::POLL_INTERVAL));
         });
     }
 

@@ -264,15 +264,6 @@ async fn start_components(
         on_ingested: Box::new(move || storing.wake()),
     };
     let intake = UploadPipeline::new(&config.uploads, deps);
-    let deps = imports::ImporterDeps {
-        accounts: tusky.clone(),
-        store: records.store.clone(),
-        intake: intake.clone(),
-        committees: committees.clone(),
-        nodes: Arc::clone(&nodes),
-        health: health.clone(),
-    };
-    let importer = Importer::new(&config, deps);
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let webhook_sender =
         WebhookSender::new(&config.outgoing, access.hook_root.clone(), sub_registry);
@@ -284,6 +275,17 @@ async fn start_components(
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
     let walrus_sites = WalrusSites::new(&config, store.clone(), sub_registry, &jobs)
         .map_err(StartError::Config)?;
+    let chain = imports::ChainReader::new(&config, walrus_sites.pool(), &jobs);
+    let deps = imports::ImporterDeps {
+        accounts: tusky.clone(),
+        store: records.store.clone(),
+        intake: intake.clone(),
+        committees: committees.clone(),
+        nodes: Arc::clone(&nodes),
+        health: health.clone(),
+        chain: chain.map_err(StartError::Config)?,
+    };
+    let importer = Importer::new(&config, deps);
     let client = webhook_sender.outbound_client().clone();
     let deps = AlertingDeps { records: records.clone(), sealer: secrets.sealer, client };
     let alerting = Alerting::new(&config.alerts, deps);

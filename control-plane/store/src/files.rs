@@ -76,6 +76,7 @@ from_row! {
         renewal_problem: String,
         is_recovering: i64,
         skips_renewal: i64,
+        sui_object: String,
         publisher: String,
         end_epoch: i64,
         cost_frost: i64,
@@ -113,8 +114,9 @@ macro_rules! select {
              r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
              r.key_id, r.master_key_id, r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, \
              v.server_side_encryption AS vault_encrypts, \
-             b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, \
-             COALESCE(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
+             b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, ",
+            $crate::publishing::live_version::imported_object!(),
+            " AS sui_object, COALESCE(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
              THEN (SELECT s.name FROM sites s WHERE s.vault = f.vault LIMIT 1) END, '') AS hosted_site, \
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
@@ -185,6 +187,7 @@ impl Row {
                     is_recovering: self.is_recovering != 0,
                 },
                 skips_renewal: self.skips_renewal != 0,
+                sui_object: self.sui_object.clone(),
                 publisher: self.publisher.clone(),
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),

@@ -86,6 +86,10 @@ pub(crate) async fn enqueue_received_blob(
     let own_epochs = i64::from(blob.epochs);
     update.push(", extend_epochs = CASE WHEN ABS(epochs) < ").bind(own_epochs);
     update.push(" THEN ").bind(own_epochs).push(" ELSE extend_epochs END");
+    // The owner of an imported object can delete it, so its term does not count for an upload.
+    let has_imported_object = "LENGTH(digest) = 0 AND publisher = '' AND object <> ''";
+    update.set_if(has_imported_object, "end_epoch", 0_i64);
+    update.set_if(has_imported_object, "object", String::new());
     update.set("length", sql(blob.length));
     update.set("digest", blob.digest.to_vec());
     update.set("cid", cid);

@@ -57,6 +57,7 @@ const UPLOADS: &[Row] = &[
     row("count-uploads", MissingTable("blobs")),
     row("plan-renewals", MissingTable("blobs")),
     row("renew-files", MissingTable("blobs")),
+    row("refresh-import-expiry", MissingTable("blobs")),
     row("expire-files", MissingTable("files")),
     row("count-expired-files", MissingTable("expiry_losses")),
     row("run-imports", MissingTable("imports")),

@@ -116,6 +116,11 @@ pub struct Version {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub skips_renewal: bool,
+    /// ID of the Sui object from which the version was imported. Its owner can extend the storage with `walrus extend`.
+    /// Omitted if it is unknown, or if WCDN has bought the storage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub sui_object: Option<String>,
     pub size: u64,
     /// True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
     /// only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
@@ -329,6 +334,7 @@ impl From<admin::Version> for Version {
             needs_operator: version.needs_operator,
             renewal_problem: some(version.renewal_problem),
             skips_renewal: version.skips_renewal,
+            sui_object: some(version.sui_object),
             size: version.size,
             server_side_encryption: version.server_side_encryption,
             content_type: version.media_type,

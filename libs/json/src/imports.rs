@@ -134,6 +134,10 @@ struct FileToImport {
     /// Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected.
     #[serde(default)]
     size: Option<u64>,
+    /// ID of the content's Sui object, if known. It reveals the expiry of a deletable blob. An object with another blob is
+    /// ignored.
+    #[serde(default)]
+    sui_object: Option<String>,
 }
 
 /// The result of importing each file in the request.
@@ -164,6 +168,11 @@ struct ImportedFileResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     renewal_cost_frost: Option<u64>,
+    /// True if the file is not renewed and Walrus did not report its expiry, and omitted otherwise. To learn the expiry,
+    /// import the file with its `suiObject`, or follow that object's owner.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    expiry_unknown: bool,
     /// Error code, if the file was not added.
     code: Option<String>,
     problem: Option<String>,
@@ -227,6 +236,7 @@ impl From<ImportFilesRequest> for admin::ImportFilesRequest {
             media_type: file.content_type.unwrap_or_default(),
             tags: file.tags,
             size: file.size,
+            sui_object: file.sui_object.unwrap_or_default(),
         };
         let page_token = cursor.unwrap_or_default();
         Self { vault, files: files.into_iter().map(file).collect(), dry_run, renew, page_token }
@@ -241,6 +251,7 @@ impl From<admin::ImportFilesResponse> for ImportFilesResults {
             blob_id: some(result.content_id),
             size: result.reason.is_empty().then_some(result.size),
             renewal_cost_frost: Some(result.renewal_cost_frost).filter(|frost| *frost > 0),
+            expiry_unknown: result.expiry_unknown,
             code: some(result.reason),
             problem: some(result.message),
         };

@@ -184,6 +184,7 @@ fn print_fields(
     let metadata: Vec<String> = metadata.collect();
     let expiry = match version.end_epoch {
         Some(epoch) => format!("at Walrus epoch {epoch}, about {}", time(&version.ends_at)),
+        None if version.skips_renewal => text::UNKNOWN_EXPIRY.to_owned(),
         None => String::new(),
     };
     let cost = match version.cost_frost {
@@ -226,6 +227,9 @@ fn print_fields(
             "{:<15} off for this imported file; see `wcdn files renew`",
             "renewal"
         ))?;
+    }
+    if let Some(object) = &version.sui_object {
+        output.line(&text::plain(&format!("{:<15} {object}", "Sui object")))?;
     }
     if version.split {
         return print_parts(output, version);

@@ -22,7 +22,7 @@ use crate::{
     output::{Output, complain},
     progress::Progress,
     table::Table,
-    text::{NOTHING, count, wal},
+    text::{NOTHING, UNKNOWN_EXPIRY, count, wal},
 };
 
 const CALL_LABEL: &str = "the import";
@@ -150,6 +150,7 @@ impl ListImport {
             media_type: row.media_type.clone(),
             tags: self.args.tags.clone(),
             size: row.size,
+            sui_object: row.object.map(|object| object.to_string()).unwrap_or_default(),
         };
         let request = ImportFilesRequest {
             vault: self.args.vault.clone(),
@@ -197,6 +198,10 @@ impl ListImport {
             ));
         } else if !self.args.renew && !succeeded.is_empty() && !output.is_quiet() {
             complain(super::NOT_RENEWED);
+        }
+        let unknown = succeeded.iter().filter(|result| result.expiry_unknown).count() as u64;
+        if unknown > 0 && !output.is_quiet() {
+            complain(&format!("the expiry of {} is {UNKNOWN_EXPIRY}", count(unknown, "file")));
         }
         let action = if self.args.dry_run { "would be imported" } else { "imported" };
         output.remark(&format!(

@@ -10,7 +10,7 @@ mod tests;
 use std::collections::HashSet;
 
 use csv::{ReaderBuilder, StringRecord};
-use wcdn_proto::WalrusRef;
+use wcdn_proto::{ObjectId, WalrusRef};
 
 use self::columns::{ColumnLayout, has_content_id_cell, is_header};
 
@@ -35,6 +35,8 @@ pub(super) struct FileRow {
     pub(super) media_type: String,
     /// The size in an exported list, by which the control plane recognizes ciphertext.
     pub(super) size: Option<u64>,
+    /// A Sui object that the row lists. The control plane ignores it unless it has the row's blob.
+    pub(super) object: Option<ObjectId>,
 }
 
 /// A line that could not be parsed.

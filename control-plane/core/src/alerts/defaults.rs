@@ -133,7 +133,8 @@ fn operation_rules() -> Vec<Rule> {
             Warning,
             threshold_above(AlertMetric::FilesExpiring, GroupBy::Ungrouped, 0.0, 0),
             "Run `wcdn audit list --action vault.expiring` to list the affected vaults. To keep the files, run \
-             `wcdn vaults update VAULT --renew`.",
+             `wcdn vaults update VAULT --renew`. For imported files, also run `wcdn files renew`, or extend them with \
+             `walrus extend`; `wcdn files show` prints their Sui object.",
         ),
         build_rule(
             "walrus-site-expiring",

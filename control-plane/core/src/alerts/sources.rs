@@ -316,7 +316,12 @@ impl MetricSources {
         readings.set_ungrouped_value(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
         readings.set_ungrouped_value(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
         let expiring = self.store.in_time(self.store.files_expiring()).await?;
-        readings.set_ungrouped_value(AlertMetric::FilesExpiring, expiring as f64);
+        let advice = self.store.in_time(self.store.extend_advice()).await?;
+        let summary = (!advice.is_empty()).then(|| {
+            let files = crate::sentence::count(expiring, "file");
+            format!("{files} will expire within 14 days without renewal; {advice}")
+        });
+        readings.set_count(AlertMetric::FilesExpiring, expiring, summary);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent
             .into_iter()

@@ -11,6 +11,7 @@ use wcdn_store::{
     imports::model::LinkedContent,
     vaults::model::Vault,
 };
+use wcdn_walrus::BlobStatus;
 
 use super::{Importer, ImporterInner};
 use crate::{refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
@@ -88,9 +89,7 @@ impl Importer {
 }
 
 impl ImporterInner {
-    /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
-    ///
-    /// Only content that is renewed needs them. Otherwise a recorded end would expire the file even if the blob's owner extends it.
+    /// Returns the guaranteed end epoch of content that is to be renewed, or 0, and the size of its quilt if it is in one.
     async fn end_epoch_and_quilt_size(
         &self,
         content: ContentId,
@@ -99,19 +98,24 @@ impl ImporterInner {
         if !renews {
             return (0, None);
         }
-        let (blob, is_quilt) = match content {
-            ContentId::Blob(blob) => (blob, false),
-            ContentId::Patch(patch) => (patch.quilt(), true),
-        };
         let quilt_bytes = async {
-            if !is_quilt {
-                return None;
-            }
-            self.sources.length(ContentId::Blob(blob)).await.ok()
+            let ContentId::Patch(patch) = content else { return None };
+            let length = async { self.sources.length(ContentId::Blob(patch.quilt())).await.ok() };
+            self.quilt_sizes.get(patch.quilt(), Box::pin(length)).await
         };
-        let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
+        let (status, quilt_bytes) = tokio::join!(self.blob_status(content), quilt_bytes);
         let end_epoch = status.and_then(|status| self.committees.guaranteed_end_epoch(status));
         (end_epoch.unwrap_or(0), quilt_bytes)
+    }
+
+    /// Returns the status of the blob or quilt that holds the content, if storage nodes agree on one.
+    pub(super) async fn blob_status(&self, content: ContentId) -> Option<BlobStatus> {
+        let blob = content.blob();
+        let status = Box::pin(self.committees.blob_status(&blob));
+        match content {
+            ContentId::Blob(_) => status.await,
+            ContentId::Patch(_) => self.quilt_statuses.get(blob, status).await,
+        }
     }
 
     /// Estimates the cost of storing a blob for the vault's term, in FROST.

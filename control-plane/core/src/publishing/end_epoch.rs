@@ -18,7 +18,7 @@ pub struct EndEpochResolver {
 const EPOCH_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum number of epochs for which Walrus stores a blob.
-const MAX_STORAGE_EPOCHS: u32 = 53;
+pub(super) const MAX_STORAGE_EPOCHS: u32 = 53;
 
 /// Tolerated error in another service's idea of when an epoch starts.
 const EPOCH_START_TOLERANCE_MS: u64 = 3_600_000;

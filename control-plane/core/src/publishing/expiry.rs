@@ -7,6 +7,7 @@ use std::{
 
 use futures_util::FutureExt as _;
 use tokio::time::Instant;
+use wcdn_proto::ObjectId;
 use wcdn_store::{
     StoreError,
     audit::author::Author,
@@ -16,7 +17,10 @@ use wcdn_store::{
     purge::bulk::model::BulkJob,
 };
 
-use super::{AUDIT_AUTHOR, MAX_PAUSE_AFTER_SCAN, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
+use super::{
+    AUDIT_AUTHOR, MAX_PAUSE_AFTER_SCAN, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader,
+    end_epoch::MAX_STORAGE_EPOCHS,
+};
 use crate::jobs::{Job, JobError, LeasedJobs, Next, RetryForever as _};
 
 /// Interval between checks. A new epoch triggers one earlier.
@@ -32,6 +36,36 @@ const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
 
 /// Number of vaults warned per transaction.
 const VAULTS_WARNED_PER_TRANSACTION: usize = 1_000;
+
+/// Number of `walrus extend` commands in an alert.
+const MAX_EXTEND_COMMANDS: usize = 3;
+
+/// The files that expire soon without renewal.
+#[derive(Default)]
+struct Expiring {
+    files: u64,
+    /// The Sui objects of imports, the earliest first, each with the number of epochs that it has left.
+    objects: Vec<(ObjectId, u32)>,
+}
+
+impl Expiring {
+    /// Returns the commands that extend the first objects by `term` epochs, or by as many as Walrus sells. Empty if there are none.
+    fn extend_advice(&self, term: u32) -> String {
+        let command = |(object, left): &(ObjectId, u32)| {
+            let epochs = term.min(MAX_STORAGE_EPOCHS.saturating_sub(*left)).max(1);
+            format!("`walrus extend --blob-obj-id {object} --epochs-extended {epochs}`")
+        };
+        let commands = Vec::from_iter(self.objects.iter().take(MAX_EXTEND_COMMANDS).map(command));
+        if commands.is_empty() {
+            return String::new();
+        }
+        let rest = match self.objects.len() - commands.len() {
+            0 => String::new(),
+            more => format!(", and likewise for {more} more"),
+        };
+        format!("the owner of imported blobs can run {}{rest}", commands.join(", "))
+    }
+}
 
 impl PublishingLeader {
     /// Adds the jobs that expire blobs, warn of expiry and empty the trash. Each remembers the epoch of its last pass.
@@ -78,18 +112,20 @@ impl PublishingLeader {
     async fn check_expiry(&self, current_epoch: Option<u32>) -> Next {
         let Some(current_epoch) = current_epoch else { return Next::Idle };
         let started = Instant::now();
-        let files = self.warn_of_expiry(current_epoch).await;
-        let save = || self.store().set_files_expiring(self.fence, files);
+        let expiring = self.warn_of_expiry(current_epoch).await;
+        let files = expiring.files;
+        let advice = expiring.extend_advice(self.shared.config.epochs);
+        let save = || self.store().set_files_expiring(self.fence, files, &advice);
         self.store().retry_forever("count expiring files", save).await;
         self.shared.metrics.files_expiring.set(i64::try_from(files).unwrap_or(i64::MAX));
         let pause = started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO;
         Next::After(pause.clamp(EXPIRY_CHECK_INTERVAL, MAX_PAUSE_AFTER_SCAN))
     }
 
-    /// Warns the vaults whose files expire soon. Returns the number of those files that do not renew.
-    async fn warn_of_expiry(&self, current_epoch: u32) -> u64 {
+    /// Warns the vaults whose files expire soon. Returns those files that do not renew.
+    async fn warn_of_expiry(&self, current_epoch: u32) -> Expiring {
         let now = now_ms();
-        let mut files_expiring = 0;
+        let mut expiring = Expiring::default();
         let mut cohorts =
             self.store().retry_forever("end epochs", || self.store().list_cohorts()).await;
         cohorts.retain(|cohort| *cohort > Cohort::Certified(current_epoch));
@@ -109,10 +145,12 @@ impl PublishingLeader {
                     break;
                 }
             }
-            files_expiring += totals.files_expiring;
+            expiring.files += totals.files_expiring;
+            let left = epoch.saturating_sub(current_epoch);
+            expiring.objects.extend(totals.objects.iter().map(|object| (*object, left)));
             self.warn_vaults(&totals, days).await;
         }
-        files_expiring
+        expiring
     }
 
     async fn warn_vaults(&self, totals: &ExpiryTotals, days: u32) {
@@ -157,5 +195,22 @@ impl PublishingLeader {
         self.shared.records.log.submit_bulk_job(store, job).await?;
         tracing::info!(files, "deleting files that have been in the trash for 30 days");
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_extension_stays_within_the_longest_term_of_walrus() {
+        let object = ObjectId::from_bytes([1; 32]);
+        let advice = |left: &[u32]| {
+            let objects = left.iter().map(|left| (object, *left)).collect();
+            Expiring { files: 1, objects }.extend_advice(50)
+        };
+        assert_eq!(advice(&[]), "");
+        assert!(advice(&[1]).ends_with(&format!("{object} --epochs-extended 50`")));
+        assert!(advice(&[1, 1, 14, 14]).ends_with("extended 39`, and likewise for 1 more"));
     }
 }

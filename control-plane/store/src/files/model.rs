@@ -148,6 +148,8 @@ pub struct BlobStorageStatus {
     pub renewal: RenewalStatus,
     /// Whether the bytes were imported without renewal.
     pub skips_renewal: bool,
+    /// The ID of the Sui object from which the bytes were imported; empty if there is none, or it is unknown.
+    pub sui_object: String,
     /// The current or most recent publisher.
     pub publisher: String,
     /// The epoch at whose start the storage expires; 0 if unknown.

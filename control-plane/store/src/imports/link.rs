@@ -35,14 +35,16 @@ pub(crate) async fn mark_linked_blob_certified(
     .await?;
     // An import without renewal must not end the renewal of another file with the same content.
     let update = sqlx::query(
-        "UPDATE blobs SET skips_renewal = $1 WHERE id = $2 \
-         AND ($1 = 0 OR NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = $2))",
+        "UPDATE blobs SET skips_renewal = $1, expiry_check_ms = CASE WHEN $1 = 0 AND object <> '' \
+         THEN 1 ELSE expiry_check_ms END WHERE id = $2 AND ($1 = 0 OR NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = $2))",
     );
     update.bind(i64::from(!link.renews)).bind(key.to_vec()).execute(&mut **tx).await?;
     Ok(())
 }
 
 /// Turns the renewal of these files' imported versions on or off. Returns whether that changed anything.
+///
+/// A row that starts to renew becomes due for a check, which forgets its imported Sui object.
 pub(crate) async fn set_renewal(
     tx: &mut Tx,
     files: &[&str],
@@ -53,7 +55,7 @@ pub(crate) async fn set_renewal(
         let mut update = Statement::new(
             tx,
             if renews {
-                "UPDATE blobs SET skips_renewal = 0 WHERE skips_renewal = 1"
+                "UPDATE blobs SET skips_renewal = 0, expiry_check_ms = 1 WHERE skips_renewal = 1"
             } else {
                 "UPDATE blobs SET skips_renewal = 1 WHERE skips_renewal = 0 AND LENGTH(digest) = 0"
             },

@@ -1,6 +1,7 @@
 //! Expiry of uploaded blobs on Walrus, and the warnings and renewals that precede it.
 
 mod blob;
+pub(crate) mod imported;
 mod losses;
 mod page;
 pub(crate) mod parts;
@@ -11,11 +12,12 @@ use wcdn_proto::BlobId;
 
 pub use self::{
     blob::{Audience, Holder, PrivatePlainFiles, RenewalProblem, StoredBlob, StoredLength},
+    imported::{CheckedExpiry, DueImport, ImportExpiry},
     losses::ExpiryLoss,
     page::{Cohort, ExpiryPage, PAGE_ROWS},
     totals::ExpiryTotals,
 };
-use super::CORRUPT_BLOB_ERROR;
+use super::{CORRUPT_BLOB_ERROR, live_version::is_unrenewed_import};
 use crate::{
     Commit, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
@@ -90,22 +92,30 @@ impl Store {
         .await
     }
 
-    /// Saves the number of files that expire soon. Another control plane may evaluate the alerts.
+    /// Saves the number of files that expire soon, and how to extend imported ones. Another control plane may evaluate the alerts.
     pub async fn set_files_expiring(
         &self,
         fence: FencingToken,
         files: u64,
+        extend_advice: &str,
     ) -> Result<(), StoreError> {
         self.execute(fence, || {
             sqlx::query(
-                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) \
-                 VALUES (1, $1, 0) ON CONFLICT (one) DO UPDATE SET files_expiring = \
-                 excluded.files_expiring",
+                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue, extend_advice) \
+                 VALUES (1, $1, 0, $2) ON CONFLICT (one) DO UPDATE SET files_expiring = \
+                 excluded.files_expiring, extend_advice = excluded.extend_advice",
             )
             .bind(sql(files))
+            .bind(extend_advice.to_owned())
         })
         .await
         .map(drop)
+    }
+
+    /// Returns the advice that the latest expiry check saved; empty if there is none.
+    pub async fn extend_advice(&self) -> Result<String, StoreError> {
+        let select = sqlx::query_scalar::<_, String>("SELECT extend_advice FROM expiry_counts");
+        Ok(select.fetch_optional(&self.readers).await?.unwrap_or_default())
     }
 
     /// Returns the result of the latest expiry check.
@@ -115,6 +125,8 @@ impl Store {
     }
 
     /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number. `epoch` must be confirmed.
+    ///
+    /// An import that is not renewed becomes due for a check instead, because its owner may have extended it.
     pub async fn expire_blobs(&self, fence: FencingToken, epoch: u32) -> Result<u64, StoreError> {
         let mut count = 0;
         loop {
@@ -124,11 +136,17 @@ impl Store {
                     .execute(&mut *tx)
                     .await?;
                 // A blob that is being stored again is checked after that succeeds or fails.
-                let expired: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(
+                // An imported split file expires after a check has found one of its parts gone.
+                let expired: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(concat!(
                     "UPDATE blobs SET state = {blob.expired}, recoverable = 0 WHERE id IN \
-                     (SELECT id FROM blobs WHERE state = {blob.certified} AND end_epoch > 0 \
-                     AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id"
-                ))
+                     (SELECT b.id FROM blobs b WHERE b.state = {blob.certified} AND b.end_epoch > 0 \
+                     AND b.end_epoch <= $1 AND b.spool = '' AND (CASE WHEN b.is_split = 0 \
+                     THEN b.expiry_check_ms ELSE (SELECT COALESCE(MIN(CASE WHEN \
+                     p.state = {blob.certified} THEN p.expiry_check_ms ELSE 0 END), 0) \
+                     FROM blobs p WHERE p.split_of = b.id) END = 0 OR NOT ",
+                    is_unrenewed_import!(),
+                    ") LIMIT $2) RETURNING id"
+                )))
                 .bind(i64::from(epoch))
                 .bind(EXPIRE_BATCH_SIZE)
                 .fetch_all(&mut *tx)
@@ -142,6 +160,7 @@ impl Store {
             let expired = batch.await?;
             count += expired.len() as u64;
             if expired.is_empty() {
+                self.schedule_checks_of_ended_imports(fence, epoch).await?;
                 return Ok(count);
             }
         }

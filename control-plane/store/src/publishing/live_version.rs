@@ -9,6 +9,25 @@ macro_rules! vault_renews_row {
 }
 pub(crate) use vault_renews_row;
 
+/// SQL that is true if the row `b` is an import that a file uses and that is not renewed, so that only its owner decides when it ends.
+macro_rules! is_unrenewed_import {
+    () => {
+        "(CASE WHEN EXISTS (SELECT 1 FROM blobs w WHERE w.id = COALESCE(b.split_of, b.id) \
+         AND LENGTH(w.digest) = 0 AND EXISTS (SELECT 1 FROM versions r WHERE r.blob = w.id) \
+         AND (w.skips_renewal = 1 OR EXISTS (SELECT 1 FROM vaults v WHERE v.id = w.vault \
+         AND v.renews = 0))) THEN 1 ELSE 0 END = 1)"
+    };
+}
+pub(crate) use is_unrenewed_import;
+
+/// SQL for the Sui object from which the row `b` was imported; empty if it is unknown, or if a publisher has stored the row since.
+macro_rules! imported_object {
+    () => {
+        "CASE WHEN LENGTH(b.digest) = 0 AND b.publisher = '' THEN b.object ELSE '' END"
+    };
+}
+pub(crate) use imported_object;
+
 /// SQL that is true if the version `r`, whose row `b` is certified or expired, is the current one of the file `f`, or the one that its
 /// name falls back to because no later version is served by ID, or one that a deploy uses. Use it inside `with_states!`.
 ///

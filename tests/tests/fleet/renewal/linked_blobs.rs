@@ -3,7 +3,7 @@
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::chain::FIRST_PRICES;
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, ObjectId};
 use wcdn_tests::{Fleet, bytes, eventually};
 
 use crate::{
@@ -67,7 +67,7 @@ async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_t
     assert_eq!(uploader.file(linked["id"].as_str().unwrap()).await["endEpoch"], 39);
     let bought = link(&uploader, "photos", deletable).await;
     assert_eq!(bought["renewalCostFrost"], TERM_COST);
-    // This one has no recorded end when its vault starts to renew.
+    // This one starts to renew after its import.
     let linked_earlier = import(&uploader, later, json!({"vault": "later"})).await;
     assert_eq!(linked_earlier["renewalCostFrost"], Value::Null);
     let renews = json!({"renew": true}).to_string();
@@ -135,6 +135,44 @@ async fn a_deletable_blob_that_is_gone_before_its_renewal_is_marked_as_expired()
     simulator.chain.change(|state| state.epoch += 2);
     renew(&mut fleet, &mut uploader).await;
     uploader.sees(linked["id"].as_str().unwrap(), "expired", 0).await;
+}
+
+#[tokio::test]
+async fn an_import_without_renewal_expires_when_walrus_says_so() {
+    let (mut fleet, mut uploader) = fleet(|it| it.regions = 1).await;
+    uploader.has_vault(json!({"name": "photos"})).await;
+    let permanent = store(&fleet, 1, "permanent=true&epochs=2").await;
+    let wallets = fleet.cluster.standin().unwrap().wallets.clone();
+    let owner = ObjectId::from_bytes([1; 32]);
+    let deletable = wallets.store(owner, bytes(2, 5_000), 2).await.unwrap();
+    let operator = fleet.operator();
+    eventually("storage nodes are known", async || {
+        operator.status().await.committee.is_some_and(|known| known.nodes > 0)
+    })
+    .await;
+
+    let ending = import(&uploader, permanent, json!({"vault": "photos"})).await;
+    assert_eq!(uploader.file(&text(&ending["id"])).await["endEpoch"], 36);
+    let extended = import(&uploader, deletable.blob, json!({"vault": "photos"})).await;
+    assert_eq!(extended["expiryUnknown"], true);
+    let object = deletable.object.to_string();
+    let files = json!([{"name": deletable.blob.to_string(), "blobId": object}]);
+    let user = Account::new(&fleet, &uploader.key);
+    user.post("/imports/files", json!({"vault": "photos", "files": files})).await;
+    assert_eq!(ends_at(&uploader, &extended, 36).await["suiObject"], object);
+
+    wallets.extend(deletable.object, 3).unwrap();
+    fleet.cluster.standin().unwrap().chain.change(|state| state.epoch += 2);
+    renew(&mut fleet, &mut uploader).await;
+    uploader.sees(&text(&ending["id"]), "expired", 0).await;
+    assert_eq!(ends_at(&uploader, &extended, 39).await["status"], "certified");
+    let command = format!("walrus extend --blob-obj-id {object} --epochs-extended");
+    renew(&mut fleet, &mut uploader).await;
+    eventually("the alert has the command", async || {
+        let alerts = uploader.ask(Method::GET, "/alerts", "text/plain", "").await.json();
+        alerts["items"].to_string().contains(&command)
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -229,7 +229,9 @@ impl ColumnLayout {
         };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
         let size = self.size.as_ref().and_then(|index| cell(index).parse().ok());
-        Ok(FileRow { name, content, media_type, size })
+        let others = record.iter().enumerate().filter(|(index, _)| self.name != Some(*index));
+        let object = others.map(|(_, cell)| cell).find_map(row_id::parse_object);
+        Ok(FileRow { name, content, media_type, size, object })
     }
 
     /// Returns the content of a row. Titles say which columns to read, but never what kind of ID they hold.

@@ -10,6 +10,7 @@ use serde_json::{Deserializer, Value, value::RawValue};
 use super::{
     FileRow, InvalidRow, ParsedFileList,
     columns::{ColumnLayout, has_content_id_cell, is_walrus_title},
+    row_id::parse_object,
 };
 
 const NO_ID: &str = "no blob, patch or object ID found; give the entry an \"id\"";
@@ -60,6 +61,17 @@ impl JsonReader {
 
     /// Adds an entry, or each file that it lists. The JSON parser limits the depth.
     fn add(&mut self, entry: &Value) {
+        let first = self.list.rows.len();
+        self.add_rows(entry);
+        let objects = [&store_result(entry)["newlyCreated"]["blobObject"], &entry["blobObject"]];
+        if let Some(object) = objects.into_iter().find_map(|it| parse_object(it["id"].as_str()?)) {
+            for row in &mut self.list.rows[first..] {
+                row.object = Some(object);
+            }
+        }
+    }
+
+    fn add_rows(&mut self, entry: &Value) {
         let files = entry.as_array().or_else(|| {
             let files = entry["storedQuiltBlobs"].as_array();
             files.filter(|files| !files.is_empty() && !has_failed(entry))

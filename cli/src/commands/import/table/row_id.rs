@@ -1,6 +1,6 @@
 //! Chooses a row's content among its IDs. Publishers and SDKs list a file's patch, quilt and Sui object side by side.
 
-use wcdn_proto::{InvalidWalrusRef, WalrusRef};
+use wcdn_proto::{InvalidWalrusRef, ObjectId, WalrusRef};
 
 /// The reason why a row has no usable ID.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +23,14 @@ pub(super) fn choose(
     let Some(WalrusRef::Blob(quilt)) = chosen else { return Ok(chosen) };
     let related = listed.iter().chain(others).filter(|id| id.blob() == Some(quilt));
     most_specific(&Vec::from_iter(related.cloned()))
+}
+
+/// Returns the Sui object that a cell names, if it names one.
+pub(super) fn parse_object(cell: &str) -> Option<ObjectId> {
+    match cell.parse::<WalrusRef>() {
+        Ok(WalrusRef::Object(object)) => Some(object),
+        _ => None,
+    }
 }
 
 fn most_specific(ids: &[WalrusRef]) -> Result<Option<WalrusRef>, InvalidRowId> {

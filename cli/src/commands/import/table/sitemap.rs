@@ -33,6 +33,9 @@ fn parse_row(line: &str) -> Option<FileRow> {
         let content = word.parse::<WalrusRef>().ok()?;
         content.blob().map(|_| (word, content))
     })?;
-    let name = line.rsplit_once(word)?.0.trim().to_owned();
-    (!name.is_empty()).then_some(FileRow { name, content, media_type: String::new(), size: None })
+    let (name, rest) = line.rsplit_once(word)?;
+    let name = name.trim().to_owned();
+    let object = rest.split_whitespace().find_map(super::row_id::parse_object);
+    let media_type = String::new();
+    (!name.is_empty()).then_some(FileRow { name, content, media_type, size: None, object })
 }

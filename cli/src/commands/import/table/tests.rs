@@ -31,7 +31,7 @@ fn blob(n: u8) -> BlobId {
 
 fn row(name: &str, content: ContentId) -> FileRow {
     let content = content.to_string().parse().unwrap();
-    FileRow { name: name.to_owned(), content, media_type: String::new(), size: None }
+    FileRow { name: name.to_owned(), content, media_type: String::new(), size: None, object: None }
 }
 
 #[test]
@@ -41,6 +41,23 @@ fn an_export_gives_sizes_and_its_encrypted_rows_are_invalid() {
     let (rows, invalid) = read(&with_ids(text));
     assert_eq!(rows, [FileRow { size: Some(0), ..row("a", ContentId::Blob(blob(1))) }]);
     assert_eq!(Vec::from_iter(invalid.iter().map(|row| row.line)), [3, 4]);
+}
+
+#[test]
+fn a_row_keeps_the_sui_object_that_is_listed_beside_its_content() {
+    let (id, object) = (blob(1).to_string(), ObjectId::from_bytes([3; 32]));
+    let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap().to_string();
+    let created = json!({"newlyCreated": {"blobObject": {"id": object.to_string(), "blobId": id}}});
+    let files = json!([{"identifier": "a", "quiltPatchId": patch}]);
+    for (text, expected) in [
+        (format!("name,id,object\na,{id},{object}"), Some(object)),
+        (format!("name,id\n{object},{id}"), None),
+        (created.to_string(), Some(object)),
+        (json!({"blobStoreResult": created, "storedQuiltBlobs": files}).to_string(), Some(object)),
+    ] {
+        let objects = Vec::from_iter(read(&text).0.iter().map(|row| row.object));
+        assert_eq!(objects, [expected], "{text}");
+    }
 }
 
 #[test]

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use futures_util::{StreamExt as _, future::join_all, stream};
-use wcdn_proto::{ContentId, WalrusRef, pb::admin::v1 as admin};
+use wcdn_proto::{BlobId, ContentId, ObjectId, WalrusRef, pb::admin::v1 as admin};
 use wcdn_site::media_type::MediaType;
-use wcdn_store::{files::model::FileName, vaults::model::Vault};
+use wcdn_store::{files::model::FileName, publishing::expiry::ImportExpiry, vaults::model::Vault};
 
 use super::check_size;
 use crate::{
@@ -57,6 +57,8 @@ struct Page {
 struct CheckedFile {
     spec: UploadSpec,
     found: ExistingWalrusContent,
+    /// `None` if the file is renewed, or nothing is known about its expiry.
+    expiry: Option<ImportExpiry>,
 }
 
 pub async fn import(
@@ -89,14 +91,25 @@ impl ListImport<'_> {
         }
         let checked: Vec<_> = stream::iter(checks).buffered(CONCURRENT_LOOKUPS).collect().await;
         let mut results = Vec::with_capacity(checked.len());
+        let mut expiries = BTreeMap::<BlobId, ImportExpiry>::new();
         // Files with the same name become its versions, so they are added in the order of the list.
         for (row, name, file) in checked {
+            if let Some(expiry) = file.as_ref().ok().and_then(|file| file.expiry) {
+                let known = expiries.entry(expiry.blob).or_insert(expiry);
+                if known.object.is_none() {
+                    *known = expiry;
+                }
+            }
             let added = match file {
                 Ok(file) => Box::pin(self.add(row, file)).await,
                 Err(refusal) => Err(refusal),
             };
             let result = added.or_else(|refusal| self.report_failure(refusal))?;
             results.push(admin::ListedResult { name, ..result });
+        }
+        if !self.request.dry_run && !expiries.is_empty() {
+            let expiries = Vec::from_iter(expiries.into_values());
+            self.records.store.record_import_expiry(&self.vault.id, &expiries).await?;
         }
         let next_page_token = page.next.map(Cursor::to_token).unwrap_or_default();
         Ok(admin::ImportFilesResponse { results, next_page_token })
@@ -141,6 +154,7 @@ impl ListImport<'_> {
             file_name(path)?;
         }
         parse::tags(row.tags.clone())?;
+        listed_object(row)?;
         if !row.media_type.is_empty() && !is_media_type(&row.media_type) {
             let problem = "is not a valid media type, such as image/png";
             return Err(Refusal::invalid("media_type", problem));
@@ -191,19 +205,27 @@ impl ListImport<'_> {
         let importer = self.importer;
         let lookup =
             importer.resolve_content(&self.vault, file.content, file.bytes, self.request.renew);
-        let found = Box::pin(lookup).await?;
+        let object = listed_object(row)?;
+        let expiry = async {
+            if self.request.renew {
+                return None;
+            }
+            importer.0.look_up_expiry(file.content, object).await
+        };
+        let (found, expiry) = tokio::join!(Box::pin(lookup), Box::pin(expiry));
+        let found = found?;
         check_size(self.caller, found.bytes)?;
         ciphertext::check_listed_size(spec.size, found.bytes)?;
         if importer.is_mislabeled_age_file(&spec.media_type, spec.name.as_str(), found).await {
             ciphertext::AGE_MEDIA_TYPE.clone_into(&mut spec.media_type);
             spec.is_type_final = true;
         }
-        Ok(CheckedFile { spec, found })
+        Ok(CheckedFile { spec, found, expiry })
     }
 
     /// Adds a file, unless this is a dry run. The result has no name yet.
     async fn add(&self, row: usize, file: CheckedFile) -> Result<admin::ListedResult, Refusal> {
-        let CheckedFile { spec, found } = file;
+        let CheckedFile { spec, found, expiry } = file;
         if self.request.files[row].name.is_empty() && matches!(found.content, ContentId::Patch(_)) {
             Box::pin(self.check_name_is_free(&spec.name, found.content)).await?;
         }
@@ -216,6 +238,8 @@ impl ListImport<'_> {
             size: found.bytes,
             renewal_cost_frost: found.renewal_cost_frost,
             content_id: found.content.to_string(),
+            expiry_unknown: !found.renews
+                && expiry.is_none_or(|it| it.end_epoch == 0 && it.object.is_none()),
             ..admin::ListedResult::default()
         })
     }
@@ -292,6 +316,17 @@ impl Page {
     }
 }
 
+/// Returns the Sui object that a row imports, or lists beside its content.
+fn listed_object(row: &admin::ListedFile) -> Result<Option<ObjectId>, Refusal> {
+    if let Ok(WalrusRef::Object(object)) = row.content_id.parse::<WalrusRef>() {
+        return Ok(Some(object));
+    }
+    let object = (!row.sui_object.is_empty()).then(|| row.sui_object.parse::<ObjectId>());
+    object
+        .transpose()
+        .map_err(|error| Refusal::invalid("sui_object", format!("is invalid: {error}")))
+}
+
 fn file_name(text: &str) -> Result<FileName, Refusal> {
     parse::portable_path(text).map_err(|problem| Refusal::invalid("name", problem))
 }
@@ -312,7 +347,6 @@ fn is_media_type(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wcdn_proto::BlobId;
 
     use super::*;
 

@@ -72,6 +72,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          renewal_failed_ms renewal_retry_ms recoverable missing planned_quilt preload_skipped \
          encryption_plan encryption_problem \
          is_split split_of split_offset split_epochs extend_epochs own_epochs is_rejected"),
+    ("blobs", SafeToLose("the expiry of an import is then read again"), "expiry_check_ms"),
     ("former_patches", CatalogWith("UPDATE OF content ON blobs"), "patch blob"),
     ("blocks", CatalogWith("INSERT ON blocks"),
         "content reason blocked_by blocked_at_ms cid matching_cid match_at_ms"),
@@ -212,7 +213,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          end_epoch outcome problem"),
     ("imported", SafeToLose("an import can be run again, and its files are in the catalog"),
         "publisher remote file"),
-    ("expiry_counts", DERIVED, "one files_expiring renewals_overdue"),
+    ("expiry_counts", DERIVED, "one files_expiring renewals_overdue extend_advice"),
     ("renewal_census", DERIVED, "one taken_at_ms census"),
     ("warm_head", DERIVED, "one feed_id log_epoch seq pruned_seq warms_sites default_allowance"),
     ("warm_vaults", DERIVED,

@@ -1,6 +1,6 @@
 //! A blob or quilt on Walrus, with the vaults that use it and the state of its renewal.
 
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, ObjectId};
 
 use crate::publishing::blob_key::BlobKey;
 
@@ -23,6 +23,10 @@ pub struct StoredBlob {
     pub is_blocked: bool,
     pub audience: Audience,
     pub certified_at_ms: u64,
+    /// Whether a vault has imported it, and so did not choose its term.
+    pub is_imported: bool,
+    /// The Sui object from which it was imported, if that is known.
+    pub imported_object: Option<ObjectId>,
     pub problem: RenewalProblem,
 }
 

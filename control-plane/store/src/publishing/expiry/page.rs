@@ -20,7 +20,7 @@ use crate::{
         blob_key::BlobKey,
         content_id_upper_bound,
         expiry::parts::IS_USEFUL_SQL,
-        live_version::{is_live_version, vault_renews_row},
+        live_version::{imported_object, is_live_version, vault_renews_row},
         plain_text::{is_private_plain, is_secret_vault},
         term::renewal_term,
     },
@@ -67,6 +67,8 @@ from_row! {
         renews: i64,
         repacks: i64,
         is_uploaded: i64,
+        is_imported: i64,
+        imported_object: String,
         /// The number of files outside the trash.
         files: i64,
         is_live_site: i64,
@@ -238,6 +240,8 @@ impl ExpiryPage {
             is_blocked: rows.iter().any(|row| row.is_blocked != 0),
             audience: rows.iter().map(|row| row.audience()).max().unwrap_or(Audience::Unpublished),
             certified_at_ms: rows.iter().map(|row| number(row.certified_at_ms)).min().unwrap_or(0),
+            is_imported: rows.iter().any(|row| row.is_imported != 0),
+            imported_object: rows.iter().find_map(|row| row.imported_object.parse().ok()),
             problem: rows.iter().find_map(|row| row.problem()).unwrap_or_default(),
         };
         rows_by_blob.into_iter().map(to_blob).filter(|blob| !blob.holders.is_empty()).collect()
@@ -404,7 +408,9 @@ fn begin_file_counts(conn: &AnyConnection, cohort: Cohort) -> Statement {
          AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site, ",
     );
     select.push(with_states!(concat!(
-        "CAST(CASE WHEN ",
+        imported_object!(),
+        " AS imported_object, CAST(CASE WHEN LENGTH(b.digest) = 0 AND b.publisher = '' \
+         THEN 1 ELSE 0 END AS BIGINT) AS is_imported, CAST(CASE WHEN ",
         vault_renews_row!(),
         " THEN 1 ELSE 0 END AS BIGINT) AS renews, CAST(CASE WHEN ",
         is_secret_vault!("v"),

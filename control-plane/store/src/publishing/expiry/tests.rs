@@ -1,6 +1,6 @@
 //! Renewal planning and expiry counts.
 
-use wcdn_proto::QuiltPatchId;
+use wcdn_proto::{ObjectId, QuiltPatchId, pb::admin::v1::VersionState};
 
 use super::{
     page::{contents_statement, file_counts_statement},
@@ -17,6 +17,7 @@ on_both!(
     only_current_files_of_vaults_that_do_not_renew_count_as_expiring,
     a_page_reads_only_its_own_blobs,
     the_version_that_a_name_falls_back_to_is_renewed_and_reported,
+    an_import_without_renewal_expires_only_after_a_check,
 );
 
 const CERTIFY: &str = "UPDATE blobs SET state = 3, spool = '', end_epoch = 40, certified_at_ms = 5";
@@ -114,8 +115,9 @@ async fn only_current_files_of_vaults_that_do_not_renew_count_as_expiring(on: Ba
         store.take_job("storing", "test", std::time::Duration::ZERO).await.unwrap().unwrap();
     assert_eq!(store.files_expiring().await.unwrap(), 0);
     for files in [2, 0] {
-        store.set_files_expiring(fence, files).await.unwrap();
+        store.set_files_expiring(fence, files, &files.to_string()).await.unwrap();
         assert_eq!(store.files_expiring().await.unwrap(), files);
+        assert_eq!(store.extend_advice().await.unwrap(), files.to_string());
     }
 }
 
@@ -168,4 +170,58 @@ async fn the_version_that_a_name_falls_back_to_is_renewed_and_reported(on: Backe
 
     store.run("UPDATE blobs SET state = 3, end_epoch = 50 WHERE state = 4").await;
     assert_eq!(renewals().await, [blob(3)]);
+}
+
+async fn an_import_without_renewal_expires_only_after_a_check(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let fence =
+        store.take_job("storing", "test", std::time::Duration::ZERO).await.unwrap().unwrap();
+    let (vault, other) = (add_vault(&store, "a").await, add_vault(&store, "b").await);
+    let file = add_file(&store, &vault, "a", 1).await;
+    store.run(CERTIFY).await;
+    store.run("UPDATE blobs SET digest = SUBSTR(digest, 1, 0), skips_renewal = 1").await;
+    let object = ObjectId::from_bytes([7; 32]);
+    let expiry = ImportExpiry {
+        blob: blob(1),
+        end_epoch: 42,
+        object: Some(object),
+        is_object_read: true,
+        next_check_ms: 1_000,
+    };
+    let stored = async || {
+        let stored = store.file(&file).await.unwrap().unwrap().current.stored;
+        (stored.state, stored.end_epoch, stored.sui_object)
+    };
+    store.record_import_expiry(&other, &[expiry]).await.unwrap();
+    assert_eq!(stored().await, (VersionState::Certified, 40, String::new()));
+    let unread = ImportExpiry {
+        end_epoch: 0,
+        object: Some(ObjectId::from_bytes([8; 32])),
+        is_object_read: false,
+        ..expiry
+    };
+    store.record_import_expiry(&vault, &[expiry, unread]).await.unwrap();
+    assert_eq!(stored().await, (VersionState::Certified, 42, object.to_string()));
+
+    let page = store.expiry_page(Cohort::Certified(42), None, 10).await.unwrap();
+    let mut totals = ExpiryTotals::new(UpcomingExpiry { epoch: 42, at_ms: DAY_MS, days: 14 });
+    totals.add(&page.blobs(26));
+    assert_eq!((totals.files_expiring, totals.objects), (1, vec![object]), "a recent import");
+
+    assert!(store.due_imports(999, 10).await.unwrap().is_empty());
+    assert_eq!(store.expire_blobs(fence, 42).await.unwrap(), 0);
+    let due = store.due_imports(999, 10).await.unwrap().remove(0);
+    assert!(due.needs_check);
+    let gone =
+        CheckedExpiry { end_epoch: 42, keeps_object: false, is_gone: true, next_check_ms: 9 };
+    let outdated = due.clone();
+    store.record_expiry_checks(fence, &[(due, gone)]).await.unwrap();
+    assert_eq!(stored().await, (VersionState::Expired, 42, String::new()));
+
+    store.record_import_expiry(&vault, &[ImportExpiry { end_epoch: 50, ..expiry }]).await.unwrap();
+    store.record_expiry_checks(fence, &[(outdated, gone)]).await.unwrap();
+    assert_eq!(stored().await, (VersionState::Certified, 50, object.to_string()));
+
+    add_file(&store, &vault, "uploaded", 1).await;
+    assert_eq!(stored().await, (VersionState::Certified, 0, String::new()));
 }

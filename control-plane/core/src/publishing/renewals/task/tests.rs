@@ -21,6 +21,8 @@ fn quilt(number: u8) -> Candidate<DueQuilt> {
         is_blocked: false,
         audience: Audience::Unpublished,
         certified_at_ms: 0,
+        is_imported: false,
+        imported_object: None,
         problem: RenewalProblem::default(),
     };
     let due = DueBlob { blob, cohort: Cohort::Certified(60), urgency: Urgency::Due };
