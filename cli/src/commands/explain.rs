@@ -82,9 +82,16 @@ pub(super) async fn id(
     };
     // Scripts read the rows of the table with `--quiet`.
     let is_table_only = found.is_ok() && output.is_quiet() && !output.is_json();
-    let explanation = match id.contains('/') && !is_table_only {
-        true => Box::pin(url::request(client, id)).await,
-        false => None,
+    let explanation = if is_table_only {
+        None
+    } else if id.contains('/') {
+        Box::pin(url::request(client, id)).await
+    } else if let Ok(found) = &found {
+        // The cache status is enough for a served blob that belongs to no vault.
+        let explanation = Box::pin(url::request(client, format!("/cdn/{}", found.id))).await;
+        explanation.filter(|it| !it.vault.is_empty() || it.code == "NOT_SERVED_HERE")
+    } else {
+        None
     };
     let found = if explanation.is_some() { found.ok() } else { Some(found?) };
     let is_resolved =

@@ -54,7 +54,9 @@ pub(super) async fn suspend(
     let rpc = async |admin: &mut Admin, request| admin.tenants.suspend(request).await;
     let response = client.call(LABEL, request, rpc).await?;
     if !output.is_quiet() {
-        complain("note: blob URLs keep working, unless content.only is \"names\"");
+        complain(
+            "note: the blob URLs of imported content, and of content that another vault has, can keep working",
+        );
     }
     report(client, output, response.limits, response.change, &wait).await
 }

@@ -28,7 +28,7 @@ pub(crate) enum FetchError {
     )]
     Mismatch { file: String },
     #[error(
-        "cannot download {file}, because the edges are configured not to serve it by blob ID (content.only)"
+        "cannot download {file}, because the edges do not serve it by blob ID: it is not public, or they are restricted (content.only)"
     )]
     Restricted {
         file: String,

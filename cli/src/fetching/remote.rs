@@ -39,7 +39,7 @@ const ATTEMPTS_PER_EDGE: usize = 2;
 /// Maximum size of an error response that is read for its code.
 const MAX_ERROR_BODY_BYTES: usize = 4 << 10;
 
-/// An edge's rejection of a request for the start of a file, because of `content.only`.
+/// An edge's rejection of a request for the start of a file, because it is not public or because of `content.only`.
 #[derive(Debug, thiserror::Error)]
 #[error("the edge does not serve this content (NOT_SERVED_HERE)")]
 struct ContentRestrictedError;
@@ -76,7 +76,7 @@ pub(super) fn build_http_client() -> EdgeHttpClient {
     }
 }
 
-/// Whether an edge rejected the download because of `content.only`, before any byte was read.
+/// Whether an edge rejected the download by ID, before any byte was read.
 pub(super) fn is_content_restricted_error(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<ContentRestrictedError>())
 }

@@ -95,11 +95,11 @@ async fn a_blocked_file_is_not_shown_as_served() {
 }
 
 #[tokio::test]
-async fn a_private_file_explains_what_a_block_does_to_its_blob_urls() {
+async fn a_private_file_explains_who_serves_its_blob_urls() {
     let (_control_plane, shell) = control_plane().await;
     shell.run("vaults create photos --access private -q").await.done();
     let shown = shell.run("files show fil_1").await.done();
-    assert!(shown.contains("`wcdn blocks create` stops them on your edges only\n"), "{shown}");
+    assert!(shown.contains("your edges refuse it if you stored it first\n"), "{shown}");
 }
 
 #[tokio::test]

@@ -5,7 +5,6 @@
 
 mod aggregators;
 mod backups;
-mod blob_urls;
 mod certificates;
 mod check;
 mod congestion;
@@ -160,12 +159,11 @@ impl Doctor {
             Box::pin(warm_vaults::check(store, nodes)),
             Box::pin(site_pins::check(store, log, &edges.tested)),
         );
-        let (event_log, drains, master_keys, backups, blob_urls) = tokio::join!(
+        let (event_log, drains, master_keys, backups) = tokio::join!(
             Box::pin(event_log::check(store)),
             Box::pin(drains::check(store)),
             Box::pin(encryption::check_replicas(&self.node, master_key, store)),
             Box::pin(backups::check(&self.backups, store, &self.sqlite_path)),
-            Box::pin(blob_urls::check(store, &edges.tested)),
         );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.push(event_log);
@@ -204,7 +202,6 @@ impl Doctor {
         ));
         checks.extend(fleet::check_open_proxy(&edges.tested));
         checks.extend(site_pins);
-        checks.extend(blob_urls);
         checks.extend(quilts);
         checks.extend(master_keys);
         checks.extend(Box::pin(jobs::check(jobs)).await);

@@ -10,6 +10,7 @@
 mod announcer;
 mod bulk;
 mod follow;
+mod ids;
 mod names;
 pub mod ops;
 mod pacer;

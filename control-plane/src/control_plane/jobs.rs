@@ -50,6 +50,7 @@ pub(super) async fn start(
 
     // The event log and the edges.
     log.add_jobs(store, jobs);
+    log.add_id_indexer(store, jobs);
     keep_warm::add_jobs(store, log, jobs);
     background_tasks(services).add_jobs(jobs);
     if let Some(gossip) = &nodes.gossip {

@@ -170,6 +170,8 @@ async fn start_components(
         allowance_bytes: config.keep_warm.default_allowance.bytes(),
     };
     store.set_warm_defaults(warm_defaults).await?;
+    // A new or small database then has its ID index before the first edge connects.
+    store.run_id_step().await?;
     let log = Log::start(
         store.clone(),
         Arc::clone(&secrets.signing),

@@ -6,7 +6,7 @@
 
 mod admission;
 pub(crate) mod changes;
-mod feed;
+pub(crate) mod feed;
 mod holds;
 mod last_copies;
 mod maintenance;

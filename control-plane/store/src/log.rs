@@ -240,10 +240,11 @@ impl Batch {
             self.insert_frames(&frames).await?;
             receipts::insert(&mut self.tx, &self.new).await?;
             audit::append(&mut self.tx, &self.told.drafts()).await?;
-            // A gap that an older control plane left in the warm set must stay visible.
+            // A gap that an older control plane left in the warm set or the ID index must stay visible.
             sqlx::query(
                 "UPDATE head SET seq = $1, \
-                 warm_seq = CASE WHEN warm_seq = seq THEN $1 ELSE warm_seq END",
+                 warm_seq = CASE WHEN warm_seq = seq THEN $1 ELSE warm_seq END, \
+                 id_seq = CASE WHEN id_seq = seq THEN $1 ELSE id_seq END",
             )
             .bind(sql(head.seq))
             .execute(&mut *self.tx)

@@ -32,6 +32,7 @@ const EVENT_LOG: &[Row] = &[
     row("publish-names", MissingTable("moved_names")),
     row("run-bulk-operations", MissingTable("bulk_jobs")),
     row("update-warm-set", MissingTable("warm_head")),
+    row("index-ids", MissingTable("changed_ids")),
     row("prune-event-log", MissingTable("frames")),
     row("prune-changes", MissingTable("receipts")),
     row("match-blocks", MissingColumn("blocks", "match_at_ms")).after(Work::Block),

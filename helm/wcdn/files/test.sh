@@ -174,7 +174,7 @@ if [ -n "${VAULT:-}" ]; then
   step "create a vault" 0 create_vault
   step "upload a file" 0 upload
   step "store the file on Walrus" 240 is_stored
-  if [ "${ONLY:-}" = names ]; then
+  if [ "${ONLY:-}" = names ] || [ "${ONLY:-}" = own ]; then
     step "read the file by name" "$RETRY_FOR" edge_returns "/cdn/n/$VAULT/file.txt" 200 'helm test stores'
   fi
   step "delete the vault" 0 delete_vault

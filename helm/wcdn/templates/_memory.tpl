@@ -61,6 +61,7 @@ below repeat those of node/config.example.toml.
       (dig "cache" "pinned_memory" "64 MiB" $config)
       (dig "names" "memory" "64 MiB" $config)
       (dig "names" "vault_memory" "32 MiB" $config)
+      (dig "names" "id_memory" "128 MiB" $config)
       (dig "sites" "memory" "128 MiB" $config)
       (dig "ipfs" "memory" "64 MiB" $config) -}}
 {{- if include "wcdn.edge.diskCache" . | fromJson -}}

@@ -24,6 +24,9 @@ pub const MAX_CERTIFIED: usize = 10;
 /// Maximum names in one event. [`split`] uses fewer if they are larger than 165 bytes.
 pub const MAX_NAMES: usize = 5;
 
+/// The size that a name counts for, at least.
+const BYTES_PER_NAME: usize = 165;
+
 /// What is signed in front of a body, so that a signature means nothing elsewhere.
 const FRAME_CONTEXT: &[u8] = b"wcdn frame 1\n";
 const LEASE_CONTEXT: &[u8] = b"wcdn lease 1\n";
@@ -303,21 +306,28 @@ pub fn split(change: Change) -> Vec<Change> {
         Change::Certified(blobs) => {
             blobs.chunks(MAX_CERTIFIED).map(|blobs| Change::Certified(blobs.to_vec())).collect()
         }
-        Change::Names(names) => split_names(names).into_iter().map(Change::Names).collect(),
+        Change::Names(names) => {
+            let bytes = |name: &Name| name.to_wire().encoded_len().max(BYTES_PER_NAME);
+            split_by_size(names, bytes).into_iter().map(Change::Names).collect()
+        }
+        Change::Ids(entries) => {
+            // Each entry also needs a tag and a length.
+            let groups = split_by_size(entries, |entry| entry.encoded_len() + 3);
+            groups.into_iter().map(Change::Ids).collect()
+        }
         whole => vec![whole],
     }
 }
 
-/// Groups names by size, because the route of a site can be as large as several file names.
-fn split_names(names: Vec<Name>) -> Vec<Vec<Name>> {
-    const BYTES_PER_NAME: usize = 165;
-    let (mut groups, mut free) = (Vec::<Vec<Name>>::new(), 0);
-    for name in names {
-        let bytes = name.to_wire().encoded_len().max(BYTES_PER_NAME);
+/// Groups items by their encoded size, because the route of a site can be as large as several file names.
+fn split_by_size<T>(items: Vec<T>, encoded_len: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
+    let (mut groups, mut free) = (Vec::<Vec<T>>::new(), 0);
+    for item in items {
+        let bytes = encoded_len(&item);
         match groups.last_mut() {
-            Some(group) if bytes <= free => group.push(name),
+            Some(group) if bytes <= free => group.push(item),
             _ => {
-                groups.push(vec![name]);
+                groups.push(vec![item]);
                 free = MAX_NAMES * BYTES_PER_NAME;
             }
         }

@@ -397,7 +397,7 @@ pub struct RemainingContent {
     file: String,
     /// The ID with which anyone can read the content from Walrus.
     blob_id: String,
-    /// The content's blob URL. Null if the content was blocked, or if edges reject the URL because of `content.only`.
+    /// The content's blob URL. Null if edges no longer serve it for this file: it is withdrawn, blocked, or excluded by `content.only`.
     url: Option<String>,
     /// Estimated expiry. Other files with the same content or in the same batch can extend it.
     #[schema(format = DateTime)]

@@ -44,6 +44,8 @@ pub enum Change {
     Certified(Vec<CertifiedBlob>),
     /// Names in vaults lead elsewhere by now, or nowhere.
     Names(Vec<Name>),
+    /// Entries of the ID index have changed.
+    Ids(Vec<event::IdEntry>),
     /// Something that this program is too old to know.
     Unknown {
         /// Whether it may go on as if nothing had happened.
@@ -174,6 +176,7 @@ impl Change {
             Self::Key(_) => "key",
             Self::Certified(_) => "certified",
             Self::Names(_) => "names",
+            Self::Ids(_) => "ids",
             Self::Unknown { .. } => "unknown",
         }
     }
@@ -197,6 +200,7 @@ impl Change {
             | Self::Barrier
             | Self::Key(_)
             | Self::Names(_)
+            | Self::Ids(_)
             | Self::Unknown { .. } => Vec::new(),
         }
     }
@@ -227,6 +231,7 @@ impl Change {
                 let names = names.iter().map(Name::to_wire).collect();
                 Some(Wire::Names(event::Names { names }))
             }
+            Self::Ids(entries) => Some(Wire::Ids(event::Ids { entries: entries.clone() })),
             Self::Unknown { .. } => None,
         };
         let ignorable = match self {
@@ -237,7 +242,8 @@ impl Change {
             | Self::Unpin(_)
             | Self::Key(_)
             | Self::Certified(_)
-            | Self::Names(_) => true,
+            | Self::Names(_)
+            | Self::Ids(_) => true,
             Self::Unknown { is_ignorable } => *is_ignorable,
         };
         event::Event { change, ignorable }
@@ -279,6 +285,8 @@ impl Change {
                 let names = names.names.iter().map(Name::from_wire);
                 Self::Names(names.collect::<Result<_, _>>()?)
             }
+            Wire::Ids(ids) if ids.entries.is_empty() => return Err(InvalidEvents::Selector),
+            Wire::Ids(ids) => Self::Ids(ids.entries),
         })
     }
 }

@@ -92,8 +92,7 @@ async fn the_test_passes_wherever_a_balancer_with_proxy_headers_stands() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_content_only_the_test_expects_the_blob_to_be_rejected() {
-    for (only, value) in
-        [(Some(Only::Names), "names"), (Some(Only::Pinned), "pinned"), (None, "names")]
+    for (only, value) in [(Some(Only::Own), "own"), (Some(Only::Pinned), "pinned"), (None, "names")]
     {
         let fleet = Fleet::with(|topology| {
             topology.edge.content.only = only;
@@ -110,7 +109,7 @@ async fn with_content_only_the_test_expects_the_blob_to_be_rejected() {
             log.contains(&format!("{verdict}  reject a blob that content.only excludes\n")),
             "{log}"
         );
-        assert_eq!(log.contains("PASS  read the file by name"), only == Some(Only::Names), "{log}");
+        assert_eq!(log.contains("PASS  read the file by name"), only == Some(Only::Own), "{log}");
     }
 }
 

@@ -271,7 +271,7 @@ fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     assert!(!notes(&format!("{acme},edge.tls.sitesSecret=sites")).contains("WARNING"));
     assert!(notes("controlPlane.maintenance=true").contains("restore - < backup.db"));
     let text = notes("edge.config.cache.memory=1400MiB");
-    assert!(text.contains("exceed the limit by 135 MiB"), "{text}");
+    assert!(text.contains("exceed the limit by 263 MiB"), "{text}");
 }
 
 #[test]

@@ -187,15 +187,15 @@ fn memory_budgets(release: &Release) -> BTreeMap<String, u64> {
 fn memory_budgets_leave_an_eighth_of_the_limit_and_keep_explicit_values() {
     // The limit, further values, the number of image workers, and the expected cache, worker and excess.
     for (limit, values, workers, expected) in [
-        (2048, "edge.diskCache.enabled=false", 1, [928, 512, 0]),
-        (2048, "edge.diskCache.enabled=false", 2, [890, 275, 0]),
-        (2048, "edge.diskCache.enabled=true", 1, [821, 295, 0]),
-        (1024, "edge.diskCache.enabled=true", 1, [256, 116, 24]),
+        (2048, "edge.diskCache.enabled=false", 1, [800, 512, 0]),
+        (2048, "edge.diskCache.enabled=false", 2, [762, 275, 0]),
+        (2048, "edge.diskCache.enabled=true", 1, [693, 295, 0]),
+        (1024, "edge.diskCache.enabled=true", 1, [256, 116, 152]),
         (6144, "edge.diskCache.enabled=true", 1, [3072, 512, 0]),
-        (2048, "edge.config.sites.memory=256MiB", 1, [800, 512, 0]),
-        (2048, "edge.config.images.worker_memory=550MiB", 1, [890, 550, 0]),
-        (2048, "edge.config.cache.memory=1GiB", 1, [1024, 512, 96]),
-        (2048, "edge.config.fetch.slice=64mib", 1, [1024, 512, 96]),
+        (2048, "edge.config.sites.memory=256MiB", 1, [672, 512, 0]),
+        (2048, "edge.config.images.worker_memory=550MiB", 1, [762, 550, 0]),
+        (2048, "edge.config.cache.memory=1GiB", 1, [1024, 512, 224]),
+        (2048, "edge.config.fetch.slice=64mib", 1, [1024, 512, 224]),
     ] {
         let common = format!(
             "--set=region=us-west,edge.config.images.workers={workers},\

@@ -84,7 +84,7 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         assert_valid(&dir);
         let files = contents(&dir);
         assert!(CONFIGS.iter().all(|name| files[*name].contains(network)));
-        assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
+        assert!(files["edge.toml"].contains("\nonly = \"own\"\n"));
         let control_plane = &files["control-plane.toml"];
         assert!(control_plane.contains(&format!("\nmax_frost_per_day = {frost}\n")));
         assert!(control_plane.contains("\nkeep_warm = true\n"));

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The label of blob-ID URLs.
-pub(in crate::commands) const BLOB_URLS: &str = "public on Walrus until the storage expires: anyone can use them; `wcdn blocks create` stops them on your edges only";
+pub(in crate::commands) const BLOB_URLS: &str = "public on Walrus until the storage expires: any aggregator serves the ID; your edges refuse it if you stored it first";
 
 /// The label of blob-ID URLs for a version with server-side encryption.
 pub(in crate::commands) const ENCRYPTED_BLOB_URLS: &str =

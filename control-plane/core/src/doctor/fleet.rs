@@ -214,7 +214,7 @@ pub(super) fn check_open_proxy(edges: &[TestedEdge]) -> Option<Check> {
     }
     Some(subject.warn(
         format!("anyone can fetch any blob on Walrus through {}", format_name_list(open)),
-        "Unless you run a public gateway, set content.only = \"names\" (your vaults) or \"pinned\" \
+        "Unless you run a public gateway, set content.only = \"own\" \
          on the edges. Otherwise you pay for, and host, other people's content.",
     ))
 }

@@ -1,4 +1,4 @@
-//! Finds live sites that edges reject because of `content.only = "pinned"`. The value `"names"` serves every site.
+//! Finds live sites that edges reject because of `content.only = "pinned"`. The other values serve every site.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// Sites per query. The search stops after a page once this many sites have failed.
 const PAGE_SIZE: u16 = 100;
 
-const NEXT_STEP: &str = "Set content.only = \"names\" on these edges, and restart them. To keep \"pinned\", \
+const NEXT_STEP: &str = "Set content.only = \"own\" on these edges, and restart them. To keep \"pinned\", \
     run `wcdn cache pins create URL` for each file after every deploy.";
 
 /// Returns a failure for each site whose live deploy has a file that an edge rejects.

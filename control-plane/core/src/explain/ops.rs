@@ -8,6 +8,7 @@ mod edge;
 mod fetches;
 mod file;
 mod host;
+mod id_vault;
 mod image;
 mod input;
 mod near_miss;

@@ -17,11 +17,12 @@ pub(crate) struct BaseUrls {
     preferred: Option<String>,
 }
 
-/// A snapshot of the connected edges' `content.only` settings. Edges can differ, so both restrictions may apply.
+/// A snapshot of the connected edges' `content.only` settings. Edges can differ, so several restrictions may apply.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct UrlRestrictions {
     pub(crate) names_only: bool,
     pub(crate) pinned_only: bool,
+    pub(crate) own_only: bool,
 }
 
 impl BaseUrls {
@@ -57,6 +58,7 @@ impl UrlRestrictions {
         Self {
             names_only: nodes.sessions.any_serves_only(ContentOnly::Names),
             pinned_only: nodes.sessions.any_serves_only(ContentOnly::Pinned),
+            own_only: nodes.sessions.any_serves_only(ContentOnly::Own),
         }
     }
 

@@ -43,8 +43,8 @@ impl Log {
         Ok(())
     }
 
-    /// Publishes one batch, and returns the number of its names.
-    async fn publish_name_batch(&self) -> Result<u64, LogError> {
+    /// Publishes one batch, together with the changes to the ID index, and returns the number of its names.
+    pub(super) async fn publish_name_batch(&self) -> Result<u64, LogError> {
         let by = Author::internal("control-plane");
         let request = Request { action: Action::MoveNames, by, token: None };
         self.paced(self.append(request)).await.map(|change| change.ids)

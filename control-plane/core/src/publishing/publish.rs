@@ -74,6 +74,10 @@ impl PublishingLeader {
         // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
         let (mut errors, mut tried, mut failures) = (BTreeMap::new(), 0, 0);
         let earlier = self.load_purchases(upload).await;
+        let is_first_attempt = upload.attempts == 0 && earlier.latest_publisher().is_none();
+        if is_first_attempt && !upload.uploads.is_empty() {
+            Box::pin(self.record_prior_storage(&upload.blob)).await;
+        }
         // Attempts made by an older control plane have recorded only their publisher.
         let is_recent =
             (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.last_publisher.is_empty();

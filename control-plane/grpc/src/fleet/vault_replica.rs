@@ -1,7 +1,7 @@
-//! The service through which edges load all vaults and API keys.
+//! The service through which edges load all vaults, API keys and the ID index.
 
-use tonic::Request;
-use wcdn_core::vaults::ops::replica;
+use tonic::{Request, Status};
+use wcdn_core::{refusal::Refusal, vaults::ops::replica};
 use wcdn_proto::pb::edge::v1::{self as edge, vault_replica_service_server::VaultReplicaService};
 
 use super::access::admit_edge;
@@ -19,5 +19,17 @@ impl VaultReplicaService for GrpcHandlers {
         admit_edge(&self.0, &request)?;
         let found = replica::list_records(&self.0.records, request.into_inner());
         to_grpc_response(&self.0.metrics, found.await)
+    }
+
+    async fn list_ids(
+        &self,
+        request: Request<edge::ListIdsRequest>,
+    ) -> GrpcResult<edge::ListIdsResponse> {
+        admit_edge(&self.0, &request)?;
+        let request = request.into_inner();
+        match self.0.records.store.list_ids(&request).await.transpose() {
+            Some(page) => to_grpc_response(&self.0.metrics, page.map_err(Refusal::from)),
+            None => Err(Status::unavailable("the ID index is being built; retry shortly")),
+        }
     }
 }

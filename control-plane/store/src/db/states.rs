@@ -29,6 +29,10 @@ const STATES: &[(&str, i64)] = &[
     ("import.stopped", ImportState::Stopped as i64),
     ("outcome.in_progress", OUTCOME_IN_PROGRESS),
     ("outcome.left", ImportOutcome::Left as i64),
+    // `blob_provenance.provenance` has no enum. A blob is `claimed` from the first request to store it until it is certified.
+    ("provenance.foreign", 0),
+    ("provenance.claimed", 1),
+    ("provenance.first", 2),
     // `versions.from_s3` has no enum. A version is `s3.deleted` if S3 deleted it after its quilt had been sent.
     ("s3.none", 0),
     ("s3.created", 1),

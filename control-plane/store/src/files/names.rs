@@ -19,6 +19,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{statement::Statement, states::with_states},
+    id_index::rows::update_names,
     keep_warm::changes::{queue_vaults, update_files},
     number,
     sites::{invalidate, routes},
@@ -200,7 +201,7 @@ pub(crate) async fn dequeue_names_up_to(
     Ok(names)
 }
 
-/// Returns the current target of each file name, and updates the warm set.
+/// Returns the current target of each file name, and updates the warm set and the ID index.
 ///
 /// `is_modified` is false if the files were only stored, repacked or purged.
 pub(crate) async fn resolve_name_targets(
@@ -210,6 +211,7 @@ pub(crate) async fn resolve_name_targets(
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
     update_files(tx, &files).await?;
+    update_names(tx, &files).await?;
     let mut found = find_name_targets(tx, &files).await?;
     let mut names = invalidate::for_changed_files(tx, &files, is_modified).await?;
     for key in files {

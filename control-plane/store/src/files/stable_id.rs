@@ -71,7 +71,7 @@ pub(crate) async fn resolve(
 
 /// Joins the file ID, the version number and a hash of the stored bytes' ID. Because of the hash, the result cannot be guessed from
 /// the file ID, and never names other bytes, such as the version's ciphertext.
-fn encode(file: &FileId, number: u32, blob: &BlobId) -> Option<QuiltPatchId> {
+pub(crate) fn encode(file: &FileId, number: u32, blob: &BlobId) -> Option<QuiltPatchId> {
     let file = base32::decode(file.as_str().strip_prefix("fil_")?)?;
     let mut bytes = [&file[..], &number.to_be_bytes()].concat();
     let hash = blake3::keyed_hash(blob.as_bytes(), &bytes);

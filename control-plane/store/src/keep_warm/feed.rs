@@ -22,7 +22,7 @@ const PAGE_RECORDS: u16 = 1_000;
 const PAGE_NAME_BYTES: usize = 1 << 20;
 
 /// The share of the read connections that all edges' listings use together.
-const FEED_SHARE: OwnerKey = OwnerKey(1);
+pub(crate) const FEED_SHARE: OwnerKey = OwnerKey(1);
 
 from_row! {
     struct Head {

@@ -7,7 +7,8 @@ use std::{borrow::Cow, collections::BTreeSet};
 
 use wcdn_gossip::frame;
 use wcdn_proto::{
-    BlobId, Change, ContentId, KeyState, Name, Purge, RemovalTarget, pb::edge::v1::OriginPool,
+    BlobId, Change, ContentId, KeyState, Name, Purge, RemovalTarget,
+    pb::{edge::v1::OriginPool, event::v1::IdEntry},
 };
 
 use super::{
@@ -23,6 +24,7 @@ use crate::{
         names::{NAME_BATCH_SIZE, NameChangeCause},
     },
     fleet::{pins, pins::Spared},
+    id_index::{entries::dequeue_changed, rows::update_names},
     keep_warm::changes::update_files,
     keys,
     publishing::former_patches::FormerPatches,
@@ -55,6 +57,8 @@ pub(crate) struct ChangeEffect {
     pub(crate) released: usize,
     /// Names whose target has changed.
     pub(crate) names: Vec<Name>,
+    /// Entries of the ID index that have changed.
+    pub(crate) ids: Vec<IdEntry>,
     /// Files that were deleted or certified.
     pub(crate) files: Vec<AffectedFile>,
 }
@@ -75,7 +79,7 @@ impl ChangeEffect {
     /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
     /// name points to the blob, and a name's new target before its old blob is purged.
     pub(crate) fn into_events(self, action: &Action) -> Vec<Change> {
-        let Self { key, blocked, removed, pinned, unpinned, names, .. } = self;
+        let Self { key, blocked, removed, pinned, unpinned, names, ids, .. } = self;
         let mut changes = frame::split(Change::Block(blocked));
         // The events of these actions depend on the state, so the effect has all of them.
         let is_described_by_effect = matches!(
@@ -92,6 +96,7 @@ impl ChangeEffect {
             changes.extend(action.changes(key));
         }
         changes.extend(frame::split(Change::Pin(pinned)));
+        changes.extend(frame::split(Change::Ids(ids)));
         changes.extend(frame::split(Change::Names(names)));
         changes.extend(frame::split(Change::Unpin(unpinned)));
         changes.extend(frame::split(Change::Purge(Purge::Ids(removed))));
@@ -246,6 +251,7 @@ impl Batch {
                 let paths = deleted.names.into_iter().map(|(vault, name)| (vault, name.into()));
                 let paths: Vec<_> = paths.collect();
                 update_files(tx, &paths).await?;
+                update_names(tx, &paths).await?;
                 effect.names.extend(invalidate::for_changed_files(tx, &paths, true).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
@@ -324,6 +330,11 @@ impl Batch {
         };
         if !is_deletion {
             self.former_patches.add_predecessors(tx, &mut effect.removed).await?;
+        }
+        if is_deletion
+            || matches!(request.action, Action::Batch(_) | Action::Certify(_) | Action::MoveNames)
+        {
+            effect.ids = Box::pin(dequeue_changed(tx)).await?;
         }
         // Deleted files are gone by now, so a deletion spares only the quilts that other files need.
         effect.spared += self.at_risk.spare(tx, &mut effect.removed).await?;

@@ -226,6 +226,7 @@ impl Folded {
                 | Change::Key(_)
                 | Change::Certified(_)
                 | Change::Names(_)
+                | Change::Ids(_)
                 | Change::Barrier
                 | Change::Unknown { is_ignorable: true } => {}
             }

@@ -107,6 +107,7 @@ impl LogState {
                 | Change::Certified(_)
                 // What names lead to is in the store; edges ask for it.
                 | Change::Names(_)
+                | Change::Ids(_)
                 | Change::Barrier
                 | Change::Unknown { is_ignorable: true } => {}
             }

@@ -1,23 +1,10 @@
 //! The vault settings for image resizing, hotlink protection and old versions. They also apply to the vault's site.
 
 pub use super::settings::DeliverySettings;
-use crate::{Store, StoreError};
 
 /// Parses the `allowed_referrers` column.
 pub fn decode_referrers(column: &str) -> Vec<String> {
     column.lines().map(str::to_owned).collect()
-}
-
-impl Store {
-    /// Counts the vaults that restrict referrers, and whose blobs are not ciphertext.
-    pub async fn count_guarded_plain_vaults(&self) -> Result<usize, StoreError> {
-        let select = sqlx::query_scalar(
-            "SELECT COUNT(*) FROM vaults WHERE allowed_referrers <> '' \
-             AND server_side_encryption = 0 AND encrypted = 0",
-        );
-        let count: i64 = select.fetch_one(&self.readers).await?;
-        Ok(usize::try_from(count).unwrap_or_default())
-    }
 }
 
 #[cfg(test)]

@@ -235,3 +235,28 @@ fn the_largest_names_fit_in_frames_with_their_media_types() {
         assert_eq!(received, changes);
     }
 }
+
+#[test]
+fn the_largest_id_entries_are_split_into_frames_that_fit() {
+    use wcdn_types::pb::event::v1::{IdEntry, IdFile};
+
+    let file = IdFile {
+        file: "f".repeat(28),
+        version: u32::MAX,
+        created_at_ms: u64::MAX,
+        media_type: "m".repeat(NamedFile::MAX_MEDIA_TYPE_BYTES),
+        kind: 1,
+        content: vec![2; 37].into(),
+    };
+    let removal = IdEntry { id: vec![1; 37].into(), vault: "v".repeat(28), ..IdEntry::default() };
+    for entry in [IdEntry { file: Some(file), ..removal.clone() }, removal] {
+        let changes = split(Change::Ids(vec![entry; 100]));
+        let first = Position { epoch: u64::MAX, seq: u64::MAX / 2 };
+        let mut received = Vec::new();
+        for frame in Frame::pack(&key(1), first, u64::MAX, changes.clone()) {
+            let opened = Frame::open(frame.encoded().clone(), &keys(&key(1))).unwrap();
+            received.extend(opened.events().changes.clone());
+        }
+        assert_eq!(received, changes);
+    }
+}

@@ -22,6 +22,8 @@ pub enum Only {
     Pinned,
     /// That a name in a vault leads to it: nothing is served by ids.
     Names,
+    /// Sites, names, pinned content, and the IDs of the public files in vaults.
+    Own,
 }
 
 impl Content {
@@ -30,6 +32,7 @@ impl Content {
             None => return,
             Some(Only::Pinned) => "the list of pinned blobs",
             Some(Only::Names) => "file names",
+            Some(Only::Own) => "file names and IDs",
         };
         let problem =
             format!("requires a control plane to provide {unknown}; set control.endpoints");

@@ -16,6 +16,8 @@ pub struct Names {
     /// Maximum memory for the settings of all vaults and the permissions of all API keys, which the edge uses while no
     /// control plane responds.
     pub vault_memory: ByteSize,
+    /// Maximum memory for the index of the IDs that belong to vaults.
+    pub id_memory: ByteSize,
 }
 
 /// Minimum memory: enough for a few thousand names.
@@ -23,7 +25,11 @@ const MIN_MEMORY: ByteSize = ByteSize::mib(4);
 
 impl Default for Names {
     fn default() -> Self {
-        Self { memory: ByteSize::mib(64), vault_memory: ByteSize::mib(32) }
+        Self {
+            memory: ByteSize::mib(64),
+            vault_memory: ByteSize::mib(32),
+            id_memory: ByteSize::mib(128),
+        }
     }
 }
 

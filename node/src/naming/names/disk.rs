@@ -5,6 +5,7 @@
 //!          | records | BLAKE3 of all preceding bytes (32)
 //! routes   = "wcdn routes 1\n" | position at which all sites were loaded | records | BLAKE3 (32)
 //! vaults   = "wcdn vaults 1\n" | message wcdn.edge.v1.ReplicaCheckpoint | BLAKE3 (32)
+//! ids      = "wcdn ids 1\n" | checkpoint of the ID index | BLAKE3 (32)
 //! overlay  = "wcdn warm overlay 1\n" | position | message `SavedOverlay` of the warm index | BLAKE3 (32)
 //! record   = position | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
 //!          | position | 0 u16                        | length u32, message wcdn.event.v1.Name
@@ -46,6 +47,8 @@ const ROUTES_FILE: &str = "routes";
 const ROUTES_MAGIC: &[u8] = b"wcdn routes 1\n";
 const VAULTS_FILE: &str = "vaults";
 const VAULTS_MAGIC: &[u8] = b"wcdn vaults 1\n";
+const IDS_FILE: &str = "ids";
+const IDS_MAGIC: &[u8] = b"wcdn ids 1\n";
 const OVERLAY_FILE: &str = "warm-overlay";
 const OVERLAY_MAGIC: &[u8] = b"wcdn warm overlay 1\n";
 
@@ -72,6 +75,8 @@ impl NameCache {
             self.load_checkpoint(checkpoint, |at| self.is_restorable(at).then_some(at));
             Some(())
         });
+        self.ids.start_at(self.fresh_from());
+        load(dir, IDS_FILE, IDS_MAGIC, |rest| self.ids.restore(rest, self.fresh_from()));
         self.restore_warm_overlay(dir);
         for (at, change) in &history.changes {
             self.log.positions.hear(*at);
@@ -81,7 +86,10 @@ impl NameCache {
                     self.log.keys.hear(key, *at);
                     self.apply_key_event(&key.id, *at);
                 }
+                Change::Ids(entries) => self.ids.apply_event(entries, *at),
                 Change::Unknown { is_ignorable: false } => self.mark_stale_before(*at),
+                // An older release journals a change to the ID index without its entries.
+                Change::Unknown { is_ignorable: true } => self.ids.mark_stale_before(*at),
                 _ => {}
             }
         }
@@ -108,13 +116,16 @@ impl NameCache {
                 .save_vaults(dir)
                 .inspect_err(|_| self.replica.is_dirty.store(true, Relaxed))?;
         }
+        if self.ids.is_dirty.swap(false, Relaxed) {
+            bytes += self.save_ids(dir).inspect_err(|_| self.ids.is_dirty.store(true, Relaxed))?;
+        }
         Ok(bytes)
     }
 
     /// Saves all files. Returns the number of bytes written.
     pub(crate) fn save_all(&self, dir: &Path) -> io::Result<u64> {
         let bytes = self.save_routes(dir)? + self.save_names(dir)? + self.save_vaults(dir)?;
-        Ok(bytes + self.save_warm_overlay(dir)?)
+        Ok(bytes + self.save_ids(dir)? + self.save_warm_overlay(dir)?)
     }
 
     /// Like [`Self::save_all`], and then drops the journal's events that the files include.
@@ -166,6 +177,11 @@ impl NameCache {
         let mut file = Encoder::new(self, VAULTS_MAGIC);
         file.bytes.extend(checkpoint);
         file.save(dir, VAULTS_FILE)
+    }
+
+    fn save_ids(&self, dir: &Path) -> io::Result<u64> {
+        let mut file = Encoder::new(self, IDS_MAGIC);
+        if self.ids.encode(&mut file.bytes) { file.save(dir, IDS_FILE) } else { Ok(0) }
     }
 
     fn save_warm_overlay(&self, dir: &Path) -> io::Result<u64> {

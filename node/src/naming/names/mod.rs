@@ -15,6 +15,7 @@
 //! - `repacked`: the current patch IDs of repacked files
 //! - `routes`: the routes of all sites, which are never evicted
 //! - `replica`: all vaults and API key permissions, for warm vaults and outages
+//! - `ids`: the vaults that have each content ID
 //! - `connectivity`: waiting for a control plane that restarts
 //! - `peers`: lookups between edges while no control plane responds
 //! - `view`: the state that one request sees
@@ -38,6 +39,7 @@ mod connectivity;
 mod content_keys;
 mod disk;
 mod files;
+mod ids;
 mod lookups;
 pub mod metrics;
 mod peers;
@@ -90,6 +92,7 @@ pub(crate) use self::{
     content_keys::{ContentKeyError, DecryptedData, DecryptionKey},
     disk::transfer::CopiedNames,
     files::NameEntry,
+    ids::{IdHolder, IdIndex, IndexedId},
     lookups::{LookupUnavailable, attempt_timeout},
     repacked::FormerFile,
     response::LookupResponse,
@@ -131,6 +134,7 @@ pub struct NameCache {
     pub(crate) liveness: Liveness,
     routes: RouteTable,
     replica: VaultReplica,
+    pub(crate) ids: IdIndex,
     warm_index: Option<Arc<WarmIndex>>,
     pub(crate) connectivity: Connectivity,
     clock: SyncedClock,
@@ -202,7 +206,9 @@ impl NameCache {
             usize::try_from(memory / VAULT_MEMORY_DIVISOR / BYTES_PER_VAULT).unwrap_or(usize::MAX);
         // Before its first snapshot, a node must treat all saved entries as stale.
         let min_fresh_position = log.positions.applied().max(Position { epoch: 0, seq: 1 });
+        let id_memory = is_control_plane_configured.then_some(config.id_memory);
         Self {
+            ids: IdIndex::new(id_memory, Arc::clone(&log)),
             log,
             is_control_plane_configured,
             files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
@@ -316,6 +322,7 @@ impl NameCache {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         self.routes.remove_before(at);
         self.replica.remove_before(at);
+        self.ids.mark_stale_before(at);
         if let Some(index) = &self.warm_index {
             index.mark_stale_before(at);
         }
@@ -341,6 +348,7 @@ impl NameCache {
         self.routes.request_listing();
         // The events of an older control plane do not identify new vaults.
         self.replica.request_listing();
+        self.ids.changed().notify_one();
         self.lookups.mark_reachable();
         self.site_hosts_changed.notify_one();
         if let Some(index) = &self.warm_index {

@@ -60,8 +60,13 @@ impl fmt::Display for FormerFile {
 }
 
 impl NameCache {
-    /// Returns the cached current ID of the file `former`.
+    /// Returns the current ID of the file `former`, from the ID index or an earlier lookup.
     pub(crate) fn find_current_patch(&self, former: &FormerFile) -> NameResolution<QuiltPatchId> {
+        if let FormerFile::Patch(id) = former
+            && let Some(current) = self.ids.current_patch(*id)
+        {
+            return NameResolution::Found(current);
+        }
         let Some(cached) = self.patches.find(former) else { return NameResolution::Unknown };
         // A repack of this quilt moves the file, and the file's deletion purges the quilt.
         let quilt = cached.current.map_or(former.quilt(), |current| current.quilt());

@@ -4,7 +4,8 @@
 //! `control::vault_replica`. Every record is therefore valid at least up to the applied position.
 //!
 //! While a control plane responds, requests use lookups instead. A lookup also sees a write whose event has not arrived
-//! yet, so the first request after creating a member or a bucket policy succeeds. Warm vaults are the exception (`warm`).
+//! yet, so the first request after creating a member or a bucket policy succeeds. Warm vaults (`warm`) and requests
+//! by ID are the exceptions.
 
 mod checkpoint;
 mod record;
@@ -29,7 +30,7 @@ use self::{
     record::{Record, event_key},
     table::{Listing, Table},
 };
-use super::{NameCache, ReadPermission, VaultSettings};
+use super::{NameCache, ReadPermission, VaultSettings, VaultSource};
 
 #[derive(Debug)]
 pub(super) struct VaultReplica {
@@ -162,6 +163,15 @@ impl NameCache {
     /// Returns a vault's settings by ID or name, during an outage.
     pub(super) fn replicated_vault(&self, name: &str) -> Option<Arc<VaultSettings>> {
         self.table_in_outage()?.find_vault(name)?.settings()
+    }
+
+    /// Returns a vault's settings by ID, even while a control plane responds, and caches them.
+    pub(super) fn cache_replicated_vault(&self, id: &str) -> Option<Arc<VaultSettings>> {
+        // Read the position first: whatever is read afterwards is valid at least up to it.
+        let applied = self.log.positions.applied();
+        let vault = self.replica.table.read().get(id)?.settings()?;
+        self.insert_vault(id, Arc::clone(&vault), applied, VaultSource::Request);
+        Some(vault)
     }
 
     /// Returns an API key's permission to read a vault, during an outage.

@@ -75,6 +75,17 @@ impl<'n> NameCacheView<'n> {
         }
     }
 
+    /// Like [`Self::find_vault`], for a request by ID, which prefers the replica to a lookup.
+    pub(crate) fn find_replicated_vault(&self, id: &str) -> NameResolution<Arc<VaultSettings>> {
+        let names = self.names;
+        if names.log.positions.trusts_caches()
+            && let Some(vault) = names.cached_vault(id).or_else(|| names.cache_replicated_vault(id))
+        {
+            return NameResolution::Found(vault);
+        }
+        self.find_vault(id)
+    }
+
     /// Resolves an NFC-normalized path in a vault.
     pub(crate) fn find_file(
         &self,

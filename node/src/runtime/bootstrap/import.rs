@@ -100,6 +100,7 @@ impl Importer {
         self.applier.set_proof(proof);
         names.import_names(&copied, at, signed).ok_or(StateError::Malformed)?;
         names.import_vaults(&state.vaults, at);
+        names.ids.import(&state.ids, at);
         drains.into_iter().for_each(|update| drain.apply(update));
         hosting.import_hosts(state.hosts.unwrap_or_default(), state.certificates);
         // A control plane that returned during the import may already have sent a newer list.

@@ -26,6 +26,7 @@ pub mod catchup;
 pub mod committee;
 pub mod endpoint;
 pub(crate) mod hosting;
+pub(crate) mod id_index;
 pub mod inspect;
 mod join_failure;
 pub(crate) mod join_status;

@@ -21,7 +21,7 @@ use super::checkpoint;
 use crate::{
     bootstrap::Importer,
     cache::fill::prefetch::Prefetcher,
-    config::Config,
+    config::{Config, Only},
     control::{
         ControlCatchup, OpenSessions, Sessions,
         committee::CommitteeUpdater,
@@ -45,7 +45,7 @@ use crate::{
     keep_warm::{copies::Copies, reconciler::WarmReconciler, reports::WarmReports},
     machine::ResourceSampler,
     metrics::Metrics,
-    names::{Connectivity, NameCache},
+    names::{Connectivity, IdIndex, NameCache},
     peer::{Peers, view::View},
     peer_server::LocalState,
     pins::{Reconciler, reconciler, reports::Reports},
@@ -111,8 +111,12 @@ pub(super) fn names(
     log: &Arc<Log>,
     metrics: &Metrics,
 ) -> Arc<NameCache> {
-    let (is_told, log) = (config.control.is_given(), Arc::clone(log));
-    let mut names = NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names));
+    let is_told = config.control.is_given();
+    let mut names =
+        NameCache::new(&config.names, is_told, Arc::clone(log), Arc::clone(&metrics.names));
+    if config.content.only == Some(Only::Names) {
+        names.ids = IdIndex::new(None, Arc::clone(log));
+    }
     names.liveness = config.liveness;
     names.connectivity = Connectivity::new(config.control.restart_wait.duration());
     names.key_transport = secrets.cluster_key.as_ref().map(|key| {

@@ -227,8 +227,12 @@ pub fn start(
         let resuming = startup::resume_in_outage(Arc::clone(&log), following.join_status.clone());
         services.spawn(close.clone().run_until_cancelled_owned(resuming));
     }
-    let knowing =
-        startup::wait_for_control_plane(Arc::clone(&log), Arc::clone(&edge.hosting), grace);
+    let knowing = startup::wait_for_control_plane(
+        Arc::clone(&log),
+        Arc::clone(&edge.hosting),
+        Arc::clone(&edge.names),
+        grace,
+    );
     let loading = startup::wait_for_disk(Arc::clone(&edge.cache), edge.names.warm_index().cloned());
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {

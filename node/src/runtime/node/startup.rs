@@ -2,13 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::{
     cache::Cache,
     control::join_status::JoinStatus,
     event_log::{Log, LogFreshness, disk::Disk},
     hosting::Hosting,
+    names::NameCache,
     warm_index::WarmIndex,
 };
 
@@ -26,13 +27,24 @@ const DISK_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Waits until the edge has caught up with the event log and has the host names of sites, for at most `grace`.
-pub(super) async fn wait_for_control_plane(log: Arc<Log>, hosting: Arc<Hosting>, grace: Duration) {
+/// Waits until the edge has caught up with the event log and has the host names of sites and the ID index, for at most `grace`.
+pub(super) async fn wait_for_control_plane(
+    log: Arc<Log>,
+    hosting: Arc<Hosting>,
+    names: Arc<NameCache>,
+    grace: Duration,
+) {
     let limit = wait_limit(&log, grace);
+    let started = Instant::now();
     let is_resumed = || log.positions.trusts_caches() && !log.positions.has_caught_up();
     let hosts = timeout(limit, poll_until(|| hosting.has_synced_hosts() || is_resumed()));
     if tokio::join!(hosts, wait_for_event_log_catch_up(Arc::clone(&log), grace)).0.is_err() {
         tracing::warn!(waited = ?limit, "no control plane has sent the host names of sites; serving only the sites that are saved on this edge");
+    }
+    // This comes after the catch-up, because a log snapshot makes the saved index stale.
+    let ids = poll_until(|| names.ids.has_settled() || is_resumed());
+    if timeout_at(started + limit, ids).await.is_err() {
+        tracing::warn!(waited = ?limit, "the ID index is not loaded; requests by ID may not follow their vaults yet");
     }
 }
 

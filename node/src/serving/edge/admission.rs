@@ -100,10 +100,12 @@ pub(super) fn pass(
     })?;
     if let Target::Named | Target::Ipfs = target {
         request.path = head.uri.path_and_query().cloned();
-        let authority = head.uri.authority();
-        request.authority =
-            authority.filter(|_| request.headers.contains_key(header::REFERER)).cloned();
+    } else if head.uri.query().is_some() {
+        request.id_path = head.uri.path_and_query().cloned();
     }
+    let authority = head.uri.authority();
+    request.authority =
+        authority.filter(|_| request.headers.contains_key(header::REFERER)).cloned();
     if let Target::ByteRange(_) = target {
         let range = path::byte_range_query(head.uri.query().unwrap_or_default());
         let invalid = |error: path::QueryError| {

@@ -5,11 +5,13 @@
 //! | Event log freshness; kinds of URL that `content.only` excludes | [`url`] | [`AuthorizedUrl`] |
 //! | Suspensions, caps, referrers, access modes, API keys, signed URLs | [`vault::authorize_vault`] | [`vault::VaultAccess`] |
 //! | A signed URL's scope; old versions; site passwords | [`vault::VaultAccess`] | [`vault::FileAccess`] |
+//! | The same vault rules for a request by ID; withdrawn IDs; `content.only = "own"` | [`by_id`] | [`vault::FileAccess`] |
 //! | Blocks and `content.only` for the resolved content | [`resource`] | [`Authorized`] |
 //!
 //! Only this module can create a proof, and each later step requires one. Vault rules run during resolution, so that a denied
 //! client cannot learn which names exist. Walrus Sites have no vault, and a generated listing calls [`content`] itself.
 
+pub(super) mod by_id;
 mod content_policy;
 pub(super) mod password;
 mod referrer;
@@ -166,8 +168,10 @@ pub(super) fn content(
 }
 
 /// Checks `content.only` for the CID at the start of an IPFS path.
-pub(super) fn ipfs_root(edge: &Edge, root: &Cid) -> Result<(), ServeError> {
-    ContentPolicy::new(edge.content_only).check_by_id(&edge.log, &crate::ipfs::id(root))
+pub(super) fn ipfs_root(edge: &Edge, request: &Request, root: &Cid) -> Result<(), ServeError> {
+    let id = crate::ipfs::id(root);
+    ContentPolicy::new(edge.content_only).check_by_id(&edge.log, &id)?;
+    by_id::check_root(edge, request, &id)
 }
 
 /// Checks that no form of a CID is blocked.

@@ -85,7 +85,8 @@ pub(super) struct End {
     pub(super) file: Option<(Arc<VaultSettings>, Arc<NamedFile>)>,
     /// Present if the response is counted in the traffic breakdown.
     pub(super) details: Option<Box<ResponseDetails>>,
-    /// Whether no tenant pays, even one that stores the same content: a Walrus Site, or a control plane's read.
+    /// Whether no tenant pays, even one that stores the same content: a Walrus Site, a control plane's read, or an ID that its
+    /// vaults declined to serve.
     pub(super) is_unbilled: bool,
     /// The API key that the request showed, where it is counted.
     pub(super) key: Option<KeyId>,

@@ -58,12 +58,11 @@ async fn route(edge: &Edge, query: DryRunRequest) -> Result<DryRunResult, ServeE
         Ok(target) => authorize::url(edge, &request, target)?,
         Err(result) => return (*result).map(|reply| describe_reply(&reply)),
     };
-    let is_named = matches!(url.target(), Target::Named);
     let mut resolver = resolver_for(edge, &request, &url)?;
     for _ in 0..MAX_STEPS {
         match inspect(edge, &request, &*resolver) {
             Ok(Some(result)) => return Ok(result),
-            Ok(None) if is_named => resolver.load().await?,
+            Ok(None) if resolver.loads_in_dry_run() => resolver.load().await?,
             // Resolving other URLs would fetch content.
             Ok(None) => {
                 let mut result = describe_unresolved(edge, url.target());
@@ -107,11 +106,13 @@ fn inspect(
     let content = &resource.identity.content;
     let mut result = with_status(resource.status());
     result.contents.push(content.to_vec().into());
+    if let Some(VaultFile { file, image_warning, .. }) = resource.vault_file() {
+        result.file = file.id.to_string();
+        result.version = file.version;
+        result.image_notes.extend(image_warning.map(ImageWarning::describe));
+    }
     match &resource.kind {
-        ResourceKind::Vault(VaultFile { file, image, image_warning, .. }) => {
-            result.file = file.id.to_string();
-            result.version = file.version;
-            result.image_notes.extend(image_warning.map(ImageWarning::describe));
+        ResourceKind::Vault(VaultFile { file, image, .. }) => {
             if let Some(image) = image {
                 result.image_notes.push(image.variant.describe());
                 // A cached variant needs no source, and a remembered failure is the viewer's result.
@@ -145,7 +146,7 @@ fn inspect(
                     // A dry run accepts no content coding, so this does not occur.
                     Err(respond::NoReply::Compressing(_)) => return Err(ServeError::unresolved()),
                 };
-                result = DryRunResult { contents: result.contents, ..describe_reply(&reply) };
+                result.status = describe_reply(&reply).status;
             }
             None => {
                 result.needs_fetch = needs_fetch(edge, content)?;

@@ -35,7 +35,7 @@ pub(super) struct HeaderOverrides {
     pub(super) media: Option<MediaType>,
 }
 
-/// Headers of a response to a named URL.
+/// Headers of a response that is served through a vault or a site.
 #[derive(Debug, Clone)]
 pub(super) struct NamedHeaders {
     pub(super) file: ServedFile,
@@ -68,6 +68,8 @@ pub(super) enum DateSource {
 pub(super) enum ServedFile {
     /// A file in a vault.
     Vault(Arc<FileVersion>, OwnerKey),
+    /// A vault's file that was requested by ID, and the version whose media type applies.
+    ById(Option<Arc<FileVersion>>, OwnerKey),
     /// A file of a Walrus Site, and the coding in which the edge compressed it.
     WalrusSite(Arc<WalrusFile>, Option<Coding>),
 }
@@ -121,7 +123,7 @@ impl NamedHeaders {
     /// Returns the key of the fair share that the file uses.
     pub(super) fn owner(&self) -> OwnerKey {
         match self.file {
-            ServedFile::Vault(_, owner) => owner,
+            ServedFile::Vault(_, owner) | ServedFile::ById(_, owner) => owner,
             ServedFile::WalrusSite(..) => OwnerKey::NONE,
         }
     }
@@ -148,6 +150,11 @@ impl NamedHeaders {
         matches!(self.file, ServedFile::WalrusSite(..))
     }
 
+    /// Returns whether the URL has an ID, so that the content's `ETag` and age apply.
+    pub(super) fn is_by_id(&self) -> bool {
+        matches!(self.file, ServedFile::ById(..))
+    }
+
     /// Returns the `Cache-Control` header.
     pub(super) fn cache_control(&self) -> &HeaderValue {
         &self.cache_control
@@ -161,6 +168,7 @@ impl NamedHeaders {
                 None if self.is_trusted => file.etag(),
                 None => content_etag,
             },
+            ServedFile::ById(..) => content_etag,
             ServedFile::WalrusSite(file, coding) => file.headers.etag(*coding),
         }
     }
@@ -199,6 +207,7 @@ impl NamedHeaders {
         match &self.file {
             ServedFile::Vault(..) if self.is_resized => None,
             ServedFile::Vault(file, _) => custom.or(file.media.as_ref()),
+            ServedFile::ById(file, _) => file.as_ref()?.media.as_ref(),
             ServedFile::WalrusSite(file, _) => file.media(),
         }
     }
@@ -275,6 +284,7 @@ impl NamedHeaders {
     pub(super) fn sends_stored_header(&self, name: &HeaderName) -> bool {
         match &self.file {
             ServedFile::Vault(..) => *name != X_QUILT_PATCH_IDENTIFIER,
+            ServedFile::ById(..) => true,
             ServedFile::WalrusSite(_, coding) => coding.is_some() && *name == CONTENT_ENCODING,
         }
     }
@@ -282,7 +292,7 @@ impl NamedHeaders {
     /// Returns whether no header overrides those of a prebuilt response head.
     pub(super) fn has_no_overrides(&self) -> bool {
         match &self.file {
-            ServedFile::Vault(..) => {
+            ServedFile::Vault(..) | ServedFile::ById(..) => {
                 self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
             }
             ServedFile::WalrusSite(file, _) => !file.headers.replaces_edge_headers(),

@@ -6,7 +6,7 @@ use super::{
     body::Body,
     context::Edge,
     error::ServeError,
-    resource::{BilledFile, Resource},
+    resource::{BilledFile, Resource, id_file::IdVault},
     response::CacheResult,
     response_headers::Hit,
 };
@@ -22,6 +22,8 @@ pub(super) struct Reply {
     /// The content that the response is counted for, and whose block cuts it.
     pub(super) guard: Option<BlocklistGuard>,
     pub(super) file: Option<BilledFile>,
+    /// Whether the vaults that have the requested ID all declined to serve it.
+    pub(super) is_declined: bool,
     /// Whether the response depends on `Accept-Encoding`.
     pub(super) varies_by_encoding: bool,
     /// Whether the response depends on `Accept`.
@@ -55,6 +57,7 @@ impl From<Response<Body>> for Reply {
             result: None,
             guard: None,
             file: None,
+            is_declined: false,
             varies_by_encoding: false,
             varies_by_accept: false,
         }
@@ -66,6 +69,7 @@ impl Reply {
     pub(super) fn set_resource(&mut self, resource: Resource) {
         resource.add_url_headers(self.response.headers_mut());
         self.varies_by_accept = resource.image().is_some_and(|image| image.varies_by_accept);
+        self.is_declined = matches!(resource.id_vault, IdVault::Declined);
         self.file = resource.into_billed_file();
     }
 }

@@ -44,6 +44,8 @@ pub(super) struct Request {
     pub(super) byte_range: Option<Range<u64>>,
     /// The path and query of a named, site or IPFS URL.
     pub(super) path: Option<PathAndQuery>,
+    /// The same for a URL with a Walrus or Sui ID, if it has a query.
+    pub(super) id_path: Option<PathAndQuery>,
     /// The site, if the request is for a site's host name.
     pub(super) site: Option<SiteHost>,
     /// The domain, if the request is for a vault's custom domain. It is otherwise served like a named URL.
@@ -97,6 +99,7 @@ impl Request {
             is_head: head.method == Method::HEAD,
             byte_range: None,
             path: None,
+            id_path: None,
             site: None,
             vault_host: None,
             authority: None,
@@ -129,6 +132,11 @@ impl Request {
     /// If the URL addresses content by a Walrus ID.
     pub(super) fn path_and_query(&self) -> &PathAndQuery {
         self.path.as_ref().expect("admission keeps the path of named, site and IPFS URLs")
+    }
+
+    /// Returns the raw query of any URL.
+    pub(super) fn query(&self) -> Option<&str> {
+        self.path.as_ref().or(self.id_path.as_ref())?.query()
     }
 
     /// Returns whether the request is for a Walrus Site's host name.

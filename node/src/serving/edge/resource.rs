@@ -1,5 +1,6 @@
 //! The result of resolving a URL: which content it names, where that is stored, how it is described and who is billed.
 
+pub(super) mod id_file;
 pub(super) mod image;
 pub(super) mod ipfs_file;
 pub(super) mod overrides;
@@ -12,7 +13,9 @@ use std::{mem, sync::Arc, time::Duration};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use wcdn_types::ContentId;
 
-use self::{ipfs_file::IpfsFile, vault_file::VaultFile, walrus_site_file::WalrusSiteFile};
+use self::{
+    id_file::IdVault, ipfs_file::IpfsFile, vault_file::VaultFile, walrus_site_file::WalrusSiteFile,
+};
 use super::{
     authorize::{Addressing, Identity, vault::ResponseAudience},
     context::Edge,
@@ -31,6 +34,7 @@ use crate::{
 pub(super) struct Resource {
     pub(super) identity: Identity,
     pub(super) kind: ResourceKind,
+    pub(super) id_vault: IdVault,
 }
 
 /// The origin of a resource's metadata.
@@ -56,9 +60,13 @@ impl AsRef<Identity> for Resource {
 }
 
 impl Resource {
+    pub(super) fn new(identity: Identity, kind: ResourceKind) -> Self {
+        Self { identity, kind, id_vault: IdVault::None }
+    }
+
     /// Creates a resource whose URL contains a Walrus or Sui ID.
     pub(super) fn by_id(content: ContentId, kind: ResourceKind) -> Self {
-        Self { identity: Identity::new(content, Addressing::Id), kind }
+        Self::new(Identity::new(content, Addressing::Id), kind)
     }
 
     /// Returns the status of a complete response. A site's error page has another status than 200.
@@ -67,6 +75,15 @@ impl Resource {
             ResourceKind::Vault(file) => file.status,
             ResourceKind::WalrusSite(file) => file.status,
             _ => StatusCode::OK,
+        }
+    }
+
+    /// Returns the vault's file that is served, by name or by ID.
+    pub(super) fn vault_file(&self) -> Option<&VaultFile> {
+        match (&self.kind, &self.id_vault) {
+            (ResourceKind::Vault(file), _) => Some(file),
+            (_, IdVault::Serves(served)) => Some(&served.file),
+            _ => None,
         }
     }
 
@@ -92,6 +109,9 @@ impl Resource {
                 facts.about = About::Described(Box::new(file.metadata(facts)))
             }
         }
+        if let IdVault::Serves(served) = &self.id_vault {
+            facts.terms = Some(served.headers(facts, &self.kind));
+        }
     }
 
     /// Returns the facts that are known without reading the content, if its own `ETag` is `etag`.
@@ -113,10 +133,10 @@ impl Resource {
 
     /// Adds the headers that depend on the URL rather than on the content.
     pub(super) fn add_url_headers(&self, headers: &mut HeaderMap) {
+        if let Some(warning) = self.vault_file().and_then(|file| file.image_warning) {
+            headers.insert(X_IMAGE_WARNING, warning.header_value());
+        }
         match &self.kind {
-            ResourceKind::Vault(VaultFile { image_warning: Some(warning), .. }) => {
-                headers.insert(X_IMAGE_WARNING, warning.header_value());
-            }
             ResourceKind::WalrusSite(file) => file.add_hsts(headers),
             ResourceKind::Ipfs(file) => file.path_headers.add_to(headers),
             _ => {}
@@ -172,10 +192,12 @@ impl Resource {
 
     /// Returns the file to bill. Without one, traffic is counted by content ID.
     pub(super) fn into_billed_file(self) -> Option<BilledFile> {
-        match self.kind {
-            ResourceKind::Vault(file) => Some((file.vault, file.file)),
-            _ => None,
-        }
+        let file = match (self.kind, self.id_vault) {
+            (ResourceKind::Vault(file), _) => file,
+            (_, IdVault::Serves(served)) => served.file,
+            _ => return None,
+        };
+        Some((file.vault, file.file))
     }
 
     /// Describes a repacked file without its current ID, which opens a quilt with other files.

@@ -166,6 +166,7 @@ pub(super) fn with_content(
         result,
         guard,
         file: None,
+        is_declined: false,
         varies_by_encoding,
         varies_by_accept: false,
     })

@@ -73,7 +73,7 @@ pub struct Facts {
     pub(super) exact_source: Option<ServedFrom>,
     /// Whether the name in the URL leads to these bytes for ever.
     pub name_is_immutable: bool,
-    /// What is said in the place of what the bytes say, if they were asked for by a name in a vault.
+    /// Headers that replace those of the content, if it is served through a vault or a site.
     pub(super) terms: Option<NamedHeaders>,
 }
 
@@ -166,7 +166,12 @@ pub fn validators(headers: &mut HeaderMap, etag: Option<HeaderValue>, lasts: boo
     if let Some(etag) = etag {
         headers.insert(ETAG, etag);
     }
-    headers.insert(CACHE_CONTROL, if lasts { IMMUTABLE } else { MINUTE });
+    headers.insert(CACHE_CONTROL, cache_control(lasts));
+}
+
+/// Returns the `Cache-Control` of a public response to a URL with an ID.
+pub(super) fn cache_control(lasts: bool) -> HeaderValue {
+    if lasts { IMMUTABLE } else { MINUTE }
 }
 
 impl Facts {

@@ -198,7 +198,7 @@ impl ResponseHeaders {
         let Template { lines, before_last, .. } = self.template(hit);
         let (mut etag, mut media, mut sandbox) =
             (hit.entry.etag(), &hit.entry.record().media, Some(SANDBOX));
-        let age = if hit.terms.is_some() { 0 } else { hit.entry.age_at(now).as_secs() };
+        let age = if has_age(hit.terms.as_ref()) { hit.entry.age_at(now).as_secs() } else { 0 };
         match &hit.terms {
             None => to.extend_from_slice(lines),
             Some(terms) => {
@@ -283,6 +283,11 @@ fn sends_nosniff(terms: Option<&NamedHeaders>) -> bool {
     !terms.is_some_and(NamedHeaders::is_walrus_file)
 }
 
+/// Returns whether a response has the age of its content. One to a named URL always has the age 0.
+fn has_age(terms: Option<&NamedHeaders>) -> bool {
+    terms.is_none_or(NamedHeaders::is_by_id)
+}
+
 /// Headers on every response that has, or stands for, a body, whatever that is.
 fn common(
     headers: &mut HeaderMap,
@@ -300,7 +305,7 @@ fn common(
 /// What is said of one body. Where a name leads to it, that it does so is the news, so the age is that of this answer.
 fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeaders>) {
     let (mut etag, mut media, mut sandbox) = (about.etag(), about.media(), Some(SANDBOX));
-    let age = if terms.is_some() { 0 } else { about.age() };
+    let age = if has_age(terms) { about.age() } else { 0 };
     if let Some(terms) = terms {
         terms.insert_cache_headers(headers);
         headers.extend(terms.referrer_policy().map(|policy| (REFERRER_POLICY, policy)));

@@ -79,6 +79,7 @@ impl LocalState {
             routes: self.names.export_routes().into(),
             names: self.names.export_names()?.into(),
             vaults: self.names.export_vaults().into(),
+            ids: self.names.ids.export().into(),
             committee: disk.committee().map(Bytes::from),
             hosts: Some(hosts),
             certificates,

@@ -76,6 +76,9 @@ pub(crate) struct EdgeState {
     /// Number of routes whose manifests the edge lacks.
     #[prost(uint64, tag = "9")]
     pub(crate) incomplete_routes: u64,
+    /// The ID index. Empty if the edge is older, or the index is too large.
+    #[prost(bytes = "bytes", tag = "10")]
+    pub(crate) ids: Bytes,
 }
 
 /// The reason that a peer returned no status or state.

@@ -282,6 +282,10 @@ impl Applier {
                     self.names.iter().for_each(|names| names.apply_event(moved, at));
                     continue;
                 }
+                Change::Ids(entries) => {
+                    self.names.iter().for_each(|names| names.ids.apply_event(entries, at));
+                    continue;
+                }
                 Change::Unknown { is_ignorable: false } => {
                     self.unprove_names(at);
                     continue;

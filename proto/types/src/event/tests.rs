@@ -51,6 +51,21 @@ fn name() -> impl Strategy<Value = Name> {
         .prop_map(|(text, leads_to)| Name { key: NameKey::of_vault(&text), leads_to })
 }
 
+fn id_entry() -> impl Strategy<Value = event::IdEntry> {
+    let file = ("[a-z_0-9]{0,30}", any::<u32>()).prop_map(|(file, version)| event::IdFile {
+        file,
+        version,
+        ..event::IdFile::default()
+    });
+    let parts = (content(), "[a-z_0-9]{0,30}", proptest::option::of(file), any::<bool>());
+    parts.prop_map(|(id, vault, file, first_stored)| event::IdEntry {
+        id: id.to_vec().into(),
+        vault,
+        file,
+        first_stored,
+    })
+}
+
 fn change() -> impl Strategy<Value = Change> {
     prop_oneof![
         proptest::collection::vec(blob(), 1..4).prop_map(|ids| Change::Purge(Purge::Ids(ids))),
@@ -64,6 +79,7 @@ fn change() -> impl Strategy<Value = Change> {
         key().prop_map(Change::Key),
         proptest::collection::vec(certified(), 1..4).prop_map(Change::Certified),
         proptest::collection::vec(name(), 1..4).prop_map(Change::Names),
+        proptest::collection::vec(id_entry(), 1..4).prop_map(Change::Ids),
         any::<bool>().prop_map(|is_ignorable| Change::Unknown { is_ignorable }),
     ]
 }

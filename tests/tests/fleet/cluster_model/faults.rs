@@ -127,7 +127,7 @@ impl Model {
         let mut reads = self.reads(|_| true);
         reads.retain(|(_, probe)| match probe.target {
             Target::Name(other, _) => other == place,
-            Target::Id(content) => content == file.current,
+            Target::Id { content, .. } => content == file.current,
             Target::Library(_) => false,
         });
         let outcomes = join_all(reads.iter().map(|read| self.read(read))).await;

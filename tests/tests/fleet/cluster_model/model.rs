@@ -215,8 +215,10 @@ impl Model {
             add(Target::Name(place, Credential::ApiKey), place.path(), true);
         }
         for file in self.state().files.values() {
-            if let Some(id) = &self.contents[file.current].id {
-                add(Target::Id(file.current), format!("/cdn/{id}"), false);
+            let content = file.current;
+            if let Content { id: Some(id), ciphertext, .. } = &self.contents[content] {
+                let is_ciphertext = ciphertext.is_some();
+                add(Target::Id { content, is_ciphertext }, format!("/cdn/{id}"), false);
             }
         }
         for (number, size) in LIBRARY_SIZES.into_iter().enumerate() {
@@ -275,7 +277,7 @@ impl Model {
 
     fn identify(&self, received: &[u8], probe: &Probe) -> Option<ContentNumber> {
         self.contents.iter().position(|Content { body, ciphertext, .. }| {
-            let is_by_id = matches!(probe.target, Target::Id(_));
+            let is_by_id = matches!(probe.target, Target::Id { .. });
             let body = ciphertext.as_ref().filter(|_| is_by_id).unwrap_or(body);
             let start = if probe.is_range { body.len() - SUFFIX_BYTES } else { 0 };
             body[start..] == *received

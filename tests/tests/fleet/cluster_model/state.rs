@@ -56,7 +56,10 @@ pub(super) struct File {
 pub(super) enum Target {
     Name(Place, Credential),
     /// A blob or patch ID.
-    Id(ContentNumber),
+    Id {
+        content: ContentNumber,
+        is_ciphertext: bool,
+    },
     /// A file of the warm vault that never changes.
     Library(ContentNumber),
 }
@@ -99,8 +102,14 @@ pub(super) fn allowed_outcomes(states: &[State], target: Target) -> BTreeSet<Out
     };
     let (place, credential) = match target {
         Target::Name(place, credential) => (place, credential),
-        Target::Id(content) | Target::Library(content) => {
-            return content_outcomes(content).collect();
+        Target::Library(content) => return content_outcomes(content).collect(),
+        Target::Id { content, is_ciphertext } => {
+            return outcomes_by_id(
+                states,
+                content,
+                is_ciphertext,
+                content_outcomes(content).collect(),
+            );
         }
     };
     let mut file_outcomes = Vec::new();
@@ -122,6 +131,41 @@ pub(super) fn allowed_outcomes(states: &[State], target: Target) -> BTreeSet<Out
         let is_served = |outcome: &&Outcome| matches!(outcome, Outcome::Content(_));
         allowed.extend(file_outcomes.iter().filter(|it| !(vault.is_suspended && is_served(it))));
     }
+    allowed
+}
+
+/// Returns the outcomes of a request by ID, which any vault with the content may serve. `served` are the outcomes if one does.
+fn outcomes_by_id(
+    states: &[State],
+    content: ContentNumber,
+    is_ciphertext: bool,
+    served: BTreeSet<Outcome>,
+) -> BTreeSet<Outcome> {
+    let mut allowed = BTreeSet::new();
+    let mut holders = BTreeSet::new();
+    // An edge that has not learned of the upload serves it like anyone's blob.
+    let mut may_serve = false;
+    for state in states {
+        if state.files.values().all(|file| file.current != content) {
+            may_serve = true;
+            allowed.insert(Outcome::Status(403));
+        }
+        for (place, file) in &state.files {
+            holders.extend(file.versions.values().any(|it| *it == content).then_some(place.vault));
+        }
+    }
+    for state in states {
+        for vault in holders.iter().map(|index| state.vaults[*index]) {
+            if vault.is_suspended {
+                allowed.insert(Outcome::Status(451));
+            } else if is_ciphertext || vault.access == Access::Public {
+                may_serve = true;
+            } else {
+                allowed.insert(Outcome::Status(403));
+            }
+        }
+    }
+    allowed.extend(served.into_iter().filter(|it| may_serve || *it == Outcome::Status(451)));
     allowed
 }
 

@@ -182,18 +182,18 @@ async fn files_are_counted_by_the_names_that_they_are_asked_for_by() {
         assert_leads(&fleet, path, content).await;
     }
     assert_refused(&fleet, "/cdn/n/notes/trip/day%202.txt", "NAME_NOT_FOUND").await;
-    // Of each edge three by the name of the one, and one by that of the other.
+    // Each edge served the first file four times, once by its ID, and the other file once.
     let taken = |name: &str, requests, bytes| (name.to_owned(), requests, bytes);
-    let all = [taken("notes/trip/day 1.txt", 9, 45), taken("www/index.html", 3, 48)];
+    let all = [taken("notes/trip/day 1.txt", 12, 60), taken("www/index.html", 3, 48)];
     eventually("every edge has told", async || {
-        by_names(&owner, "").await.iter().map(|(_, requests, _)| requests).sum::<u64>() >= 12
+        by_names(&owner, "").await.iter().map(|(_, requests, _)| requests).sum::<u64>() >= 15
     })
     .await;
     assert_eq!(by_names(&owner, "").await, all);
     assert_eq!(by_names(&owner, "&vault=www").await, all[1..]);
     let region = &fleet.cluster.edges()[0].region;
     let of_region = by_names(&owner, &format!("&region={region}&by=bytes")).await;
-    assert_eq!(of_region, [taken("www/index.html", 1, 16), taken("notes/trip/day 1.txt", 3, 15)]);
+    assert_eq!(of_region, [taken("notes/trip/day 1.txt", 4, 20), taken("www/index.html", 1, 16)]);
 
     let file = format!("/files/{}", page[0]["id"].as_str().unwrap());
     changed(&fleet, &owner, (Method::PATCH, &file), &json!({"name": "welcome.html"})).await;

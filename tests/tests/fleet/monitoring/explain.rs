@@ -97,6 +97,17 @@ async fn broken_file_urls_are_repaired() {
         assert_mentions(&found, phrase);
     }
 
+    let by_id = format!("{EDGE}/cdn/{id}");
+    for (mistake, status, reason) in [
+        ("files trash pictures/Cat.txt", 403, "FILE_TRASHED"),
+        ("vaults suspend pictures", 451, "SUSPENDED"),
+    ] {
+        operator.run(&format!("{mistake} --wait")).await;
+        assert_eq!(repair(&network, &by_id, status, reason).await["vault"], "pictures");
+    }
+    let found = operator.run_json(&format!("cache explain {id}")).await;
+    assert_eq!(found["explanation"]["vault"], "pictures");
+
     let served = operator.run_json("cache explain pictures/Cat.txt").await;
     assert_eq!(served["id"], id);
     assert_eq!(served["explanation"]["version"], 1);
@@ -106,6 +117,7 @@ async fn broken_file_urls_are_repaired() {
 
     operator.run("vaults delete pictures --files --wait").await;
     check(&network, &url, 404, "VAULT_DELETED").await;
+    check(&network, &by_id, 403, "ID_WITHDRAWN").await;
 }
 
 #[tokio::test]

@@ -68,7 +68,9 @@ async fn a_tenant_cannot_evict_content_that_another_tenant_has() {
     fleet.operator().barrier().await;
     assert_eq!([cached(&fleet, common).await, cached(&fleet, bens).await], [["HIT"; 3]; 2]);
     changed(&fleet, &ben, (Method::DELETE, "/files/ben%2Fa"), &Value::Null).await;
-    assert_eq!(cached(&fleet, common).await, ["MISS"; 3]);
+    // Edges no longer serve the ID, so only their cache status shows the purge.
+    let nodes = fleet.operator().explain(&common).await;
+    assert!(nodes.iter().filter_map(|node| node.holding.as_ref()).all(|it| it.tier.is_empty()));
 }
 
 #[tokio::test]

@@ -141,6 +141,12 @@ async fn renewing_a_vault_with_95_percent_dead_bytes_costs_about_as_much_as_its_
     let is_live =
         |file: &File| live_contents.iter().any(|(seed, _)| file.name == format!("{seed}.bin"));
     let (live, dead): (Vec<File>, Vec<File>) = files.into_iter().partition(is_live);
+    let quilt = live[0].patch.quilt();
+    let listing = network.fleet.get(&format!("/v1/quilts/{quilt}/patches")).await.json();
+    let is_first = |entry: &&Value| entry["patch_id"] == live[0].patch.to_string();
+    let entry = listing.as_array().unwrap().iter().find(is_first).unwrap();
+    let by_identifier = format!("/cdn/{quilt}/{}", text(&entry["identifier"]));
+
     let dead_ids = Vec::from_iter(dead.into_iter().map(|file| file.id));
     operator.run(&format!("files delete {} --wait", dead_ids.join(" "))).await;
 
@@ -152,12 +158,6 @@ async fn renewing_a_vault_with_95_percent_dead_bytes_costs_about_as_much_as_its_
     assert_eq!(after["renewals"]["repackSavings"], json!([]));
     let year_frost = |usage: &Value| usage["renewals"]["yearFrost"].as_u64().unwrap();
     assert!(year_frost(&after) * 3 < year_frost(&before), "{before} {after}");
-
-    let quilt = live[0].patch.quilt();
-    let listing = network.fleet.get(&format!("/v1/quilts/{quilt}/patches")).await.json();
-    let is_first = |entry: &&Value| entry["patch_id"] == live[0].patch.to_string();
-    let entry = listing.as_array().unwrap().iter().find(is_first).unwrap();
-    let by_identifier = format!("/cdn/{quilt}/{}", text(&entry["identifier"]));
 
     let paid_before = network.paid_frost().await;
     network.skip_epochs(TERM - 1);

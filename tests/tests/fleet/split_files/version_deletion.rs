@@ -22,7 +22,7 @@ async fn parts_are_purged_with_the_last_version_that_uses_them() {
 
     Box::pin(delete_first_version(&fleet, &account, &content)).await;
     assert_eq!(fleet.get(&parts[0]).await.header("x-cache"), "HIT");
-    assert_eq!(fleet.get(&parts[1]).await.header("x-cache"), "MISS");
+    assert_withdrawn_and_purged(&fleet, &parts[1]).await;
     assert_body(&fleet.get(PATH).await, &shorter);
 }
 
@@ -41,12 +41,18 @@ async fn an_encrypted_version_is_deleted_with_its_key_and_frees_its_plain_size()
 
     Box::pin(delete_first_version(&fleet, &account, &content)).await;
     for part in &parts {
-        assert_eq!(fleet.get(part).await.header("x-cache"), "MISS");
+        assert_withdrawn_and_purged(&fleet, part).await;
     }
     let reply = account.send(Method::POST, &export, json!({"version": 1})).await;
     assert_eq!(reply.code(), "VERSION_UNKNOWN");
     assert_eq!(account.get("/vaults/films").await["bytes"], 100);
     assert_body(&fleet.get(PATH).await, &current);
+}
+
+async fn assert_withdrawn_and_purged(fleet: &Fleet, path: &str) {
+    assert_eq!(fleet.get(path).await.code(), "NOT_SERVED_HERE");
+    let nodes = fleet.operator().explain(&path.trim_start_matches("/cdn/")).await;
+    assert!(nodes.iter().filter_map(|node| node.holding.as_ref()).all(|it| it.tier.is_empty()));
 }
 
 /// Reads both parts of the current version through the edge, and returns their URL paths.

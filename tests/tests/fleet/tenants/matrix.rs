@@ -1,7 +1,10 @@
 //! Every way to fetch content, checked against every rule that applies to content.
 //!
-//! A new way to fetch content needs a [`Row`]. A cell that does not apply needs a reason in [`exemption`].
+//! A new way to fetch content needs a [`Row`]. A cell that does not apply needs a reason in [`exemption`]. A new form of ID also
+//! needs an entry in [`ids`].
 
+#[path = "matrix/ids.rs"]
+mod ids;
 #[path = "matrix/table.rs"]
 mod table;
 

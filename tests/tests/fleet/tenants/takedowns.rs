@@ -226,7 +226,7 @@ async fn deleting_a_file_reports_what_remains_and_drops_its_pin(database: Databa
         );
         assert_eq!(operator.run_json(&format!("explain {id}")).await["pinned"], is_pinned);
     }
-    network.assert_status(&format!("http://cdn.test/cdn/{id}"), 200).await;
+    network.assert_status(&format!("http://cdn.test/cdn/{id}"), 403).await;
 
     let versions = [ann.store("ann", "c", "one").await, ann.store("ann", "c", "two").await];
     ann.assert_fails("files rm ann/c --yes --block", "KEY_LIMITED_TO_VAULTS").await;

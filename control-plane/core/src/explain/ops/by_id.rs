@@ -1,10 +1,9 @@
 //! URLs that no vault or deploy routes: those with a content ID, those of Walrus Sites, and unknown paths.
 
 use wcdn_proto::{BlobId, ContentId, pb::edge::v1::DryRunResult};
-use wcdn_store::files::{FileQuery, model::File};
 use wcdn_walrus::BlobStatus;
 
-use super::{Explainer, file, report::Report, vault::suggest_file};
+use super::{Explainer, report::Report, vault::suggest_file};
 use crate::{purge::ops::urls::address, refusal::Refusal};
 
 /// The edge's error codes that follow from the path alone, and so reveal no content.
@@ -20,29 +19,16 @@ impl Explainer<'_> {
         if PATH_ERRORS.contains(&report.routed.code.as_str()) {
             return Box::pin(self.explain_wrong_path(report)).await;
         }
-        match self.find_file_with_content(report.url.path()).await? {
-            Some(found) => {
-                report.response.vault.clone_from(&found.vault_name);
-                report.response.file = found.name.as_str().to_owned();
-                report.response.version = found.current.number;
-                if report.routed.code == "NOT_SERVED_HERE"
-                    && let Some(vault) = self.find_vault(found.vault.as_str()).await?
-                {
-                    suggest_file(report, "Request the file by name", &vault, found.name.as_str());
-                }
-                self.explain_content_policy(report).await;
-                file::explain_state(report, &found, &found.current);
-            }
-            None if self.is_operator() => {
-                self.explain_content_policy(report).await;
-                self.explain_missing_blob(report).await;
-            }
-            None => {
-                report.routed = DryRunResult::default();
-                let text =
-                    "This ID is not the current version of a file that this API key can access.";
-                report.cause("FILE_NOT_FOUND", text);
-            }
+        Box::pin(self.explain_vault_of_id(report)).await?;
+        if !report.response.vault.is_empty() {
+            return Ok(());
+        }
+        if self.is_operator() {
+            self.explain_content_policy(report).await;
+            self.explain_missing_blob(report).await;
+        } else {
+            report.routed = DryRunResult::default();
+            report.cause("FILE_NOT_FOUND", "No file that this API key can access has this ID.");
         }
         Ok(())
     }
@@ -57,22 +43,6 @@ impl Explainer<'_> {
             report.suggest_command("Check the site's state and expiry", "wcdn sites walrus list");
         }
         Ok(())
-    }
-
-    /// Returns a file whose current version has the ID in a path.
-    async fn find_file_with_content(&self, path: &str) -> Result<Option<File>, Refusal> {
-        // Only where the ID is the whole rest is it certain that the edge routes by it.
-        let prefixes = ["/cdn/", "/v1/blobs/", "/v1/blobs/by-quilt-patch-id/"];
-        let content = prefixes
-            .into_iter()
-            .find_map(|prefix| ContentId::parse_any(path.strip_prefix(prefix)?).ok());
-        if content.is_none() {
-            return Ok(None);
-        }
-        let mut files = self.search_files(&FileQuery { content, ..self.all_files() }).await?;
-        files.retain(|file| file.current.stored.content == content);
-        // One copy on Walrus serves the ID, whatever became of the others.
-        Ok(files.into_iter().max_by_key(|file| file.current.stored.end_epoch))
     }
 
     /// Queries storage nodes for a blob that the edge would have to fetch.

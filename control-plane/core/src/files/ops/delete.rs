@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use wcdn_proto::{
-    RemovalTarget, Scope,
+    ContentId, RemovalTarget, Scope,
     pb::admin::v1::{self as admin, VersionState},
 };
 use wcdn_store::{
@@ -118,6 +118,7 @@ async fn remaining_content(
     }
     let store = &records.store;
     let bases = view.base_urls();
+    let own_only = view.edge_urls().restrictions.own_only;
     let is_on_walrus = |state| matches!(state, VersionState::Storing | VersionState::Certified);
     for (file, version) in files.iter().zip(view.versions(versions)) {
         let mut ids = Vec::new();
@@ -128,8 +129,13 @@ async fn remaining_content(
         } else if is_on_walrus(version.state()) && !version.content_id.is_empty() {
             ids.push(version.content_id.clone());
         }
-        let is_served = !version.names_only && !version.needs_pin;
+        let serves_any_blob = !version.names_only && !version.needs_pin && !own_only;
         for content_id in ids {
+            let blob = content_id.parse::<ContentId>().ok().map(|id| id.blob());
+            let is_served = match blob.filter(|_| serves_any_blob) {
+                Some(blob) => !store.in_time(store.is_first_stored(&blob)).await?,
+                None => false,
+            };
             // Unlike `blob_url`, this includes the URL of ciphertext.
             let url = bases.preferred(&format!("/cdn/{content_id}")).filter(|_| is_served);
             remaining.push(admin::RemainingContent {

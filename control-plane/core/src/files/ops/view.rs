@@ -45,7 +45,7 @@ pub struct FileView {
 /// The state of the edges from which the URLs in one response are built.
 pub(super) struct EdgeUrls {
     bases: BaseUrls,
-    restrictions: UrlRestrictions,
+    pub(super) restrictions: UrlRestrictions,
 }
 
 /// Characters to percent-encode in a path segment: all except the unreserved ones.

@@ -115,6 +115,9 @@ impl PublishingLeader {
         name: &OriginName,
         blob: &PendingBlob,
     ) -> Result<(), TuskyUploadError> {
+        if blob.attempts == 0 {
+            Box::pin(self.record_prior_storage(&blob.id.blob())).await;
+        }
         let timeout_ms =
             u64::try_from(self.publish_timeout(blob.length).as_millis()).unwrap_or(u64::MAX);
         let attempt = PublishAttempt {

@@ -245,7 +245,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
     ("jobs", STATUS, "name holder fence until_ms"),
     ("job_reports", SafeToLose("each process rewrites its row every 10 seconds"),
         "process report seen_at_ms"),
-    ("head", LOG, "one epoch seq lineage warm_seq"),
+    ("head", LOG, "one epoch seq lineage warm_seq id_epoch id_seq id_scan_after has_ids"),
     ("frames", LOG, "first_seq last_seq committed_at_ms bytes"),
     ("checkpoint", LOG, "one seq floor_seq adopted_epoch min_modified_s"),
     ("removed", LOG, "slot seq"),
@@ -254,6 +254,12 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
         "id kind epoch first_seq last_seq committed_at_ms ids asked_by token digest spared"),
     ("receipts", LOG, "change_id committed_at_ms bytes complete"),
     ("moved_names", LOG, "id vault name"),
+    ("changed_ids", LOG, "id vault"),
+    ("file_ids", DERIVED,
+        "file version id vault name content created_at_ms is_old was_public is_served encoded"),
+    ("blob_provenance",
+        SafeToLose("it is inferred again from blobs; the content of a file that is gone is public on Walrus anyway"),
+        "id provenance end_epoch"),
     // History and bookkeeping
     ("audit", HISTORY,
         "seq at_ms class action topic outcome key_id key_name address request_id target count \

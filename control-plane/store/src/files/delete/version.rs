@@ -16,6 +16,7 @@ use crate::{
         names,
         selected::sharing,
     },
+    id_index::rows::remove_version,
     keys, vaults,
 };
 
@@ -74,6 +75,7 @@ pub(crate) async fn delete(
         .bind(i64::from(number))
         .execute(&mut **tx)
         .await?;
+    remove_version(tx, id.as_str(), number).await?;
     let owners = BTreeMap::from([(version.blob, version.owner)]);
     let (released, _) = release_unreferenced_blobs(tx, &owners).await?;
     let blobs = sharing::find_unused_blobs(tx, &released).await?;

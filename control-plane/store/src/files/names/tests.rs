@@ -1,5 +1,6 @@
 //! Each way to move a name is told, and none is lost.
 
+mod ids;
 mod validators;
 
 use std::{

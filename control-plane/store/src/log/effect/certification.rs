@@ -13,6 +13,7 @@ use crate::{
         split_ids,
     },
     fleet::pins,
+    id_index::{provenance, rows::update_blobs},
     publishing::{
         aliases, certify, former_patches, reencryption, reencryption::switch::ReplacedRow,
         repack::switch, reupload,
@@ -55,6 +56,12 @@ pub(super) async fn apply(
     } else {
         Vec::new()
     };
+    let quilt = certification.announced.id;
+    provenance::record_certification(tx, &quilt, certification.end_epoch).await?;
+    let mut indexed = blobs.clone();
+    indexed.extend(moved.iter().map(|it| it.key.to_vec()));
+    indexed.extend(replaced.iter().map(|row| row.key.to_vec()));
+    Box::pin(update_blobs(tx, &indexed)).await?;
     let mut effect = ChangeEffect {
         files: blobs.into_iter().map(AffectedFile::WithContent).collect(),
         blocked: block_new_ids(tx, &certified, now).await?,
@@ -62,7 +69,6 @@ pub(super) async fn apply(
     };
     effect.blocked.extend(Box::pin(block_new_parts(tx, &certified, now)).await?);
     effect.blocked.extend(switch::extend_blocks(tx, &certification.moves, now).await?);
-    let quilt = certification.announced.id;
     if !reuploaded.is_empty() {
         // The block of a whole quilt does not follow, because the new one can hold unrelated uploads.
         let both_ids = |it: &PatchMove| {

@@ -11,6 +11,7 @@ pub(super) fn register(config: &Config, address: SocketAddr, incarnation: u64) -
         None => ContentOnly::Unspecified,
         Some(Only::Names) => ContentOnly::Names,
         Some(Only::Pinned) => ContentOnly::Pinned,
+        Some(Only::Own) => ContentOnly::Own,
     };
     Register {
         node: config.node.id.to_string(),

@@ -7,7 +7,10 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
     config::Config,
-    control::{OpenSessions, hosting::SiteSources, vault_replica::VaultFeed, warm_feed::WarmFeed},
+    control::{
+        OpenSessions, hosting::SiteSources, id_index::IdFeed, vault_replica::VaultFeed,
+        warm_feed::WarmFeed,
+    },
     edge::Edge,
     hosting::{HostReplica, SiteReplica},
     peer::Peers,
@@ -31,6 +34,7 @@ pub(super) fn start(
     let hosts = HostReplica::new(Arc::clone(hosting), Arc::clone(names));
     let sites = SiteReplica::new(Arc::clone(hosting), Arc::clone(names));
     let vaults = VaultFeed { names: Arc::clone(names), sessions: sessions.clone() };
+    let ids = IdFeed::new(Arc::clone(names), sessions.clone());
     let warm_index = names.warm_index().map(|index| WarmFeed {
         index: Arc::clone(index),
         writer: IndexWriter::new(Arc::clone(index)),
@@ -44,6 +48,7 @@ pub(super) fn start(
         Some(run(hosts, health.clone(), failures.clone()).boxed()),
         Some(run(sites, health.clone(), failures.clone()).boxed()),
         Some(run(vaults, health.clone(), failures.clone()).boxed()),
+        Some(run(ids, health.clone(), failures.clone()).boxed()),
         warm_index.map(|feed| run(feed, health.clone(), failures.clone()).boxed()),
     ];
     for replica in replicas.into_iter().flatten() {

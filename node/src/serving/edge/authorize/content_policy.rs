@@ -1,4 +1,5 @@
-//! The `content.only` rule, which restricts an edge to pinned content or to named URLs.
+//! The `content.only` rule, which restricts an edge to pinned content or to named URLs. The value `own` depends on vaults,
+//! so `by_id` enforces it.
 //!
 //! The rule runs before content is read or revalidated. It does not apply to peers, which authorize their own viewers, or to
 //! preloads, which fetch content before it is pinned.
@@ -37,7 +38,7 @@ impl ContentPolicy {
         is_cached: impl FnOnce() -> bool,
     ) -> Self {
         let is_exempt = match self.only {
-            None => false,
+            None | Some(Only::Own) => false,
             Some(Only::Names) => is_internal(),
             Some(Only::Pinned) => is_internal() && is_cached(),
         };
@@ -47,7 +48,8 @@ impl ContentPolicy {
     /// Checks that this kind of URL is served. Pins are checked after the URL is resolved.
     pub(super) fn check_url_kind(self, log: &Log, target: &Target) -> Result<(), ServeError> {
         match (self.only, target) {
-            (None | Some(Only::Pinned), _) | (Some(_), Target::Named | Target::Status) => Ok(()),
+            (None | Some(Only::Pinned | Only::Own), _)
+            | (Some(_), Target::Named | Target::Status) => Ok(()),
             (Some(Only::Names), _) => Err(reject_id_url(log)),
         }
     }
@@ -55,7 +57,7 @@ impl ContentPolicy {
     /// Checks a blob or quilt that a name resolves to.
     pub(super) fn check_by_name(self, log: &Log, blob: &BlobId) -> Result<(), ServeError> {
         match self.only {
-            None | Some(Only::Names) => Ok(()),
+            None | Some(Only::Names | Only::Own) => Ok(()),
             Some(Only::Pinned) => check_pinned(log, blob),
         }
     }
@@ -63,7 +65,7 @@ impl ContentPolicy {
     /// Checks a blob or quilt that is requested by ID.
     pub(super) fn check_by_id(self, log: &Log, blob: &BlobId) -> Result<(), ServeError> {
         match self.only {
-            None => Ok(()),
+            None | Some(Only::Own) => Ok(()),
             Some(Only::Names) => Err(reject_id_url(log)),
             Some(Only::Pinned) => check_pinned(log, blob),
         }

@@ -21,6 +21,26 @@ impl ServeError {
         Self::new(Code::SiteNotFound, message)
     }
 
+    /// Returns the error for an ID that an edge with `content.only = "own"` does not serve.
+    pub(in crate::edge) fn not_own() -> Self {
+        let message = "this edge serves by ID only pinned content and the stored files of public vaults; import the blob \
+            into a public vault, or fetch it from a Walrus aggregator";
+        Self::new(Code::NotServedHere, message)
+    }
+
+    /// Returns the error for content that this deployment first stored, and that is not public.
+    pub(in crate::edge) fn withdrawn() -> Self {
+        let message = "this ID has content that is deleted or not public; request a private file by its signed URL";
+        Self::new(Code::NotServedHere, message)
+    }
+
+    /// Returns the error for an ID that an incomplete ID index lacks.
+    pub(in crate::edge) fn ids_not_loaded() -> Self {
+        let message =
+            "the edge has not loaded the IDs of all files from its control plane; try again later";
+        Self::new(Code::Unconfirmed, message)
+    }
+
     /// Returns the error for a suspension or a traffic cap, if there is one.
     pub(in crate::edge) fn restricted(restriction: Restriction) -> Option<Self> {
         /// Short, because a cap can be raised at any time.

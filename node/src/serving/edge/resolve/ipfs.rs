@@ -59,7 +59,7 @@ enum PathTarget {
 
 impl Resolver for IpfsUrl<'_> {
     fn resolve(&self) -> Result<Resolution, ServeError> {
-        authorize::ipfs_root(self.edge, &self.url.root)?;
+        authorize::ipfs_root(self.edge, self.request, &self.url.root)?;
         if !self.edge.ipfs.has_gateways() {
             let message =
                 "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
@@ -192,7 +192,7 @@ impl<'a> IpfsUrl<'a> {
             path_headers: self.path_headers(),
         };
         let identity = Identity::new(file.content_id(), Addressing::Id);
-        Resource { identity, kind: ResourceKind::Ipfs(Box::new(file)) }
+        Resource::new(identity, ResourceKind::Ipfs(Box::new(file)))
     }
 
     fn list(&self, folder: &Arc<Node>) -> Result<Resolution, ServeError> {

@@ -68,6 +68,10 @@ impl Resolver for NamedUrl<'_> {
         }
     }
 
+    fn loads_in_dry_run(&self) -> bool {
+        true
+    }
+
     fn before_read(&mut self) -> ControlFlow<()> {
         prefetch::prefetch_assets(&self.named);
         ControlFlow::Continue(())

@@ -1,7 +1,7 @@
 //! `/cdn/{patch}`, `/cdn/{quilt}/{identifier}` and their aggregator routes.
 //!
-//! These URLs follow a file that has been repacked into another quilt. The edge queries a control plane only after Walrus has not
-//! found the patch, or if `content.only` rejects it as unpinned.
+//! These URLs follow a file that has been repacked into another quilt. The ID index has its former patch IDs. For other URLs, the edge
+//! queries a control plane only after Walrus has not found the patch, or if `content.only` rejects it as unpinned.
 
 use std::ops::ControlFlow;
 
@@ -12,7 +12,7 @@ use super::resolver::{Failure, Loading, Resolution, Resolver};
 use crate::{
     edge::{
         api_key,
-        authorize::{self, Addressing, Identity},
+        authorize::{self, Addressing, Identity, by_id},
         context::Edge,
         error::{Code, ServeError},
         request::Request,
@@ -127,6 +127,7 @@ impl Resolver for QuiltFileUrl<'_> {
                     request,
                     &Identity::new(self.id_in_url(), Addressing::Id),
                 )?;
+                by_id::check_root(edge, request, &quilt)?;
                 let Some(known) = edge.quilts.known(quilt, identifier) else {
                     return Ok(Resolution::Incomplete);
                 };

@@ -42,6 +42,10 @@ impl Resolver for QuiltListingUrl<'_> {
         Ok(Resolution::generated(Reply { guard: Some(guard), ..listing(index).into() }))
     }
 
+    fn named_content(&self) -> Option<ContentId> {
+        Some(ContentId::Blob(self.quilt))
+    }
+
     fn load(&mut self) -> Loading<'_> {
         Box::pin(async move {
             let Self { edge, request, quilt, .. } = *self;

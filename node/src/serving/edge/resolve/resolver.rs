@@ -32,7 +32,12 @@ pub(in crate::edge) trait Resolver: Send {
         Box::pin(ready(Ok(())))
     }
 
-    /// Returns the content that the URL itself names, for a dry run, which must not load anything to resolve it.
+    /// Returns whether a dry run may call [`Self::load`], which must then not fetch the requested file.
+    fn loads_in_dry_run(&self) -> bool {
+        false
+    }
+
+    /// Returns the content that the URL itself names, if that is known before the URL resolves to a resource.
     fn named_content(&self) -> Option<ContentId> {
         None
     }

@@ -62,7 +62,7 @@ impl VaultFile {
             }
             return self.apply(edge, request, &options, Some(VariantOnly::SignedUrl));
         }
-        let query = request.path_and_query().query().and_then(ImageQuery::parse);
+        let query = request.query().and_then(ImageQuery::parse);
         let Some(query) = query.filter(|_| !self.is_page()) else { return Ok(()) };
         let stored_type = self.stored_type();
         // A URL such as `feed.xml?format=rss` asks for no thumbnail.

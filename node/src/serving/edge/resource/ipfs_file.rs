@@ -89,6 +89,19 @@ impl IpfsFile {
         ContentId::Blob(crate::ipfs::id(&self.cid))
     }
 
+    /// Leaves gateways as the only source.
+    ///
+    /// # Errors
+    /// The error of the gateways, if they have already failed.
+    pub(in crate::edge) fn exclude_walrus(&mut self) -> Result<(), ServeError> {
+        match &self.sources {
+            IpfsSources::CacheOnly => {}
+            IpfsSources::WalrusOnly(error) => return Err(error.clone()),
+            _ => self.sources = IpfsSources::Gateways,
+        }
+        Ok(())
+    }
+
     /// Returns the `ETag`, which is the CID because it identifies the bytes exactly.
     pub(in crate::edge) fn etag(&self) -> HeaderValue {
         let suffix = if self.is_raw_block { ".raw" } else { "" };

@@ -2,19 +2,24 @@
 
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
-use http::{HeaderMap, HeaderValue, header::VARY};
+use http::{
+    HeaderMap, HeaderValue,
+    header::{CONTENT_ENCODING, VARY},
+};
 use wcdn_daemon::fair::OwnerKey;
 
 use crate::{
     compression::Selection,
     content::{
         coding::{self, COMPRESSED_LENGTHS, Coding},
+        etag::variant_etag,
         owner_headers::OwnerHeaders,
     },
     edge::{
         cache_key::content_cache_key,
         context::Edge,
         header_lines::Vary,
+        named_headers::NamedHeaders,
         path::Family,
         read::source::{ByteSource, Content},
         request::Request,
@@ -43,9 +48,11 @@ impl PendingVariant {
 /// Returns whether the resource's settings allow compression.
 pub(super) fn is_enabled(edge: &Edge, request: &Request, facts: &Facts) -> bool {
     match &facts.terms {
-        Some(terms) => terms.allows_compression(),
+        _ if request.byte_range.is_some() => false,
+        Some(terms) if terms.allows_compression() => true,
+        Some(terms) if !terms.is_by_id() => false,
         // Only named and IPFS requests keep their path.
-        None => {
+        _ => {
             edge.compressor.compresses_by_id()
                 && request.family == Family::Cdn
                 && request.path.is_none()
@@ -68,11 +75,13 @@ pub(super) fn select_variant(
     request: &Request,
     content: &mut Content,
 ) -> Option<PendingVariant> {
-    let (About::Entry(described), ByteSource::Memory(body)) =
-        (&mut content.facts.about, &mut content.source)
-    else {
-        return None;
-    };
+    let ByteSource::Memory(body) = &mut content.source else { return None };
+    let is_by_id = content.facts.terms.as_ref().is_some_and(NamedHeaders::is_by_id);
+    match content.facts.about {
+        About::Entry(_) => {}
+        About::Described(_) if is_by_id => {}
+        _ => return None,
+    }
     let key = content_cache_key(&content.id);
     let owner = content.facts.terms.as_ref().map_or(OwnerKey::NONE, |terms| terms.owner());
     let accepted = request.accepted_codings();
@@ -85,10 +94,22 @@ pub(super) fn select_variant(
         Selection::Uncompressed => return None,
     };
     content.length = variant.record().length;
-    if let Some(terms) = &mut content.facts.terms {
-        terms.set_coding(coding, described.etag());
+    match (&mut content.facts.about, &mut content.facts.terms) {
+        // An object, a CID and a former patch ID have their own `ETag` and headers.
+        (About::Described(described), Some(terms)) => {
+            if !described.etag.is_empty() {
+                described.etag = variant_etag(&described.etag, coding);
+            }
+            let headers = &mut Arc::make_mut(terms.overrides.get_or_insert_default()).headers;
+            headers.insert(CONTENT_ENCODING, HeaderValue::from_static(coding.as_str()));
+        }
+        (about, terms) => {
+            if let Some(terms) = terms {
+                terms.set_coding(coding, about.etag());
+            }
+            *about = About::Entry(Arc::clone(&variant));
+        }
     }
-    *described = Arc::clone(&variant);
     *body = variant;
     None
 }

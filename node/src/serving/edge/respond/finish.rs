@@ -54,7 +54,9 @@ pub(in crate::edge) fn finish_reply(
     let details = record_start(edge, &request, &reply, elapsed);
     let log = request.log.take().map(|log| log_start(edge, &request, &reply, log));
     let is_unbilled = reply.file.is_none()
-        && (request.site.is_some() || api_key::is_internal_read(edge, &request.headers));
+        && (reply.is_declined
+            || request.site.is_some()
+            || api_key::is_internal_read(edge, &request.headers));
     // A block must also discard the bytes that wait in the connection's buffers.
     let blockable = reply.guard.as_ref().map(BlocklistGuard::ids);
     match (&request.stream, blockable) {

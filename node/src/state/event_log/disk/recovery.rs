@@ -66,6 +66,7 @@ fn apply(kept: &mut Kept, at: Position, change: &Change) {
             kept.removals.floor = kept.removals.floor.max(at.seq);
         }
         Change::Names(_)
+        | Change::Ids(_)
         | Change::Key(_)
         | Change::Certified(_)
         | Change::Origins { .. }

@@ -71,9 +71,6 @@ pub(super) enum Column {
 /// Returns why a rule does not apply to a row.
 pub(super) fn exemption(row: Row, column: Column) -> Option<&'static str> {
     match (row, column) {
-        (Blob | DecimalBlob | Patch, Suspension | Cap) => {
-            Some("an ID names no vault; content.only disables it")
-        }
         (WalrusSite | Ipfs, Suspension | Cap | Billing) => Some("it belongs to no tenant"),
         _ => None,
     }

@@ -134,7 +134,7 @@ impl AuthorizedRequest<'_> {
         };
         let token = named_request.path.link.as_deref();
         resolved.select_image(named_request.edge, named_request.request, token)?;
-        let resource = Resource { identity, kind: ResourceKind::Vault(resolved) };
+        let resource = Resource::new(identity, ResourceKind::Vault(resolved));
         Ok(ResolutionStep::Done(Resolution::Resource(resource)))
     }
 

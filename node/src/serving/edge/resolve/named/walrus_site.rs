@@ -50,10 +50,7 @@ pub(super) fn route_request(
             let is_custom_domain = request.request.is_custom_domain();
             let file =
                 WalrusSiteFile { site: vault, file: Arc::clone(file), status, is_custom_domain };
-            Resolution::Resource(Resource {
-                identity,
-                kind: ResourceKind::WalrusSite(Box::new(file)),
-            })
+            Resolution::Resource(Resource::new(identity, ResourceKind::WalrusSite(Box::new(file))))
         }
         SiteMatch::Redirect { location, status } => {
             let cache_control = vault.public_cache_control(true).clone();
