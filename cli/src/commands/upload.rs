@@ -1,5 +1,6 @@
 //! `wcdn upload`: sends the assets, then the pages once the assets are served, and last moves stale files to the trash.
 
+mod allowed;
 mod cost;
 mod dry_run;
 pub(super) mod estimate;

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use wcdn_proto::normalize_nfc;
-use wcdn_site::review::{PathSet, RiskKind, exclusions::is_litter, sensitive::detect};
+use wcdn_site::review::{RiskKind, exclusions::is_litter, sensitive::detect};
 
 use super::{
+    allowed::AllowedFiles,
     links,
     local_file::LocalFile,
     review::Risk,
@@ -23,21 +23,6 @@ pub(super) struct Inspection {
     pub(super) allowed: AllowedFiles,
     /// The risks that apply if anyone can read the vault's files.
     pub(super) risks: Vec<Risk>,
-}
-
-/// The values of `--allow`: local paths, or names in the vault.
-#[derive(Debug)]
-pub(super) struct AllowedFiles(PathSet);
-
-impl AllowedFiles {
-    pub(super) fn new(paths: &[String]) -> Self {
-        Self(PathSet::new(paths))
-    }
-
-    pub(super) fn contains(&self, file: &LocalFile) -> bool {
-        let contains = |path: &str| self.0.contains(&normalize_nfc(path.trim_start_matches("./")));
-        contains(&file.name) || contains(&file.path.to_string_lossy())
-    }
 }
 
 pub(super) fn inspect_files(files: &BTreeMap<String, LocalFile>, args: &UploadArgs) -> Inspection {

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use serde::Serialize;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use super::{LocalFile, inspect::AllowedFiles};
+use super::{LocalFile, allowed::AllowedFiles};
 use crate::{
     commands::confirm::{ask, can_prompt},
     failure::{Failure, UploadError},
