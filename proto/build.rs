@@ -25,6 +25,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/files.proto",
     "wcdn/admin/v1/members.proto",
     "wcdn/admin/v1/imports.proto",
+    "wcdn/admin/v1/follows.proto",
     "wcdn/admin/v1/links.proto",
     "wcdn/admin/v1/analytics.proto",
     "wcdn/admin/v1/webhooks.proto",

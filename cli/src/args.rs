@@ -34,7 +34,7 @@ pub(crate) use self::{
     nodes::{NodesArgs, NodesCommand},
     origins::{ListArgs, OneArgs, OriginsArgs, OriginsCommand},
     stats::{StatsArgs, StatsFilterArgs, TopKindArg},
-    vaults::{VaultsArgs, VaultsCommand, VaultsGroup, VaultsListArgs},
+    vaults::{FollowArgs, VaultsArgs, VaultsCommand, VaultsGroup, VaultsListArgs},
     wait::WaitArgs,
     webhooks::{DeliveryStateArg, EventFilterArgs, WebhooksArgs, WebhooksCommand},
 };

@@ -21,14 +21,14 @@ use wcdn_proto::pb::admin::v1::{
     admin_service_client::AdminServiceClient, alert_service_client::AlertServiceClient,
     analytics_service_client::AnalyticsServiceClient, audit_service_client::AuditServiceClient,
     doctor_service_client::DoctorServiceClient, domain_service_client::DomainServiceClient,
-    file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
-    import_service_client::ImportServiceClient, keep_warm_service_client::KeepWarmServiceClient,
-    key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
-    member_service_client::MemberServiceClient, region_service_client::RegionServiceClient,
-    sign_in_service_client::SignInServiceClient, site_service_client::SiteServiceClient,
-    team_service_client::TeamServiceClient, tenant_service_client::TenantServiceClient,
-    upload_url_service_client::UploadUrlServiceClient, vault_service_client::VaultServiceClient,
-    walrus_site_service_client::WalrusSiteServiceClient,
+    file_service_client::FileServiceClient, follow_service_client::FollowServiceClient,
+    hook_service_client::HookServiceClient, import_service_client::ImportServiceClient,
+    keep_warm_service_client::KeepWarmServiceClient, key_service_client::KeyServiceClient,
+    link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
+    region_service_client::RegionServiceClient, sign_in_service_client::SignInServiceClient,
+    site_service_client::SiteServiceClient, team_service_client::TeamServiceClient,
+    tenant_service_client::TenantServiceClient, upload_url_service_client::UploadUrlServiceClient,
+    vault_service_client::VaultServiceClient, walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -59,6 +59,7 @@ pub(crate) struct Admin {
     pub(crate) audit: AuditServiceClient<Keyed>,
     pub(crate) hooks: HookServiceClient<Keyed>,
     pub(crate) webhooks: WebhookServiceClient<Keyed>,
+    pub(crate) follows: FollowServiceClient<Keyed>,
     pub(crate) imports: ImportServiceClient<Keyed>,
     pub(crate) vaults: VaultServiceClient<Keyed>,
     pub(crate) members: MemberServiceClient<Keyed>,
@@ -92,6 +93,7 @@ impl Admin {
             hooks: HookServiceClient::with_interceptor(channel.clone(), key.clone()),
             webhooks: WebhookServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
+            follows: FollowServiceClient::with_interceptor(channel.clone(), key.clone()),
             imports: ImportServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             tenants: TenantServiceClient::with_interceptor(channel.clone(), key.clone())

@@ -28,6 +28,7 @@ mod events;
 mod explain;
 mod export;
 mod files;
+mod follow;
 mod hooks;
 mod identity;
 mod import;

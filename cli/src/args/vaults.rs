@@ -35,6 +35,24 @@ pub(crate) struct VaultsListArgs {
     pub(crate) tag: Option<String>,
 }
 
+#[derive(Debug, ClapArgs)]
+pub(crate) struct FollowArgs {
+    /// Vault name or ID
+    pub(crate) vault: String,
+    /// Sui address to follow. Omit it to see the status, or to change only the trusted senders
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) address: Option<String>,
+    /// Also add the blobs that this address sends, such as your publisher. "anyone" trusts every sender. Repeatable
+    #[arg(long, value_name = "SENDER")]
+    pub(crate) trust: Vec<String>,
+    /// Stop trusting this sender, and move the files of its blobs to the trash. Repeatable
+    #[arg(long, value_name = "SENDER")]
+    pub(crate) distrust: Vec<String>,
+    /// List the blobs that were skipped, with the reasons
+    #[arg(long, conflicts_with_all = ["address", "trust", "distrust"])]
+    pub(crate) skipped: bool,
+}
+
 /// The verbs of `wcdn vaults`, and the nouns below it.
 #[derive(Debug, Subcommand)]
 pub(crate) enum VaultsGroup {
@@ -131,6 +149,25 @@ pub(crate) enum VaultsCommand {
     /// Show how much of a vault is warm in each region, and why the rest is not
     #[command(after_long_help = examples(&["wcdn vaults warm-status photos"]) + STATUS_HELP)]
     WarmStatus {
+        /// Vault name or ID
+        vault: String,
+    },
+    /// Keep a vault in step with the blobs that a Sui address owns, or show its progress
+    ///
+    /// Following needs no wallet key, and buys no storage. A blob becomes the file BLOB_ID, and a quilt becomes the folder
+    /// QUILT_ID with its files. When a blob leaves the address, its files move to the trash. Other files are never changed.
+    ///
+    /// Anyone can send a blob to an address, so only the blobs that the address stored itself are added, unless you pass
+    /// --trust. The control plane keeps following after the command ends, for as long as your API key is valid.
+    #[command(after_long_help = examples(&[
+        "wcdn vaults follow nfts \"$ADDRESS\"",
+        "wcdn vaults follow nfts --skipped",
+        "wcdn vaults follow nfts --trust \"$PUBLISHER_ADDRESS\"",
+    ]))]
+    Follow(FollowArgs),
+    /// Stop following a Sui address. The vault keeps its files
+    #[command(after_long_help = examples(&["wcdn vaults unfollow nfts"]))]
+    Unfollow {
         /// Vault name or ID
         vault: String,
     },

@@ -11,7 +11,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    delivery, keep_warm,
+    delivery, follow, keep_warm,
     limits::{self, Kind},
     propagation, publicity, reserved_names, secrets, server_side_encryption,
 };
@@ -84,6 +84,8 @@ pub(super) async fn run(
             Ok(CommandOutcome::Done)
         }
         C::WarmStatus { vault } => keep_warm::show(client, output, vault).await,
+        C::Follow(args) => Box::pin(follow::run(client, output, args)).await,
+        C::Unfollow { vault } => Box::pin(follow::stop(client, output, vault)).await,
         C::Update { vault, name, owner, no_tags, change, wait } => {
             let request =
                 UpdateVaultRequest { name, owner, ..change.to_update_request(vault, no_tags) };

@@ -29,6 +29,9 @@ pub struct Walrus {
     /// The file with headers that it wants, one in each line.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub full_node_headers_file: Option<PathBuf>,
+    /// The Sui archive that has the transactions which the full node has pruned. Defaults to that of the public network.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive: Option<BaseUrl>,
     /// The object on Sui that says so; that of the network if not given.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub staking_object: Option<ObjectId>,
@@ -97,6 +100,7 @@ impl Default for Walrus {
             proofs: true,
             full_node: None,
             full_node_headers_file: None,
+            archive: None,
             staking_object: None,
             committee_file: None,
             refresh_interval: Span::secs(3_600),
@@ -133,11 +137,14 @@ impl Walrus {
         }
         takes_time(problems, [("walrus.refresh_interval", self.refresh_interval)]);
         let has_path = |url: &BaseUrl| !url.to_string().ends_with(url.authority());
-        if let Some(url) = self.full_node.as_ref().filter(|url| has_path(url)) {
-            let problem = format!(
-                "is {url}; a gRPC URL must not have a path, for example https://node.example.com"
-            );
-            problems.push("walrus.full_node", problem);
+        for (key, url) in [("walrus.full_node", &self.full_node), ("walrus.archive", &self.archive)]
+        {
+            if let Some(url) = url.as_ref().filter(|url| has_path(url)) {
+                let problem = format!(
+                    "is {url}; a gRPC URL must not have a path, for example https://node.example.com"
+                );
+                problems.push(key, problem);
+            }
         }
         let is_own = self.network == WalrusNetwork::Local && self.committee_file.is_none();
         if is_own && self.full_node.is_some() != self.staking_object.is_some() {
@@ -156,6 +163,11 @@ impl Walrus {
         let public = self.network.public();
         let full_node = self.full_node.clone().or_else(|| public.map(Network::full_node));
         full_node.zip(self.staking_object.or_else(|| public.map(Network::staking_object)))
+    }
+
+    /// Returns the URL of the Sui archive, if there is one.
+    pub fn archive_url(&self) -> Option<BaseUrl> {
+        self.archive.clone().or_else(|| self.network.public().map(Network::archive))
     }
 
     /// Returns the full node and the object from which prices are read, if both are known.

@@ -8,6 +8,7 @@
 //! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
 //! account, so resuming after a crash or importing the account again transfers nothing twice.
 
+mod blob_files;
 mod chain;
 mod ciphertext;
 mod expiry;
@@ -36,8 +37,12 @@ use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::{BlobStatus, Encoding};
 
 pub use self::chain::ChainReader;
-pub(crate) use self::linking::ExistingWalrusContent;
-pub(crate) use self::linking::check_vault_renews;
+pub(crate) use self::{
+    blob_files::BlobFile,
+    expiry::next_check_ms,
+    linking::{ExistingWalrusContent, check_not_encrypted, check_vault_renews},
+    resolving::specific_media_type,
+};
 use self::{presence::ContentPresenceProber, quilt_cache::QuiltCache, quilts::QuiltInspector};
 use crate::{
     committee::CommitteeTracker,
@@ -164,6 +169,11 @@ impl Importer {
     /// Returns the name that catalogs use for this deployment's Walrus network.
     pub(crate) fn network(&self) -> &'static str {
         catalog_network_name(self.0.network)
+    }
+
+    /// Returns the reader of blob objects, unless no full node is configured.
+    pub(crate) fn chain(&self) -> Option<&ChainReader> {
+        self.0.chain.as_ref()
     }
 
     /// Wakes the worker because a new import is waiting.

@@ -38,6 +38,7 @@
 //! - `sites`: host names, routes and manifests of sites
 //! - `domains`: verification of custom domains, and their certificates
 //! - `auth`: authentication, and the table of operations with their scopes
+//! - `follows`: keeping vaults in step with the blobs of a Sui address
 //! - `background`: jobs that save the state of edges, and prune the logs
 //! - `purge`: matching of blocks with batched uploads
 //! - `explain`, `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
@@ -64,6 +65,7 @@ pub mod domains;
 pub mod explain;
 pub mod files;
 pub mod fleet;
+pub mod follows;
 pub mod imports;
 pub mod jobs;
 pub mod keep_warm;

@@ -306,6 +306,8 @@ refusals! {
     DomainNotVerified { host: String } => FailedPrecondition, "DOMAIN_NOT_VERIFIED",
     /// There is no such import, or it is forgotten.
     NoImport { id: String } => NotFound, "IMPORT_UNKNOWN",
+    /// The vault follows no address.
+    NoFollow { vault: String } => NotFound, "NOT_FOLLOWING",
     /// Walrus has nothing under this id.
     NoContent { id: ContentId } => NotFound, "CONTENT_UNKNOWN",
     /// Nobody answers who could tell whether it has.

@@ -1,6 +1,7 @@
 //! REST handlers for vaults.
 
 pub(crate) mod catalog;
+pub(crate) mod follow;
 pub(crate) mod keep_warm;
 pub(crate) mod reserved_names;
 

@@ -12,6 +12,7 @@ use wcdn_core::{
     background::{BackgroundTasks, prune},
     backups::{self, BackupMonitor},
     fleet::healing::{self, HealingDeps},
+    follows,
     jobs::{Job, JobError, Jobs},
     keep_warm, master_key,
     records::Records,
@@ -66,6 +67,7 @@ pub(super) async fn start(
     services.publishing.add_jobs(jobs);
     services.intake.add_jobs(jobs);
     services.importer.add_jobs(jobs);
+    follows::add_jobs(store, &services.importer, committees, jobs);
     services.block_matcher.add_jobs(jobs);
     s3::expiry::add_jobs(&services.s3, jobs);
 

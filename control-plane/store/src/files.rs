@@ -2,7 +2,7 @@
 
 pub(crate) mod add;
 pub(crate) mod availability;
-mod change;
+pub(crate) mod change;
 pub(crate) mod delete;
 pub mod deployed;
 pub mod encryption;

@@ -26,6 +26,7 @@ pub mod domains;
 mod explain;
 pub mod files;
 pub mod fleet;
+pub mod follows;
 pub mod id_index;
 pub mod imports;
 pub mod jobs;

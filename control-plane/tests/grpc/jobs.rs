@@ -62,6 +62,7 @@ const UPLOADS: &[Row] = &[
     row("expire-files", MissingTable("files")),
     row("count-expired-files", MissingTable("expiry_losses")),
     row("run-imports", MissingTable("imports")),
+    row("follow-wallets", MissingTable("follows")),
     row("measure-quilts", MissingTable("warm_blobs")),
     row("expire-s3-objects", MissingColumn("vaults", "lifecycle_due_ms")),
     row("upgrade-vaults", MissingColumn("vaults", "defaults_version")),

@@ -261,6 +261,10 @@ async fn assert_grpc_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 | "ImportFiles"
                 | "ImportCatalog"
                 | "ExportCatalog"
+                | "FollowAddress"
+                | "GetFollow"
+                | "ListSkippedBlobs"
+                | "UnfollowAddress"
                 | "GetKeepWarm"
                 | "SetKeepWarm"
                 | "CreateLink"
@@ -348,7 +352,7 @@ async fn assert_rest_isolation(ann: &Customer<'_>, bob: &Customer<'_>) {
                 ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
                 (_, "/current" | "/export-key") => json!({"version": 1}),
                 (_, "/approval") => json!({"approve": true}),
-                (_, "/export") => json!({}),
+                (_, "/export" | "/follow") => json!({}),
                 (_, "/keep-warm") => json!({"enabled": true}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),

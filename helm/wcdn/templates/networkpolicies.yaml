@@ -44,7 +44,7 @@ spec:
 {{- range concat ($config.origin | default list) ($config.publisher | default list) }}{{ $origins = append $origins .url }}{{ end }}
 {{- /* Pods in the network of their machine have no labels there. */}}
 {{- $isOpen := or .Values.controlPlane.external.type .Values.edge.hostNetwork }}
-{{- $urls = concat $origins (list .Values.controlPlane.postgres.url (dig "limits" "redis_url" "" $config) (dig "walrus" "full_node" "" $config)) | compact }}
+{{- $urls = concat $origins (list .Values.controlPlane.postgres.url (dig "limits" "redis_url" "" $config) (dig "walrus" "full_node" "" $config) (dig "walrus" "archive" "" $config)) | compact }}
 {{- range dig "walrus_sites" "full_nodes" list $config }}{{ $urls = append $urls .url }}{{ end }}
 {{- $urls = append $urls (include "wcdn.backup.endpoint" .) }}
 {{- $urls = append $urls (dig "sso" "issuer" "" $config) }}

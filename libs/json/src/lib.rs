@@ -20,6 +20,7 @@ pub mod explain;
 pub mod file_keys;
 pub mod files;
 pub mod fleet;
+pub mod follows;
 pub mod imports;
 pub mod keep_warm;
 pub mod keys;

@@ -66,6 +66,18 @@ impl Network {
         url.parse().expect("it is a URL")
     }
 
+    /// Returns the URL of Sui's public archive, which keeps the transactions that full nodes have pruned.
+    ///
+    /// # Panics
+    /// Never, because the URL is a valid constant.
+    pub fn archive(self) -> BaseUrl {
+        let url = match self {
+            Self::Mainnet => "https://archive.mainnet.sui.io",
+            Self::Testnet => "https://archive.testnet.sui.io",
+        };
+        url.parse().expect("the URL is valid")
+    }
+
     /// The object on Sui that says who stores blobs.
     ///
     /// # Panics

@@ -2,6 +2,8 @@
 
 #[path = "cli/explicit_targets.rs"]
 mod explicit_targets;
+#[path = "cli/follow.rs"]
+mod follow;
 #[path = "cli/grammar.rs"]
 mod grammar;
 #[path = "cli/imports.rs"]

@@ -174,6 +174,10 @@ impl fmt::Display for Report {
                 NoticeKind::DrainChanged => dropped.push(format!(
                     "Region {name:?} was drained or resumed; check it with `wcdn regions list`."
                 )),
+                NoticeKind::FollowChanged => dropped.push(format!(
+                    "Vault {name:?} changed which wallet or senders it follows; check it with \
+                     `wcdn vaults follow`."
+                )),
                 NoticeKind::ImportStopped => {
                     dropped.push(format!("The import from {name:?} was stopped, and may resume."))
                 }

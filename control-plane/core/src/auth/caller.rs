@@ -60,6 +60,15 @@ impl Caller {
         if self.key.settings.scopes.has(scope) { Ok(()) } else { Err(self.lacks(&[scope])) }
     }
 
+    /// Applies a tenant's file size limit, because an imported file is stored again when its vault renews.
+    pub(crate) fn check_imported_size(&self, bytes: u64) -> Result<(), Refusal> {
+        let most = self.key.settings.max_file;
+        if self.key.settings.is_bound() && most > 0 && bytes > most {
+            return Err(Refusal::FileTooLarge { most });
+        }
+        Ok(())
+    }
+
     /// Returns the owner whose fair share a request uses if it names no vault. Empty for an operator.
     pub(crate) fn share_name(&self) -> &str {
         let settings = &self.key.settings;

@@ -33,7 +33,7 @@ const NEAR_INTERVAL_MS: u64 = 3_600_000;
 const FAR_INTERVAL_MS: u64 = 24 * NEAR_INTERVAL_MS;
 const NEAR_EXPIRY_MS: u64 = 15 * FAR_INTERVAL_MS;
 
-/// What Sui reports about the recorded object of a blob.
+/// The state on Sui of a blob's recorded object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ObjectState {
     /// No object is recorded, or no full node responded.
@@ -55,7 +55,7 @@ struct Evidence {
     has_storage_nodes: bool,
 }
 
-/// Returns when to check a blob again that ends at `end_epoch`.
+/// Returns the time of the next check for a blob that ends at `end_epoch`.
 pub(crate) fn next_check_ms(committees: &CommitteeTracker, end_epoch: u32) -> u64 {
     let now = now_ms();
     let ends_at_ms = committees.epoch_start_ms(end_epoch);

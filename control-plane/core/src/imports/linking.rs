@@ -179,7 +179,7 @@ pub(crate) fn check_vault_renews(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// Rejects encrypted vaults, which must not link to publicly readable content.
-pub(super) fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
+pub(crate) fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
     match vault.settings.is_encrypted {
         true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),
         false => Ok(()),
@@ -187,7 +187,7 @@ pub(super) fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
-fn media_type_from_declared(declared: &str, name: &str) -> String {
+pub(super) fn media_type_from_declared(declared: &str, name: &str) -> String {
     match MediaType::declared(declared) {
         Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
         Some(media) => media_type::to_exact_type(media.as_str(), name),

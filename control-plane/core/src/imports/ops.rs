@@ -106,15 +106,6 @@ pub async fn stop(
     Ok(admin::StopImportResponse { import: Some(import.to_wire()) })
 }
 
-/// Applies a tenant's file size limit, because an imported file is stored again when its vault renews.
-fn check_size(caller: &Caller, bytes: u64) -> Result<(), Refusal> {
-    let most = caller.key.settings.max_file;
-    if caller.key.settings.is_bound() && most > 0 && bytes > most {
-        return Err(Refusal::FileTooLarge { most });
-    }
-    Ok(())
-}
-
 fn prefix(text: String) -> Result<String, Refusal> {
     let is_short = text.chars().count() <= MAX_PREFIX && !text.contains('/');
     // What follows it may begin with any letter, so it may end with a blank.

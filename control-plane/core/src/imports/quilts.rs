@@ -45,7 +45,12 @@ impl QuiltInspector {
         Self { encoding, indexes }
     }
 
-    /// Returns a quilt's index, or the length of any other blob.
+    /// Returns false if the length alone shows that a blob is not a quilt, as it does for nearly all others.
+    pub(super) fn has_quilt_length(&self, bytes: u64) -> bool {
+        Shape::of(self.encoding, bytes).is_ok()
+    }
+
+    /// Returns a quilt's index, or the length of any other blob. `known_bytes` saves the request for that length.
     ///
     /// # Errors
     /// [`Refusal::NoContent`]; [`Refusal::NoSource`], also for a blob that looks like a quilt if no source returns its index.
@@ -53,6 +58,7 @@ impl QuiltInspector {
         &self,
         sources: &ContentPresenceProber,
         blob: BlobId,
+        known_bytes: Option<u64>,
     ) -> Result<BlobKind, Refusal> {
         let content = ContentId::Blob(blob);
         let refusal = |failure: ProbeFailure| failure.into_refusal(content);
@@ -60,9 +66,12 @@ impl QuiltInspector {
         let is_known_quilt =
             self.indexes.get(&blob).is_some_and(|entry| matches!(entry.get(), Some(Ok(_))));
         if !is_known_quilt {
-            let bytes = sources.length(content).await.map_err(refusal)?;
+            let bytes = match known_bytes {
+                Some(bytes) => bytes,
+                None => sources.length(content).await.map_err(refusal)?,
+            };
             // An aggregator returns 500 for the index of a plain blob, as it does for its own failures.
-            if Shape::of(self.encoding, bytes).is_err()
+            if !self.has_quilt_length(bytes)
                 || sources.first_byte(blob, bytes).await.map_err(refusal)? != quilt::VERSION
             {
                 return Ok(BlobKind::Plain { bytes });

@@ -1,6 +1,7 @@
 //! Resolves a row of a list to the files that it stands for: one blob, one file of a quilt, or all files of a quilt.
 
 use wcdn_proto::{BlobId, ContentId, ObjectId, WalrusRef};
+use wcdn_site::media_type::MediaType;
 use wcdn_walrus::quilt::QuiltPatch;
 
 use super::{Importer, quilts::BlobKind};
@@ -48,7 +49,7 @@ impl Importer {
             }
             WalrusRef::Object(object) => self.resolve_object(*object).await?,
         };
-        match self.0.quilts.inspect(&self.0.sources, blob).await? {
+        match self.0.quilts.inspect(&self.0.sources, blob, None).await? {
             BlobKind::Quilt(index) => select_files(row, blob, index.patches()),
             BlobKind::Plain { .. } if matches!(row.reference, WalrusRef::QuiltFile { .. }) => {
                 let problem = format!("is a file in {blob}, which is not a quilt; check the URL");
@@ -95,6 +96,12 @@ pub(super) fn relative_name(name: &str) -> &str {
     name.trim_start_matches('/')
 }
 
+/// Returns a media type that Walrus records, unless it is invalid or generic. The result is then empty.
+pub(crate) fn specific_media_type(recorded: &str) -> String {
+    let media = MediaType::declared(recorded).filter(|media| !media.is_generic());
+    media.map(|media| media.as_str().to_owned()).unwrap_or_default()
+}
+
 /// Selects the files of a quilt that a row stands for.
 fn select_files(
     row: &Row<'_>,
@@ -134,7 +141,7 @@ fn select_files(
     Ok(vec![ResolvedFile::in_quilt(name, quilt, file)])
 }
 
-fn all_files(folder: &str, quilt: BlobId, files: &[QuiltPatch]) -> Vec<ResolvedFile> {
+pub(super) fn all_files(folder: &str, quilt: BlobId, files: &[QuiltPatch]) -> Vec<ResolvedFile> {
     let folder = folder.trim_matches('/');
     let resolve = |file: &QuiltPatch| {
         let name = format!("{folder}/{}", relative_name(&file.identifier));

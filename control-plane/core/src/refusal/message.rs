@@ -498,6 +498,9 @@ impl Refusal {
                     "import {id:?} does not exist, or was replaced by a later import of the same account"
                 )
             }
+            Self::NoFollow { vault } => format!(
+                "vault {vault:?} follows no address; to start, run `wcdn vaults follow VAULT ADDRESS`"
+            ),
             Self::NoContent { id } => format!("{id} was not found on Walrus"),
             Self::NoSource { id } => {
                 format!(

@@ -10,7 +10,7 @@ use crate::{
     auth::Operation,
     doctor, domains, explain, files, fleet,
     fleet::ops::{pins, preloads, regions},
-    imports, keep_warm, keys, log, members, origins,
+    follows, imports, keep_warm, keys, log, members, origins,
     origins::ops::health,
     publishing, purge,
     purge::ops::{blocks, hooks, receipts},
@@ -103,6 +103,12 @@ handlers! {
     ReviewUpload            => uploads::ops::review::review(records, sites, intake).await;
     DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
+
+    // FollowService
+    FollowAddress           => follows::ops::follow(records, importer).await;
+    GetFollow               => follows::ops::get(records).await;
+    ListSkippedBlobs        => follows::ops::list_skipped(records).await;
+    UnfollowAddress         => follows::ops::unfollow(records).await;
 
     // ImportService
     BeginImport             => imports::ops::begin(records, importer).await;

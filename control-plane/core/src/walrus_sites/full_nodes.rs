@@ -88,15 +88,23 @@ impl FullNodePool {
     /// # Errors
     /// [`Problems`] names each headers file that cannot be used.
     pub fn new(config: &Config) -> Result<Self, Problems> {
+        let nodes = config.walrus_sites.full_nodes(&config.walrus);
+        Self::from_nodes(nodes, config.walrus.network.public())
+    }
+
+    /// Like [`Self::new`], for these nodes. Without a `network` to verify, the pool needs no health checks.
+    pub(crate) fn from_nodes(
+        nodes: Vec<SuiFullNode>,
+        network: Option<Network>,
+    ) -> Result<Self, Problems> {
         let (http, mut problems) = (HttpClient::new(HttpOptions::default()), Problems::default());
-        let (network, now) = (config.walrus.network.public(), Instant::now());
+        let now = Instant::now();
         let build_node = |config: SuiFullNode| {
             let headers = read_full_node_headers(&config, &mut problems);
             let client = SuiClient::new(&http, &config.url, headers);
             Node { client, budget: Budget::new(config.requests_per_second, now), config }
         };
-        let nodes: Vec<Node> =
-            config.walrus_sites.full_nodes(&config.walrus).into_iter().map(build_node).collect();
+        let nodes: Vec<Node> = nodes.into_iter().map(build_node).collect();
         problems.into_result()?;
         let states = Mutex::new(vec![NodeState::new(network); nodes.len()]);
         Ok(Self(Arc::new(PoolInner { nodes, states, network, metrics: PoolMetrics::default() })))
@@ -174,6 +182,11 @@ impl FullNodePool {
             self.0.metrics.count_call("throttled");
         }
         is_admitted
+    }
+
+    /// Returns the rate limit of the first node, in calls per second.
+    pub(crate) fn calls_per_second(&self) -> u32 {
+        self.0.nodes.first().map_or(1, |node| node.config.requests_per_second.max(1))
     }
 
     /// Returns the health of each node, in configuration order.

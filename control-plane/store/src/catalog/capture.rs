@@ -167,6 +167,12 @@ pub(super) const RULES: &[Rule] = &[
     rule("UPDATE OF state ON imports", "import_stopped", "NEW.publisher").when(with_states!(
         "NEW.state = {import.stopped} AND OLD.state <> NEW.state AND NEW.is_dry = 0"
     )),
+    rule("INSERT ON follows", "follow_changed", "name FROM vaults WHERE id = NEW.vault"),
+    rule(
+        "UPDATE OF trusted, api_key, is_stopped ON follows",
+        "follow_changed",
+        "name FROM vaults WHERE id = NEW.vault",
+    ),
     rule("INSERT ON cordons", "cordoned", "NEW.node")
         .when(with_states!("NEW.cause = {cordon.manual}")),
     rule("UPDATE OF cause ON cordons", "cordoned", "NEW.node")

@@ -125,6 +125,8 @@ pub enum NoticeKind {
     /// An alert channel was deleted or edited.
     ChannelChanged,
     ImportStopped,
+    /// A vault started or stopped following an address, or changed the senders that it trusts.
+    FollowChanged,
     HttpsForced,
     /// An operator cordoned an edge.
     Cordoned,

@@ -223,61 +223,8 @@ impl Store {
         author: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
         self.transaction(None, |mut tx| async {
-            let Some(file) = lock_and_load(&mut tx, id, None).await? else {
-                return Ok(Rollback(Err(FileRefused::NotFound)));
-            };
-            if is_trashed == (file.trashed_at_ms > 0) {
-                // Already in the requested state.
-                return Ok(Rollback(Ok(())));
-            }
-            let number = file.current.number;
-            if !is_trashed
-                && has_version_expired(&mut tx, id, number).await?
-                && !is_recoverable(&mut tx, id).await?
-            {
-                return Ok(Rollback(Err(FileRefused::Expired { number })));
-            }
-            if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
-                return Ok(Rollback(Err(FileRefused::NameTaken(file.name.to_string()))));
-            }
-            if !is_trashed
-                && let Err(refused) = private::check_destination(&mut tx, id, &file.vault).await?
-            {
-                return Ok(Rollback(Err(refused)));
-            }
-            let site_file = deployed::find_one(&mut tx, &file).await?;
-            if let Err(refused) = deployed::check(site_file.as_ref(), author) {
-                return Ok(Rollback(Err(refused)));
-            }
-            if is_trashed {
-                last_modified::release_files(&mut tx, &[id.as_str()]).await?;
-            }
-            let now = now_ms();
-            sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
-                .bind(if is_trashed { sql(now) } else { 0 })
-                .bind(id.as_str())
-                .execute(&mut *tx)
-                .await?;
-            if !is_trashed {
-                crate::publishing::trashed::resume_uploads(&mut tx, Some(id)).await?;
-                // Versions that S3 had deleted are wanted again.
-                let keep = sqlx::query(with_states!(
-                    "UPDATE versions SET from_s3 = {s3.created} \
-                     WHERE file = $1 AND from_s3 = {s3.deleted}"
-                ));
-                keep.bind(id.as_str()).execute(&mut *tx).await?;
-            }
-            bump_revision(&mut tx, id, now).await?;
-            if !is_trashed {
-                update_validators(&mut tx, &file).await?;
-            }
-            names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes())
-                .await?;
-            let action =
-                if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
-            let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
-            audit::append(&mut tx, &[audit_draft(action, id, site_file, detail, author)]).await?;
-            Ok(Commit(tx, Ok(())))
+            let result = Box::pin(move_to_or_from_trash(&mut tx, id, is_trashed, author)).await?;
+            Ok(if result.is_ok() { Commit(tx, result) } else { Rollback(result) })
         })
         .await
     }
@@ -292,6 +239,63 @@ impl Store {
         .await?;
         Ok(number(count))
     }
+}
+
+/// Implements [`Store::set_trashed`] inside a transaction. A rejected change writes nothing.
+pub(crate) async fn move_to_or_from_trash(
+    tx: &mut Tx,
+    id: &FileId,
+    is_trashed: bool,
+    author: &Author,
+) -> Result<Result<(), FileRefused>, StoreError> {
+    let Some(file) = lock_and_load(tx, id, None).await? else {
+        return Ok(Err(FileRefused::NotFound));
+    };
+    if is_trashed == (file.trashed_at_ms > 0) {
+        // Already in the requested state.
+        return Ok(Ok(()));
+    }
+    let number = file.current.number;
+    if !is_trashed && has_version_expired(tx, id, number).await? && !is_recoverable(tx, id).await? {
+        return Ok(Err(FileRefused::Expired { number }));
+    }
+    if !is_trashed && is_name_taken(tx, id, &file.vault, &file.name).await? {
+        return Ok(Err(FileRefused::NameTaken(file.name.to_string())));
+    }
+    if !is_trashed && let Err(refused) = private::check_destination(tx, id, &file.vault).await? {
+        return Ok(Err(refused));
+    }
+    let site_file = deployed::find_one(tx, &file).await?;
+    if let Err(refused) = deployed::check(site_file.as_ref(), author) {
+        return Ok(Err(refused));
+    }
+    if is_trashed {
+        last_modified::release_files(tx, &[id.as_str()]).await?;
+    }
+    let now = now_ms();
+    sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
+        .bind(if is_trashed { sql(now) } else { 0 })
+        .bind(id.as_str())
+        .execute(&mut **tx)
+        .await?;
+    if !is_trashed {
+        crate::publishing::trashed::resume_uploads(tx, Some(id)).await?;
+        // Versions that S3 had deleted are wanted again.
+        let keep = sqlx::query(with_states!(
+            "UPDATE versions SET from_s3 = {s3.created} \
+             WHERE file = $1 AND from_s3 = {s3.deleted}"
+        ));
+        keep.bind(id.as_str()).execute(&mut **tx).await?;
+    }
+    bump_revision(tx, id, now).await?;
+    if !is_trashed {
+        update_validators(tx, &file).await?;
+    }
+    names::enqueue_file(tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
+    let action = if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
+    let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
+    audit::append(tx, &[audit_draft(action, id, site_file, detail, author)]).await?;
+    Ok(Ok(()))
 }
 
 /// Makes the validators of a moved or restored file differ from those of the name's previous file.

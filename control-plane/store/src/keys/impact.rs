@@ -20,6 +20,8 @@ pub enum ImpactKind {
     Session,
     /// Unused upload URLs for a vault.
     UploadUrls,
+    /// A vault that follows a Sui address in the key's name.
+    Follow,
     /// Signed URLs that name the key.
     SignedUrls,
     ChildKey,
@@ -213,6 +215,12 @@ const QUERIES: &[(ImpactKind, &str)] = &[
             "'', '', r.expires_at_ms",
             "(SELECT id, id AS name, key, expires_at_ms FROM sessions) r \
              WHERE r.key = me.id AND r.expires_at_ms > me.now_ms"
+        ),
+    ),
+    (
+        ImpactKind::Follow,
+        select!(
+            "follows w, vaults r WHERE r.id = w.vault AND w.api_key = me.id AND w.is_stopped = 0"
         ),
     ),
     (

@@ -154,7 +154,7 @@ pub(crate) async fn write_one(
 /// Writes objects with distinct names into a locked vault, and returns the result of each.
 ///
 /// If an API key's quota is exceeded or an upload's lease is lost, the writes are rejected together and the transaction must be rolled back.
-pub(super) async fn write_objects(
+pub(crate) async fn write_objects(
     tx: &mut Tx,
     vault: &Vault,
     puts: &[&Put],

@@ -26,7 +26,7 @@ pub struct KeyImpact {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyImpactItem {
-    /// In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+    /// In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls", "follow" or "signed_urls". In `remains`:
     /// "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
     /// "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
     /// Later versions may add kinds.

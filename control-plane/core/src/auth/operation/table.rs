@@ -230,6 +230,12 @@ operations! {
                                                                                        deleteVaultDomainCertificate(404, 409)];
     RemoveDomain        [FilesWrite]                 Owner       DOMAIN_REMOVE        [removeDomain(404), removeVaultDomain(404)];
 
+    // Following
+    FollowAddress       [FilesWrite]                 Owner       VAULT_FOLLOW         [followAddress(404, 409)];
+    GetFollow           [FilesRead]                  Viewer      -                    [getFollow(404)];
+    ListSkippedBlobs    [FilesRead]                  Viewer      -                    [listSkippedBlobs(404)];
+    UnfollowAddress     [FilesWrite]                 Owner       VAULT_UNFOLLOW       [unfollowAddress(404)];
+
     // Imports
     BeginImport         [FilesWrite]                 -           IMPORT_BEGIN         [beginImport];
     GetImport           [FilesRead]                  -           -                    [getImport(404)];

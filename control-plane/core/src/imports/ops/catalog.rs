@@ -31,7 +31,6 @@ use self::{
     input::{Catalog, CatalogFile, CatalogVersion},
     location::{Location, locate},
 };
-use super::check_size;
 use crate::{
     auth::{Caller, Operation},
     imports::{
@@ -205,7 +204,7 @@ impl CatalogImport<'_> {
                 format!("expects {} bytes in {content}, but Walrus has {bytes}", version.length);
             return Err(Refusal::invalid("catalog", problem));
         }
-        check_size(self.caller, version.encryption.as_ref().map_or(bytes, |it| it.size))?;
+        self.caller.check_imported_size(version.encryption.as_ref().map_or(bytes, |it| it.size))?;
         let encryption = self.verify_encryption(version, first).await?;
         let link = LinkedContent { content, end_epoch, renews };
         let mut details = version.details.clone();

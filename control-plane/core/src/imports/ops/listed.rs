@@ -4,16 +4,14 @@ use std::collections::BTreeMap;
 
 use futures_util::{StreamExt as _, future::join_all, stream};
 use wcdn_proto::{BlobId, ContentId, ObjectId, WalrusRef, pb::admin::v1 as admin};
-use wcdn_site::media_type::MediaType;
 use wcdn_store::{files::model::FileName, publishing::expiry::ImportExpiry, vaults::model::Vault};
 
-use super::check_size;
 use crate::{
     auth::{Caller, Operation},
     imports::{
         ExistingWalrusContent, Importer, check_vault_renews, ciphertext,
         linking::check_not_encrypted,
-        resolving::{ResolvedFile, Row, relative_name},
+        resolving::{ResolvedFile, Row, relative_name, specific_media_type},
     },
     ops::parse,
     purge::ops::note_refused,
@@ -214,7 +212,7 @@ impl ListImport<'_> {
         };
         let (found, expiry) = tokio::join!(Box::pin(lookup), Box::pin(expiry));
         let found = found?;
-        check_size(self.caller, found.bytes)?;
+        self.caller.check_imported_size(found.bytes)?;
         ciphertext::check_listed_size(spec.size, found.bytes)?;
         if importer.is_mislabeled_age_file(&spec.media_type, spec.name.as_str(), found).await {
             ciphertext::AGE_MEDIA_TYPE.clone_into(&mut spec.media_type);
@@ -336,8 +334,7 @@ fn choose_media_type(row: &admin::ListedFile, file: &ResolvedFile) -> String {
     if file.is_whole_row && !row.media_type.is_empty() {
         return row.media_type.clone();
     }
-    let recorded = MediaType::declared(&file.recorded_type).filter(|media| !media.is_generic());
-    recorded.map(|media| media.as_str().to_owned()).unwrap_or_default()
+    specific_media_type(&file.recorded_type)
 }
 
 fn is_media_type(text: &str) -> bool {

@@ -213,6 +213,12 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          end_epoch outcome problem"),
     ("imported", SafeToLose("an import can be run again, and its files are in the catalog"),
         "publisher remote file"),
+    ("follows", Snapshot, "trusted api_key is_stopped"),
+    ("follows", SnapshotWith("INSERT ON follows"), "id vault address revision"),
+    ("follows", STATUS, "synced_revision synced_at_ms problem"),
+    ("followed_objects", SUI,
+        "follow object revision version blob length end_epoch is_certified last_transaction \
+         is_owned sender state media_type problem attempts due_ms"),
     ("expiry_counts", DERIVED, "one files_expiring renewals_overdue extend_advice"),
     ("renewal_census", DERIVED, "one taken_at_ms census"),
     ("warm_head", DERIVED, "one feed_id log_epoch seq pruned_seq warms_sites default_allowance"),

@@ -18,7 +18,7 @@ use crate::{
     vaults::model::VaultId,
 };
 
-/// What an import has learned about a blob or quilt that is on Walrus.
+/// The expiry of an imported blob or quilt that is on Walrus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ImportExpiry {
     pub blob: BlobId,
@@ -115,6 +115,24 @@ pub(crate) async fn record(
     names::enqueue_for_blobs(tx, &expired).await.map(drop)
 }
 
+/// Forgets an object and its end, so that another object of the same blob can be recorded even if it ends earlier.
+pub(crate) async fn forget_object(
+    tx: &mut Tx,
+    vault: &VaultId,
+    blob: &BlobId,
+    object: &ObjectId,
+) -> Result<(), StoreError> {
+    let update = sqlx::query(concat!(
+        "UPDATE blobs AS b SET object = '', end_epoch = 0 WHERE b.content >= $1 \
+         AND b.content < $2 AND CASE WHEN b.vault = $3 THEN ",
+        imported_object!(),
+        " ELSE '' END = $4"
+    ));
+    let update = update.bind(blob.as_bytes().to_vec()).bind(content_id_upper_bound(blob));
+    update.bind(vault.to_string()).bind(object.to_string()).execute(&mut **tx).await?;
+    Ok(())
+}
+
 /// Updates the rows, unless an import or a renewal has changed them since they were read. Returns those that it updated.
 async fn apply_check(
     tx: &mut Tx,
@@ -142,7 +160,7 @@ async fn apply_check(
 }
 
 impl Store {
-    /// Records what an import has learned about the blobs of its files.
+    /// Records the expiry of imported blobs.
     pub async fn record_import_expiry(
         &self,
         vault: &VaultId,

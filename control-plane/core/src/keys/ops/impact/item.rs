@@ -12,6 +12,7 @@ pub(super) fn stops_with_key(kind: Kind) -> bool {
             | Kind::Membership
             | Kind::Session
             | Kind::UploadUrls
+            | Kind::Follow
             | Kind::SignedUrls
     )
 }
@@ -47,6 +48,7 @@ fn describe(impact: &Impact) -> (&'static str, String) {
         Kind::Membership => ("membership", format!("Membership of vault {name:?}")),
         Kind::Session => ("session", format!("Session {name}")),
         Kind::UploadUrls => ("upload_urls", format!("Unused upload URLs for vault {name:?}")),
+        Kind::Follow => ("follow", format!("Following of a wallet by vault {name:?}")),
         Kind::ChildKey => ("child_key", format!("API key {name:?}, created with this access")),
         Kind::TrustRule => ("trust_rule", format!("CI trust rule {name:?}")),
         Kind::AlertChannel => ("alert_channel", format!("Alert channel {name:?}")),
@@ -113,6 +115,7 @@ fn revoking_arguments(impact: &Impact) -> Option<Vec<String>> {
         | Kind::Membership
         | Kind::Session
         | Kind::UploadUrls
+        | Kind::Follow
         | Kind::SignedUrls
         | Kind::FileKeys
         | Kind::RulePasswords => return None,

@@ -24,6 +24,7 @@ fn leaves(operation: Operation) -> &'static [Kind] {
         CreateVault | ListVaultSecrets | AddVaultSecret | SealVaultSecrets => &[Kind::VaultKeys],
         ExportCatalog | ExportFileKey => &[Kind::FileKeys],
         CreateUploadUrl => &[Kind::UploadUrls],
+        FollowAddress => &[Kind::Follow],
         UpdateSite => &[Kind::SitePassword, Kind::PreviewPassword],
         CreateDeploy => &[Kind::RulePasswords],
         AddDomain => &[Kind::Domain],
@@ -45,6 +46,7 @@ fn leaves(operation: Operation) -> &'static [Kind] {
         ResendDelivery | SendEvent | GetVault | ListVaults | UpdateVault | EmptyVault | DeleteVault | GetKeepWarm |
         SetKeepWarm | ListReservedNames | ReleaseReservedName | UploadFile | GetUpload | EstimateCost | RetryUploads |
         GetFile | ListFiles | UpdateFile | ListVersions | UseVersion | DeleteVersion | TrashFiles | RestoreFiles |
+        GetFollow | ListSkippedBlobs | UnfollowAddress |
         ListExposedFiles | ReviewUpload | ReviewDeploy |
         DeleteFiles | WatchFile | CreateSite | GetSite | ListSites | DeleteSite | GetDeploy | ListDeploys |
         ListDeployFiles | PublishDeploy | RollBackSite | DeleteDeploy | CreateTenant | ListTenants | GetTenant |
