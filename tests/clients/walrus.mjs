@@ -6,34 +6,11 @@
 // returns wrong last bytes for some quilt files.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import { connect } from "./walrus-client.mjs";
 
 const [modules, file] = process.argv.slice(2);
 const expected = JSON.parse(readFileSync(file, "utf8"));
-
-// The SDKs know the addresses of public services, and must reach only the simulator.
-const origins = new Set([expected.fullNode, ...expected.storageNodes].map((url) => new URL(url).origin));
-const strayRequests = [];
-const unrestrictedFetch = globalThis.fetch;
-globalThis.fetch = async (url, options) => {
-  if (origins.has(new URL(url).origin)) return unrestrictedFetch(url, options);
-  strayRequests.push(url);
-  throw new Error(`${url} is not part of the simulator`);
-};
-
-const load = (name) => import(pathToFileURL(createRequire(join(modules, "/")).resolve(name)));
-const { SuiGrpcClient } = await load("@mysten/sui/grpc");
-const { WalrusClient, blobIdFromInt } = await load("@mysten/walrus");
-
-const sui = new SuiGrpcClient({ network: "localnet", baseUrl: new URL(expected.fullNode).origin });
-const walrus = new WalrusClient({
-  suiClient: sui,
-  packageConfig: { systemObjectId: expected.systemObject, stakingPoolId: expected.stakingObject },
-  storageNodeUrlScheme: "http",
-  storageNodeClientOptions: { timeout: 600_000 },
-});
+const { sui, walrus, blobIdFromInt, strayRequests } = await connect(modules, expected);
 
 /** The value of `QUERY_END_REASON_LEDGER_TIP`. */
 const LEDGER_TIP = 5;

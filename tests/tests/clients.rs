@@ -12,6 +12,8 @@ mod dashboard_images;
 mod desk;
 #[path = "clients/encrypted_video.rs"]
 mod encrypted_video;
+#[path = "clients/followed_vault.rs"]
+mod followed_vault;
 #[path = "clients/grpc.rs"]
 mod grpc;
 #[path = "clients/linters.rs"]
