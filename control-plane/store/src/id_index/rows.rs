@@ -48,10 +48,11 @@ pub(crate) fn update_names<'a>(
                  WHERE f.vault = n.vault AND f.name = n.name AND f.trashed_at_ms = 0",
             );
             let live: Vec<Placement> = select.build_as().fetch_all(&mut **tx).await?;
+            // A certification indexes the new version first, so the replaced one may also be marked as current.
             let mut select = with_names(tx, names);
             select.push(
                 " SELECT i.file, i.vault, i.name, \
-                 COALESCE(MAX(CASE WHEN i.is_old = 0 THEN i.version END), MAX(i.version)) \
+                 COALESCE(MIN(CASE WHEN i.is_old = 0 THEN i.version END), MAX(i.version)) \
                  FROM n CROSS JOIN file_ids i WHERE i.vault = n.vault AND i.name = n.name \
                  GROUP BY i.file, i.vault, i.name",
             );
