@@ -77,7 +77,8 @@ pub(crate) async fn record_certification(
 }
 
 /// Decides for those of these stored blobs that have no verdict: imports, older uploads, and uploads for which storage nodes did not
-/// respond. Such a blob is ours if we built it as a quilt, or if a publisher created a Sui object for an upload.
+/// respond. Such a blob is ours if a publisher created a Sui object for an upload, or if we paid for it as a quilt. Tusky's quilts cost
+/// nothing, and can hold other people's files.
 pub(super) async fn infer(tx: &mut Tx, blobs: BTreeSet<BlobId>) -> Result<(), StoreError> {
     for blobs in Vec::from_iter(blobs).chunks(ROWS) {
         let mut insert = with_blobs(tx, blobs);
@@ -85,7 +86,8 @@ pub(super) async fn infer(tx: &mut Tx, blobs: BTreeSet<BlobId>) -> Result<(), St
             " INSERT INTO blob_provenance (id, provenance, end_epoch) SELECT a.id, \
              COALESCE((SELECT {provenance.first} FROM blobs b WHERE b.content >= a.id \
              AND b.content < a.upper_id AND b.state IN ({blob.certified}, {blob.expired}) \
-             AND LENGTH(b.digest) > 0 AND (b.object <> '' OR LENGTH(b.content) > 32) LIMIT 1), \
+             AND LENGTH(b.digest) > 0 \
+             AND (b.object <> '' OR (LENGTH(b.content) > 32 AND b.cost_frost > 0)) LIMIT 1), \
              {provenance.foreign}), COALESCE((SELECT MAX(b.end_epoch)"
         ));
         insert.push(OF_BLOB).push(with_states!(

@@ -1,12 +1,16 @@
 //! The entries of the ID index that change together with names.
 
-use wcdn_proto::pb::{edge::v1::ListIdsRequest, event::v1::IdEntry};
+use wcdn_proto::{
+    QuiltPatchId,
+    pb::{edge::v1::ListIdsRequest, event::v1::IdEntry},
+};
 
 use super::*;
 
 on_both!(
     a_replaced_version_keeps_its_id_only_if_it_was_public,
     only_content_that_nobody_had_stored_is_marked,
+    a_quilt_is_marked_only_if_this_deployment_paid_for_it,
     a_scan_indexes_existing_files_and_those_of_older_control_planes,
 );
 
@@ -95,6 +99,24 @@ async fn only_content_that_nobody_had_stored_is_marked(on: Backend) {
     store.record_prior_storage(scene.fence().await, &blob(1), true).await.unwrap();
     scene.certify(2).await;
     assert_eq!(listing(&scene).await, Some((vec![1, 2, 3], vec![1, 3])));
+}
+
+async fn a_quilt_is_marked_only_if_this_deployment_paid_for_it(on: Backend) {
+    let scene = scene(on).await;
+    let store = &scene.store;
+    for (n, cost_frost) in [(1, 5_i64), (2, 0)] {
+        scene.add(&format!("{n}.txt"), n).await;
+        let patch = QuiltPatchId::new(blob(n + 10), 1, 2).unwrap();
+        let certify = || {
+            sqlx::query("UPDATE blobs SET state = 3, content = $1, cost_frost = $2 WHERE id = $3")
+                .bind(patch.to_bytes().to_vec())
+                .bind(cost_frost)
+                .bind(blob(n).as_bytes().to_vec())
+        };
+        assert_eq!(store.execute(None, certify).await.unwrap(), 1);
+    }
+    store.run_id_step().await.unwrap();
+    assert_eq!(listing(&scene).await.unwrap().1, [11]);
 }
 
 async fn a_scan_indexes_existing_files_and_those_of_older_control_planes(on: Backend) {
