@@ -102,7 +102,7 @@ pub(super) async fn rows(
             !is_ciphertext && (was_public || (is_public && (is_current || was_current)));
         let described = describe(file, version, is_ciphertext);
         let others = other_ids.get(&version.blob).map(Vec::as_slice).unwrap_or_default();
-        for (id, content) in ids_of(version, others, is_ciphertext) {
+        for (id, content) in ids_of(version, others) {
             let alias_of = if id == content { Vec::new() } else { content.clone() };
             let row = Row {
                 vault: file.vault.clone(),
@@ -169,11 +169,7 @@ fn describe(file: &FileRow, version: &VersionRow, is_ciphertext: bool) -> IdFile
 }
 
 /// Returns each ID of a version, with the ID on Walrus that it stands for. `others` are its parts, or its former patch IDs.
-fn ids_of(
-    version: &VersionRow,
-    others: &[Vec<u8>],
-    is_ciphertext: bool,
-) -> Vec<(Vec<u8>, Vec<u8>)> {
+fn ids_of(version: &VersionRow, others: &[Vec<u8>]) -> Vec<(Vec<u8>, Vec<u8>)> {
     if version.is_split != 0 {
         return others.iter().map(|part| (part.clone(), part.clone())).collect();
     }
@@ -185,9 +181,7 @@ fn ids_of(
     if version.content.len() == QuiltPatchId::BYTES {
         ids.extend(stable_id_of(version).map(|id| id.to_bytes().to_vec()));
     }
-    if !is_ciphertext {
-        ids.extend(version.cid.parse().ok().map(|cid| RemovalTarget::Ipfs(cid).id().to_vec()));
-    }
+    ids.extend(version.cid.parse().ok().map(|cid| RemovalTarget::Ipfs(cid).id().to_vec()));
     ids.into_iter().map(|id| (id, version.content.clone())).collect()
 }
 
