@@ -79,7 +79,7 @@ impl FileDownloader {
 
     /// Writes the current version of a file to `writer`, and returns it. Only verified bytes are written.
     ///
-    /// Uses blob URLs until the edges reject them, and signed URLs from then on.
+    /// Uses blob URLs until the edges reject them, and signed URLs for uploaded files from then on.
     ///
     /// # Errors
     /// [`FetchError`] if no edge delivers the right bytes, and [`Failure::Output`] if they cannot be written.
@@ -126,7 +126,9 @@ impl FileDownloader {
         {
             (urls, is_only_named) = (self.urls_nearest_first(&signed), true);
         }
-        let mut is_signed = self.needs_signing || is_only_named;
+        // Edges can refuse the IDs of a vault's uploads and still serve those of its imports, which may have no verifiable signed URL.
+        let is_imported = current.digest.is_empty();
+        let mut is_signed = is_only_named || (self.needs_signing && !is_imported);
         let result = loop {
             if is_signed && !is_only_named && !urls.is_empty() {
                 let signed = self.signer.urls(client, file).await?;
