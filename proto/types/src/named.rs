@@ -60,6 +60,17 @@ impl ChangedRoute {
         Self { name: id, encoded: Vec::new(), is_vault: true }
     }
 
+    /// Like [`Self::of_vault`], with the vault's new settings. They need no keys for signed URLs.
+    pub fn with_settings(vault: &NamedVault) -> Self {
+        Self { name: vault.id.clone(), encoded: vault.encode_to_vec(), is_vault: true }
+    }
+
+    /// Returns the vault's new settings, if the change includes them. Only requests by ID may use them.
+    pub fn settings(&self) -> Option<NamedVault> {
+        let id = self.vault_id()?;
+        NamedVault::decode(&self.encoded[..]).ok().filter(|vault| vault.id == id)
+    }
+
     /// Returns the vault's ID, or `None` for a host name.
     pub fn vault_id(&self) -> Option<&str> {
         self.is_vault.then_some(self.name.as_str())
@@ -276,8 +287,12 @@ impl Name {
             Some(NameTarget::ChangedVault) => {
                 (Some(Wire::Vault(event::ChangedVault::default())), None)
             }
-            Some(NameTarget::Route(ChangedRoute { name, is_vault: true, .. })) => {
-                let vault = event::ChangedVault { vault_id: name.clone(), ..Default::default() };
+            Some(NameTarget::Route(ChangedRoute { name, encoded, is_vault: true })) => {
+                let vault = event::ChangedVault {
+                    vault_id: name.clone(),
+                    settings: encoded.clone().into(),
+                    ..Default::default()
+                };
                 (Some(Wire::Vault(vault)), None)
             }
             Some(NameTarget::Route(ChangedRoute { name, encoded, is_vault: false })) => {
@@ -313,7 +328,11 @@ impl Name {
         let leads_to = match &wire.leads_to {
             None => None,
             Some(Wire::Vault(vault)) if !vault.vault_id.is_empty() => {
-                Some(NameTarget::Route(ChangedRoute::of_vault(vault.vault_id.clone())))
+                Some(NameTarget::Route(ChangedRoute {
+                    name: vault.vault_id.clone(),
+                    encoded: vault.settings.to_vec(),
+                    is_vault: true,
+                }))
             }
             Some(Wire::Vault(vault)) if vault.route_name.is_empty() => {
                 Some(NameTarget::ChangedVault)

@@ -46,6 +46,13 @@ from_row! {
     }
 }
 
+from_row! {
+    struct VaultRow {
+        id: String,
+        restriction: i64,
+    }
+}
+
 /// Starts a query for the routes of the live sites `s`. `host` is the column of the host name.
 fn select_live(connection: &AnyConnection, host: &'static str, from: &'static str) -> Statement {
     let mut select = Statement::new(connection, "SELECT ");
@@ -97,10 +104,11 @@ pub(crate) async fn events_for_vaults(
     }
     hosts.sort_unstable();
     hosts.dedup();
+    let settings = select_vault_settings(connection, &vaults).await?;
     // Edges may have looked the name up in either Unicode form.
     let forms = vaults.iter().flat_map(|text| [normalize_nfc(text), text.into()]);
     let targets: BTreeMap<NameKey, NameTarget> =
-        forms.map(|text| (NameKey::of_vault(&text), changed_vault(&text))).collect();
+        forms.map(|text| (NameKey::of_vault(&text), changed_vault(&text, &settings))).collect();
     let invalidation = |(key, target)| Name { key, leads_to: Some(target) };
     let mut events: Vec<Name> = targets.into_iter().map(invalidation).collect();
     for names in hosts.chunks(ROWS) {
@@ -114,17 +122,40 @@ pub(crate) async fn events_for_vaults(
     Ok(events)
 }
 
-/// Returns whether an event can carry a route. Edges request any other route from a control plane.
+/// Returns whether an event can carry a route or a vault's settings. Edges request any others from a control plane.
 fn fits_in_event(route: &NamedVault) -> bool {
     route.allowed_referrers.is_empty() || route.encoded_len() <= MAX_EVENT_ROUTE_BYTES
 }
 
 /// Returns the target for a vault's ID or name. Edges need the ID to load a new vault; names stay out of the log.
-fn changed_vault(id_or_name: &str) -> NameTarget {
+fn changed_vault(id_or_name: &str, settings: &BTreeMap<String, NamedVault>) -> NameTarget {
+    if let Some(vault) = settings.get(id_or_name).filter(|vault| fits_in_event(vault)) {
+        return NameTarget::Route(ChangedRoute::with_settings(vault));
+    }
     match id_or_name.parse::<VaultId>() {
         Ok(id) => NameTarget::Route(ChangedRoute::of_vault(id.to_string())),
         Err(()) => NameTarget::ChangedVault,
     }
+}
+
+/// Returns the settings that requests by ID need, for the vaults with these IDs.
+async fn select_vault_settings(
+    connection: &mut AnyConnection,
+    ids: &[String],
+) -> Result<BTreeMap<String, NamedVault>, StoreError> {
+    let mut vaults = BTreeMap::new();
+    for ids in ids.chunks(ROWS) {
+        let text = concat!("SELECT v.id, ", restriction_of_vault!(), " AS restriction, ");
+        let mut select = Statement::new(connection, text);
+        select.push(&SETTINGS_COLUMNS).push(" FROM vaults v WHERE v.id IN ");
+        select.list(ids.iter().cloned());
+        for row in select.build().fetch_all(&mut *connection).await? {
+            let VaultRow { id, restriction } = VaultRow::from_row(&row)?;
+            let vault = VaultSettings::read(&row)?.to_edge(id.clone(), Vec::new());
+            vaults.insert(id, vault.restricted(decode_restriction(restriction)));
+        }
+    }
+    Ok(vaults)
 }
 
 async fn select_routes(

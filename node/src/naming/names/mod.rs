@@ -255,6 +255,7 @@ impl NameCache {
         if let Some(index) = &self.warm_index {
             index.apply_event(names, at);
         }
+        self.replica.keep_announced(names, at);
         let mut changed = HashSet::new();
         for Name { key, leads_to } in names {
             let leads_to = match leads_to {

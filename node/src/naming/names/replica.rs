@@ -30,11 +30,16 @@ use self::{
     record::{Record, event_key},
     table::{Listing, Table},
 };
-use super::{NameCache, ReadPermission, VaultSettings, VaultSource};
+use super::{NameCache, ReadPermission, VaultSettings, VaultSource, recent::RecentlyUsedCache};
+
+/// Number of changed vaults whose settings are kept from their events.
+const MAX_ANNOUNCED_VAULTS: usize = 4_096;
 
 #[derive(Debug)]
 pub(super) struct VaultReplica {
     table: RwLock<Table>,
+    /// The settings in the latest event of each vault, by ID. Requests by ID use them until the record is loaded again.
+    announced: RecentlyUsedCache<Box<str>, (Position, Arc<VaultSettings>)>,
     has_work: Notify,
     /// Whether there are records or API keys that are not saved to disk yet.
     pub(super) is_dirty: AtomicBool,
@@ -53,8 +58,23 @@ impl VaultReplica {
     pub(super) fn new(memory: u64) -> Self {
         Self {
             table: RwLock::new(Table::new(memory)),
+            announced: RecentlyUsedCache::new(MAX_ANNOUNCED_VAULTS),
             has_work: Notify::new(),
             is_dirty: AtomicBool::new(false),
+        }
+    }
+
+    /// Keeps the vault settings in an event. Call it before the event removes the earlier ones.
+    pub(super) fn keep_announced(&self, names: &[Name], at: Position) {
+        for name in names {
+            if let Some(NameTarget::Route(change)) = &name.leads_to
+                && let Some(vault) = change.settings().and_then(VaultSettings::new)
+            {
+                let id = Box::<str>::from(vault.id());
+                self.announced.insert_if(id, (at, Arc::new(vault)), |existing| {
+                    existing.is_none_or(|(earlier, _)| *earlier <= at)
+                });
+            }
         }
     }
 
@@ -172,6 +192,13 @@ impl NameCache {
         let vault = self.replica.table.read().get(id)?.settings()?;
         self.insert_vault(id, Arc::clone(&vault), applied, VaultSource::Request);
         Some(vault)
+    }
+
+    /// Returns the settings in a vault's latest event. They cannot verify signed URLs.
+    pub(super) fn announced_vault(&self, id: &str) -> Option<Arc<VaultSettings>> {
+        let (at, vault) = self.replica.announced.find(id)?;
+        let is_latest = self.files.is_unchanged_since(&NameKey::of_vault(id), at);
+        (is_latest && self.is_fresh(at)).then_some(vault)
     }
 
     /// Returns an API key's permission to read a vault, during an outage.

@@ -75,11 +75,14 @@ impl<'n> NameCacheView<'n> {
         }
     }
 
-    /// Like [`Self::find_vault`], for a request by ID, which prefers the replica to a lookup.
+    /// Like [`Self::find_vault`], for a request by ID, which prefers the replica and the vault's latest event to a lookup.
     pub(crate) fn find_replicated_vault(&self, id: &str) -> NameResolution<Arc<VaultSettings>> {
         let names = self.names;
         if names.log.positions.trusts_caches()
-            && let Some(vault) = names.cached_vault(id).or_else(|| names.cache_replicated_vault(id))
+            && let Some(vault) = names
+                .cached_vault(id)
+                .or_else(|| names.cache_replicated_vault(id))
+                .or_else(|| names.announced_vault(id))
         {
             return NameResolution::Found(vault);
         }

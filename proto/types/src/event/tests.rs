@@ -41,10 +41,12 @@ fn name() -> impl Strategy<Value = Name> {
         version,
         media_type: media_type.into(),
     });
+    let vault = crate::pb::edge::v1::NamedVault { id: "vlt_1".to_owned(), ..Default::default() };
     let leads_to = prop_oneof![
         Just(None),
         Just(Some(NameTarget::ChangedVault)),
         Just(Some(NameTarget::Route(ChangedRoute::of_vault("vlt_1".to_owned())))),
+        Just(Some(NameTarget::Route(ChangedRoute::with_settings(&vault)))),
         file.prop_map(|file| Some(NameTarget::File(file))),
     ];
     (any::<String>(), leads_to)

@@ -155,3 +155,21 @@ async fn records_beyond_the_memory_limit_are_left_to_lookups() {
     respond(&edge, 5, vec![vault_record(VAULT, "caf\u{e9}")]);
     assert_eq!(vault_id(&edge, "cafe\u{301}").unwrap(), VAULT, "a changed vault keeps its place");
 }
+
+#[tokio::test]
+async fn requests_by_id_use_the_settings_in_the_latest_event() {
+    let edge = loaded_edge();
+    let max_age = || match NameCacheView::new(&edge).find_replicated_vault(VAULT) {
+        NameResolution::Found(vault) => Some(vault.max_age_s()),
+        _ => None,
+    };
+    assert_eq!(max_age(), Some(0));
+    for (seq, max_age_s) in [(6, 60), (5, 50)] {
+        let vault = NamedVault { id: VAULT.to_owned(), max_age_s, ..NamedVault::default() };
+        edge.apply_event(&[ChangedRoute::with_settings(&vault).into()], at(seq));
+    }
+    assert_eq!(max_age(), Some(60));
+    assert_eq!(vault_id(&edge, VAULT), None, "a signed URL needs the vault's keys");
+    edge.apply_event(&vault_event(VAULT), at(7));
+    assert_eq!(max_age(), None);
+}

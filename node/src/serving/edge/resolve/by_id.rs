@@ -224,7 +224,7 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
         Ok(Ok(file))
     }
 
-    /// Looks up a vault that has just changed, and that the replica lacks.
+    /// Looks up a vault whose settings are in neither the replica nor its latest event.
     async fn look_up(&mut self, vault: Arc<str>) {
         let Self { edge, request, .. } = *self;
         let query = FindNamesRequest { vault: vault.to_string(), ..FindNamesRequest::default() };

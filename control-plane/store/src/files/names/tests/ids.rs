@@ -12,6 +12,7 @@ on_both!(
     only_content_that_nobody_had_stored_is_marked,
     a_quilt_is_marked_only_if_this_deployment_paid_for_it,
     a_scan_indexes_existing_files_and_those_of_older_control_planes,
+    the_event_of_a_vault_has_its_settings,
 );
 
 /// The served IDs and the marked ones, by their first byte.
@@ -141,4 +142,15 @@ async fn a_scan_indexes_existing_files_and_those_of_older_control_planes(on: Bac
     let [Change::Ids(entries)] = &changes[..] else { panic!("{changes:?}") };
     assert!(entries.iter().all(|entry| entry.file.is_none() && !entry.first_stored));
     assert_eq!(listing(&scene).await, Some((vec![], vec![1])));
+}
+
+async fn the_event_of_a_vault_has_its_settings(on: Backend) {
+    let scene = scene(on).await;
+    let id = scene.first.vault.as_str();
+    scene.store.run("UPDATE vaults SET max_age_s = 7").await;
+    let mut tx = scene.store.write().await.unwrap();
+    enqueue_vault(&mut tx, &[id]).await.unwrap();
+    let names = dequeue_names(&mut tx, NameChangeCause::Caller).await.unwrap();
+    let Some(NameTarget::Route(change)) = &names[0].leads_to else { panic!("{names:?}") };
+    assert_eq!(change.settings().unwrap().max_age_s, 7);
 }
