@@ -83,19 +83,15 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
 
     fn follow_vault(&self, resource: &mut Resource) -> Result<(), Stop> {
         let mut id = resource.identity.content;
-        let mut may_resize = self.request.byte_range.is_none();
-        match &resource.kind {
-            ResourceKind::Ipfs(file) => may_resize = !file.is_raw_block,
-            // The `ETag` of a variant must not reveal the current ID.
-            ResourceKind::Repacked(former) => {
-                if let FormerFile::Patch(former) = **former
-                    && !self.edge.names.ids.find(&ContentId::Patch(former)).holders.is_empty()
-                {
-                    id = ContentId::Patch(former);
-                }
-            }
-            _ => {}
+        // The `ETag` of a variant must not reveal the current ID.
+        if let ResourceKind::Repacked(former) = &resource.kind
+            && let FormerFile::Patch(former) = **former
+            && !self.edge.names.ids.find(&ContentId::Patch(former)).holders.is_empty()
+        {
+            id = ContentId::Patch(former);
         }
+        let is_raw_block = matches!(&resource.kind, ResourceKind::Ipfs(file) if file.is_raw_block);
+        let may_resize = self.request.byte_range.is_none() && !is_raw_block;
         match self.authorize(id, may_resize)? {
             IdVault::Serves(served) if served.file.image.is_some() => {
                 authorize::content(self.edge, self.request, &resource.identity)?;
