@@ -30,7 +30,10 @@ use std::collections::BTreeMap;
 
 use sqlx::AnyConnection;
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+use wcdn_proto::{
+    BlobId, ContentId,
+    pb::admin::v1::{VaultAccess, VersionState},
+};
 
 pub(crate) use self::list::prefix_upper_bound;
 use self::model::{
@@ -66,6 +69,7 @@ from_row! {
         media_type: String,
         encrypted: i64,
         vault_encrypts: i64,
+        vault_access: i64,
         version_at_ms: i64,
         version_by: String,
         state: i64,
@@ -113,7 +117,7 @@ macro_rules! select {
              r.blob, b.length, r.media_type, r.created_at_ms AS version_at_ms, \
              r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
              r.key_id, r.master_key_id, r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, \
-             v.server_side_encryption AS vault_encrypts, \
+             v.server_side_encryption AS vault_encrypts, v.access AS vault_access, \
              b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, ",
             $crate::publishing::live_version::imported_object!(),
             " AS sui_object, COALESCE(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
@@ -172,6 +176,8 @@ impl Row {
                 .map(|id| self.to_encryption(id).ok_or(CORRUPT_FILE_ERROR))
                 .transpose()?,
             is_in_encrypted_vault: self.vault_encrypts != 0,
+            is_public_by_id: self.trashed_at_ms == 0
+                && (self.vault_access == VaultAccess::Public as i64 || self.encrypted != 0),
             cid: parse_cid(&self.cid)?,
             media_type: media_type::served_type(&self.media_type, &self.name, self.encrypted != 0),
             created_at_ms: number(self.version_at_ms),

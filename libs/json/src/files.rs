@@ -136,7 +136,7 @@ pub struct Version {
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
     pub cid: Option<String>,
     /// Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
-    /// `serverSideEncryption` is true.
+    /// `serverSideEncryption` is true. Also omitted if edges refuse the ID because the file is in the trash or not public.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub blob_url: Option<String>,

@@ -68,6 +68,8 @@ pub struct Version {
     pub encryption: Option<Box<Encryption>>,
     /// Whether the vault has server-side encryption.
     pub is_in_encrypted_vault: bool,
+    /// Whether the file's vault serves it by ID: the file is not in the trash, and the vault is public or has end-to-end encryption.
+    pub is_public_by_id: bool,
 }
 
 /// The key and the plaintext's properties of a version with server-side encryption.

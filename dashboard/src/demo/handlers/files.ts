@@ -29,6 +29,7 @@ const mockFileStore = createMockState((): File[] => [
     status: "failed",
     problem: "3 publishers returned 507 Insufficient Storage",
     blobId: null,
+    blobUrl: "",
     urls: {},
     served: [],
   }),

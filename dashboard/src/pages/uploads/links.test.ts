@@ -20,4 +20,5 @@ it("offers no URL that edges reject", () => {
   expect(blobUrl({ ...file, namesOnly: true })).toBeUndefined();
   expect(namedUrl({ ...file, needsPin: true })).toBeUndefined();
   expect(blobUrl({ ...file, needsPin: true })).toBeUndefined();
+  expect(blobUrl({ ...file, blobUrl: "" })).toBeUndefined();
 });

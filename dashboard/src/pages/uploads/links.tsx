@@ -34,7 +34,7 @@ export function namedUrl(file: Stored, region?: string): string | undefined {
 /** Returns a file's blob URL, unless it does not work or would return ciphertext from server-side encryption. */
 export function blobUrl(file: Stored, region?: string): string | undefined {
   if (file.status !== "certified" || file.serverSideEncryption) return undefined;
-  if (file.namesOnly || file.needsPin) return undefined;
+  if (!file.blobUrl || file.namesOnly || file.needsPin) return undefined;
   return preferredUrl({ url: file.blobUrl, urls: file.urls }, region);
 }
 

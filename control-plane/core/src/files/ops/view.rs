@@ -235,7 +235,11 @@ impl FileView {
         } else {
             lacks_pin(stored.content)
         };
-        let is_usable = !names_only && !needs_pin && !version.has_server_side_encryption();
+        // An edge without `content.only` serves someone else's blob whatever its vault allows.
+        let is_served =
+            version.is_public_by_id || (version.digest.is_none() && !edges.restrictions.own_only);
+        let is_usable =
+            is_served && !names_only && !needs_pin && !version.has_server_side_encryption();
         let usable_path = path.as_deref().filter(|_| is_usable);
         admin::Version {
             number: version.number,
@@ -378,6 +382,7 @@ mod tests {
             cid: None,
             encryption: None,
             is_in_encrypted_vault: false,
+            is_public_by_id: true,
             media_type: String::new(),
             created_at_ms: 1,
             created_by: String::new(),
