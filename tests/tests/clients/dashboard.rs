@@ -7,6 +7,7 @@ use wcdn_tests::{
     browser::Browser,
     bytes,
     control_plane::Seat,
+    decimal_id,
     dns::NameServer,
     eventually,
     operator::Operator,
@@ -25,6 +26,9 @@ const TURNED: &str = "invoice_\u{202e}fdp.exe";
 const TURNED_SHOWN: &str = "invoice_[U+202E]fdp.exe";
 
 const RIGHT_TO_LEFT: &str = "صورة الغلاف";
+
+/// The Explorer shows this only if it has read every digit of the blocked blob's decimal ID.
+const BLOCKED_STATUS: &str = "This blob is blocked";
 
 /// Pages that the sidebar leads to.
 const PAGES: usize = 19;
@@ -88,6 +92,7 @@ async fn writes(fleet: &Fleet, uploader: &Uploader, webhook: &str) -> Vec<String
         format!("/uploads?vault={vault}"),
         format!("/explorer?id={}", files[0]),
         format!("/explorer?id={MARKUP}"),
+        format!("/explorer?id={}", decimal_id(&other.to_string())),
         format!("/pins?id={blob}"),
         format!("/keys?id={}", id(&key)),
         format!("/webhooks?id={}", id(&hook["webhook"])),
@@ -121,7 +126,7 @@ async fn inspect_operator_pages(depth: &str) {
     })
     .await;
     let long = "w".repeat(255);
-    let texts = [MARKUP, SCRIPT, TURNED_SHOWN, RIGHT_TO_LEFT, long.as_str()];
+    let texts = [MARKUP, SCRIPT, TURNED_SHOWN, RIGHT_TO_LEFT, BLOCKED_STATUS, long.as_str()];
     let written = json!(texts).to_string();
     let more: Vec<&str> =
         [depth, written.as_str()].into_iter().chain(paths.iter().map(String::as_str)).collect();

@@ -16,7 +16,9 @@ import { useBlobFiles } from "./blob-files";
 import { CacheStatus } from "./cache-status";
 import { edgeUrlForPath } from "./edges";
 import { BlobProperties } from "./facts";
+import { useIdResponse } from "./id-response";
 import { EdgeProbePanel } from "./paths";
+import { UrlResponsePanel } from "./response";
 import { explorerStatus } from "./status";
 import { words } from "./words";
 
@@ -25,26 +27,42 @@ interface Props {
   isPatch: boolean;
   /** The file through which the blob was looked up, if any. */
   file?: File;
+  /** Set if the page already shows the response to the URL that was looked up. */
+  hidesResponse?: boolean;
 }
 
-export function BlobLookupView({ id, isPatch, file }: Props) {
+export function BlobLookupView({ id, isPatch, file, hidesResponse }: Props) {
   const { region } = useViewFilter();
+  const canReadCache = useCanCall("explain");
   const query = useApiQuery("explain", { id }, { pollSeconds: 10 });
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   const nearest = serving.find((node) => !region || node.region === region) ?? serving[0];
   const path = `/cdn/${id}`;
+  const { response, isRefused } = useIdResponse(path);
   const explanation = query.data;
   const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
   const onlyFile = stored.files?.find(({ blobId }, _, all) => all.length === 1 && blobId === id);
   const isCiphertext = version?.blobId === id && version.serverSideEncryption;
   const host = explanation?.publicUrl ? { edgeUrl: explanation.publicUrl } : nearest;
-  const isServed = !explanation?.blobUrlRejected;
+  const isServed = !explanation?.blobUrlRejected && !isRefused;
   const url = host && isServed && !isCiphertext ? edgeUrlForPath(host, path) : undefined;
   const { statusText } = words;
+  const panel = response && !hidesResponse && <UrlResponsePanel explanation={response} isById />;
+  // A tenant's key cannot read the cache status.
+  if (response && !canReadCache) {
+    const summary = words.urlResponse.idStatus(response.status);
+    return (
+      <>
+        <PageHeader name={shellWords.pages.explorer} summary={summary} />
+        {panel}
+      </>
+    );
+  }
+  const status = response?.status;
   const pageStatus = explanation
-    ? explorerStatus({ explanation, isPatch, file: file ?? onlyFile, version })
+    ? explorerStatus({ explanation, isPatch, file: file ?? onlyFile, version, status })
     : { summary: query.error ? statusText.lookupFailed : statusText.loading };
   return (
     <>
@@ -61,6 +79,7 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
           )
         }
       />
+      {panel}
       {explanation ? (
         <TwoColumnLayout
           aside={

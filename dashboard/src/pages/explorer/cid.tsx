@@ -5,10 +5,20 @@ import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
+import { useIdResponse } from "./id-response";
 import { EdgeProbePanel } from "./paths";
+import { UrlResponsePanel } from "./response";
 import { words } from "./words";
 
-export function CidLookupView({ cid }: { cid: string }) {
+interface Props {
+  cid: string;
+  /** Set if the page already shows the response to the URL that was looked up. */
+  hidesResponse?: boolean;
+}
+
+export function CidLookupView({ cid, hidesResponse }: Props) {
+  const path = `/ipfs/${cid}`;
+  const { response } = useIdResponse(hidesResponse ? undefined : path);
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   return (
@@ -18,7 +28,8 @@ export function CidLookupView({ cid }: { cid: string }) {
         summary={words.statusText.cid}
         detail={words.cidNote}
       />
-      {serving.length > 0 && <EdgeProbePanel nodes={serving} path={`/ipfs/${cid}`} />}
+      {response && <UrlResponsePanel explanation={response} isById />}
+      {serving.length > 0 && <EdgeProbePanel nodes={serving} path={path} />}
     </>
   );
 }

@@ -1,11 +1,27 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { DAY, mockFile } from "@/demo/fixtures";
+import { DAY, mockCaller, mockFile } from "@/demo/fixtures";
 import { HOSTILE_STRINGS } from "@/demo/hostile";
 import { getPageStatusText, visitPage } from "@/demo/visit";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+
+/** Explains an ID that edges refuse. */
+const refusal = (reason: string, summary: string, vault: string | null) => ({
+  url: `https://cdn.example/cdn/${BLOB}`,
+  status: 403,
+  code: "NOT_SERVED_HERE",
+  reason,
+  summary,
+  vault,
+  notes: [],
+  redirects: [],
+  fixes: [],
+});
+
+const findIdResponse = async () =>
+  within(await screen.findByRole("region", { name: "Response to a request by ID" }));
 
 describe("the explorer", () => {
   it("says who has a blob, and tests a way to it when told to", async () => {
@@ -89,6 +105,31 @@ describe("the explorer", () => {
     expect(screen.getByText("wcdn files restore --wait fil_1")).toBeTruthy();
     expect(getPageStatusText()).toContain("returns 404");
     expect(container.querySelector("img")).toBeNull();
+  });
+
+  it.each([
+    refusal("VAULT_NOT_PUBLIC", "The vault is not public.", "invoices"),
+    refusal("ID_WITHDRAWN", "Its file was deleted.", null),
+  ])("shows the vault of a refused ID and the cause $reason, and no URL", async (explanation) => {
+    const explainUrl = vi.fn(() => explanation);
+    await visitPage(`/explorer?id=${BLOB}`, { explainUrl });
+    const panel = await findIdResponse();
+    panel.getByText("403 NOT_SERVED_HERE");
+    panel.getByText(explanation.summary);
+    expect(panel.queryByText("Vault")?.nextSibling?.textContent ?? null).toBe(explanation.vault);
+    expect(explainUrl).toHaveBeenCalledWith({ body: { url: `/cdn/${BLOB}` } });
+    await screen.findByText(/A request by ID returns 403\./);
+    expect(screen.queryByRole("link", { name: "Open URL" })).toBeNull();
+  });
+
+  it("explains an ID to a tenant, which cannot read the cache status", async () => {
+    await visitPage(`/explorer?id=${BLOB}`, {
+      getCaller: () => mockCaller({ owners: ["acme"] }),
+      explainUrl: () => refusal("VAULT_NOT_PUBLIC", "The vault is not public.", "invoices"),
+    });
+    (await findIdResponse()).getByText("invoices");
+    expect(getPageStatusText()).toContain("A request by ID returns 403.");
+    expect(screen.queryByText(/does not have permission/)).toBeNull();
   });
 
   it("labels a fully verified copy as verified, not as full memory", async () => {

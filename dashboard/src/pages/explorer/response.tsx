@@ -20,20 +20,26 @@ function lines(texts: string[]) {
   ));
 }
 
-export function UrlResponsePanel({ explanation }: { explanation: UrlExplanation }) {
+interface Props {
+  explanation: UrlExplanation;
+  /** Set if the user entered an ID, and the page chose the URL. */
+  isById?: boolean;
+}
+
+export function UrlResponsePanel({ explanation, isById }: Props) {
   const { status, code, reason, redirects, fixes } = explanation;
   const isWorking = reason === "SERVED" || reason === "REDIRECT";
   const badge = status && (
     <Badge tone={isWorking ? "ok" : "bad"}>{[status, code].join(" ").trim()}</Badge>
   );
   return (
-    <Panel title={words.title} aside={badge}>
-      <PanelBody className="grid gap-3">
+    <Panel title={isById ? words.idTitle : words.title} aside={badge}>
+      <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <UntrustedText text={explanation.summary} className="font-semibold" />
         <DescriptionList
           items={[
             [words.redirects, lines(redirects.map((it) => [it.status, it.url, it.rule].join(" ")))],
-            [words.url, optional(explanation.url)],
+            [words.url, isById ? undefined : optional(explanation.url)],
             [words.edge, optional(explanation.edge)],
             [words.site, optional(explanation.site)],
             [words.deploy, optional(explanation.deploy)],
@@ -46,11 +52,11 @@ export function UrlResponsePanel({ explanation }: { explanation: UrlExplanation 
           ]}
         />
         {fixes.map(({ description, command, url }) => (
-          <div key={`${description} ${command ?? url}`} className="grid gap-1">
+          <div key={`${description} ${command ?? url}`} className="grid grid-cols-1 gap-1">
             <UntrustedText text={`${description}:`} />
             {command && <CopyableCommand>{command}</CopyableCommand>}
             {url && (
-              <Link to="/explorer" search={{ id: url }} className="link">
+              <Link to="/explorer" search={{ id: url }} className="link break-all">
                 <UntrustedText text={url} />
               </Link>
             )}

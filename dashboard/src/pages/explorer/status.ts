@@ -17,10 +17,12 @@ interface ExplorerStatusInput {
   file?: File | undefined;
   /** The file version whose content is the blob, if any. */
   version?: Version | undefined;
+  /** The HTTP status of a request by ID, if it is known. */
+  status?: number | null | undefined;
 }
 
 export function explorerStatus(
-  { explanation, isPatch, file, version = file }: ExplorerStatusInput,
+  { explanation, isPatch, file, version = file, status }: ExplorerStatusInput,
   now = new Date(),
 ): PageStatus {
   const name = file
@@ -33,7 +35,9 @@ export function explorerStatus(
     return { tone: "warn", summary: statusText.blocked(name), detail: statusText.blockedDetail };
   }
   const end = describeExpiry(version, now);
+  const rejection = status && status >= 400 ? words.urlResponse.idStatus(status) : "";
   const rest = [
+    rejection,
     explanation.pinned ? statusText.pinned : "",
     end.text,
     unanswered > 0 ? statusText.unresponsive(unanswered) : "",
@@ -45,7 +49,7 @@ export function explorerStatus(
     return {
       tone,
       summary: statusText.notCached(name),
-      detail: detail(end.isExpired ? "" : statusText.notCachedDetail),
+      detail: detail(end.isExpired || rejection ? "" : statusText.notCachedDetail),
     };
   }
   const all = new Set([...regions, ...uncachedRegions]).size;

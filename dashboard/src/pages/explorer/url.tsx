@@ -9,6 +9,7 @@ import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { BlobLookupView } from "./blob";
+import { CidLookupView } from "./cid";
 import { UrlResponsePanel } from "./response";
 import { type LookupTarget, parseLookupTarget } from "./target";
 import { words } from "./words";
@@ -29,10 +30,11 @@ export function UrlLookupView({ url, render }: Props): ReactNode {
   let content: ReactNode;
   // The control plane does not resolve paths in IPFS folders. That view only probes edges.
   if (byPath.kind === "cid" && (cache.data ? !cache.data.resolvedByHost : cache.error)) {
-    content = render(byPath);
+    content = <CidLookupView cid={byPath.id} hidesResponse />;
   } else if (cache.data) {
     const { id } = cache.data;
-    content = <BlobLookupView id={id} isPatch={parseLookupTarget(id).kind === "patch"} />;
+    const isPatch = parseLookupTarget(id).kind === "patch";
+    content = <BlobLookupView id={id} isPatch={isPatch} hidesResponse />;
   } else if (response.data) {
     const summary = words.urlResponse.status(response.data.status);
     content = <PageHeader name={shellWords.pages.explorer} summary={summary} />;

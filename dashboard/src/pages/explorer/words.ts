@@ -19,6 +19,9 @@ export const words = selectTranslation({
       title: "Response to viewers",
       status: (status?: number | null) =>
         status ? `This URL returns ${status}.` : "The status of this URL is unknown.",
+      idTitle: "Response to a request by ID",
+      idStatus: (status?: number | null) =>
+        status ? `A request by ID returns ${status}.` : "The status of this ID is unknown.",
       redirects: "Redirects",
       url: "URL",
       edge: "Edge",
@@ -172,12 +175,12 @@ export const words = selectTranslation({
     openReceipt: "View receipt",
     openAudit: "View in audit log",
     cidNote:
-      "Edges fetch this content from IPFS gateways and verify it against its CID. To see whether the content is cached, run the test under “Request path”.",
+      "Edges verify this content against its CID. Unless a vault has it, they fetch it from IPFS gateways. To see whether the content is cached, run the test under “Request path”.",
     regionCount: formatRegionCount,
     statusText: {
       start: "Look up a blob or file",
       startDetail:
-        "See where a blob is cached and how it was verified. You can also preload, pin, purge or block the blob.",
+        "See which vault a blob belongs to, whether edges serve it, and where it is cached. You can also preload, pin, purge or block the blob.",
       thisBlob: "This blob",
       thisPatch: "This quilt patch",
       loading: "Loading…",

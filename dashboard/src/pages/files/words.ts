@@ -14,7 +14,7 @@ export const words = selectTranslation({
     vault: "Vault",
     newVault: "Create vault",
     access: "Access",
-    accessHint: "Controls who can download this vault's files by name.",
+    accessHint: "Controls who can download this vault's files from edges.",
     accessLevels: {
       private: "Private (signed URL only)",
       key: "API key or signed URL",
@@ -25,7 +25,7 @@ export const words = selectTranslation({
       newVault: "Anyone can download the files of a public vault.",
       openedVault: (files: number) =>
         files > 0
-          ? `This makes ${formatFileCount(files)} public. Anyone can download the vault's files by name, and its signed URLs no longer expire.`
+          ? `This makes ${formatFileCount(files)} public. Anyone can download the vault's files by name and by ID, and its signed URLs no longer expire.`
           : "This makes the vault public. Anyone can download the files that you add.",
       plainText:
         "New files are stored on Walrus in plain text, and stay readable there even after you delete them or make the vault private.",
@@ -135,7 +135,7 @@ export const words = selectTranslation({
     clearSelection: "Clear selection",
     trashEmpty: "The trash is empty",
     trashEmptyDetail:
-      "Files in the trash cannot be downloaded by name. Files are deleted permanently after 30 days in the trash.",
+      "Edges do not serve files in the trash, except by the ID of a blob that someone else stored. Files are deleted permanently after 30 days in the trash.",
     copyLinks: "Copy URLs",
     copyUrl: (label: string) => `Copy URL: ${label}`,
     move: "Move",

@@ -155,9 +155,11 @@ export const eventText = selectTranslation({
       "vault.create": createEventTitleFormatter("Vault", "created"),
       "vault.delete": createEventTitleFormatter("Vault", "deleted"),
       "vault.export": createVaultEventFormatter("Catalog and encryption keys exported from"),
+      "vault.follow": createVaultEventFormatter("Followed wallet set for"),
       "vault.release_name": createEventTitleFormatter("Vault name", "released for reuse"),
       "vault.rotate": createVaultEventFormatter("Encryption key rotated for"),
       "vault.seal": createVaultEventFormatter("Encryption key shared with members of"),
+      "vault.unfollow": createEventTitleFormatter("Vault", "stopped following its wallet"),
       "vault.update": createEventTitleFormatter("Vault", "updated"),
       "walrus_site.refresh": (name: string) =>
         name ? `Walrus Site ${name} refreshed` : "Walrus Sites refreshed",

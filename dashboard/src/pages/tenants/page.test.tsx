@@ -37,7 +37,7 @@ it("creates and deletes a tenant", async () => {
 it("suspends a tenant with a reason, and resumes it", async () => {
   await visitPage("/tenants?name=acme");
   await press("Suspend tenant");
-  await screen.findByText(/^Blob and IPFS URLs can keep working.*block it\.$/);
+  await screen.findByText(/^An ID keeps working if another public vault has it.*block it\.$/);
   await userEvent.type(screen.getByLabelText("Reason"), "unpaid");
   screen.getByText("wcdn tenants suspend acme --reason unpaid --wait");
   await confirm("Suspend tenant acme?", "Suspend tenant");

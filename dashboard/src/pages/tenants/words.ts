@@ -58,9 +58,9 @@ export const words = selectTranslation({
       open: "Suspend tenant",
       title: (name: string) => `Suspend tenant ${name}?`,
       detail:
-        "Viewers get HTTP 451 from the tenant's sites, and from the named, signed and S3 URLs of its vaults. This includes sites and vaults that it creates later. Nothing is deleted, and you can resume the tenant at any time.",
+        "Viewers get HTTP 451 from the tenant's sites, and from the named, signed, blob and S3 URLs of its vaults. This includes sites and vaults that it creates later. Nothing is deleted, and you can resume the tenant at any time.",
       blobUrls:
-        "Blob and IPFS URLs can keep working, for example if the content was imported or another tenant also stores it. To stop edges from serving a file at every URL, block it.",
+        'An ID keeps working if another public vault has it. Unless edges have content.only = "own", so do IPFS URLs and blobs that someone else stored first. To stop edges from serving a file at every URL, block it.',
       reason: "Reason",
       reasonHint: "Optional. The tenant can read it.",
       done: (name: string) => `Tenant ${name} suspended`,

@@ -14,7 +14,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
   const [isConfirming, setConfirming] = useState(false);
   const [reason, setReason] = useState("");
   const showReceiptToast = useReceiptToast();
-  const invalidates = ["explain" as const, "listBlocks" as const];
+  const invalidates = ["explain", "explainUrl", "listBlocks"] as const;
   const block = useApiMutation("block", { invalidates, errorMessage: words.blockFailed });
   const unblock = useApiMutation("unblock", { invalidates, errorMessage: words.unblockFailed });
   if (blocked) {

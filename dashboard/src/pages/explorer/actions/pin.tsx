@@ -7,7 +7,7 @@ import { words } from "../words";
 import { type ActionProps, ActionRow } from "./row";
 
 export function PinAction({ explanation: { id, pinned } }: ActionProps) {
-  const invalidates = ["explain" as const, "getPin" as const, "listPins" as const];
+  const invalidates = ["explain", "explainUrl", "getPin", "listPins"] as const;
   const pin = useApiMutation("pin", { invalidates, errorMessage: words.pinFailed });
   const unpin = useApiMutation("unpin", { invalidates, errorMessage: words.unpinFailed });
   const undo = (run: () => void) => ({ label: words.undo, run });
