@@ -11,7 +11,6 @@ import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
 import { formatSentence } from "@/format/words";
-import { useIdResponse } from "@/pages/explorer/id-response";
 import { describeStorageFailure } from "@/pages/uploads/describe-upload";
 import { blobUrl, namedUrl, useIsFileInPublicVault } from "@/pages/uploads/links";
 import { regionCoverage } from "@/pages/uploads/upload";
@@ -60,9 +59,8 @@ function FileDetails({ file }: { file: File }) {
   const close = () => setDialog(undefined);
   const isPublic = useIsFileInPublicVault()(file);
   const byId = file.problem ? undefined : blobUrl(file, region);
-  // Only an edge knows whether it still serves the ID of a file that is not public.
-  const mayBeRefused = byId && (!isPublic || file.trashedAt);
-  const { isRefused } = useIdResponse(mayBeRefused ? `/cdn/${file.blobId}` : undefined);
+  const isOnWalrus = file.status === "certified" && Boolean(file.blobId) && !file.problem;
+  const isExposed = isOnWalrus && !isPublic && !file.serverSideEncryption;
   const sign = !file.trashedAt && !file.needsPin && canLink && (
     <Button onClick={() => setDialog("link")}>
       <LinkIcon /> {words.link}
@@ -94,8 +92,8 @@ function FileDetails({ file }: { file: File }) {
         {file.needsPin && !file.trashedAt && <Notice tone="warn">{words.needsPin}</Notice>}
         {!file.needsPin && <UrlRow name={words.siteUrl} url={file.siteUrl ?? undefined} />}
         <UrlRow name={words.byName} url={namedUrl(file, region)} />
-        <UrlRow name={words.byId} url={isRefused ? undefined : byId} />
-        {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
+        <UrlRow name={words.byId} url={byId} />
+        {isExposed && <Notice tone="warn">{words.byIdWarning}</Notice>}
         {file.status === "certified" && file.preloadSkipped && (
           <p className="text-muted-foreground">{words.notPreloaded(file.preloadSkipped)}</p>
         )}

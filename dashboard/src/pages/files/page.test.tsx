@@ -145,24 +145,12 @@ describe("the page of files", () => {
   );
 
   it("offers no blob ID URL that edges refuse, and still warns about Walrus", async () => {
-    const explainUrl = vi.fn(() => ({
-      url: "",
-      status: 403,
-      code: "NOT_SERVED_HERE",
-      reason: "VAULT_NOT_PUBLIC",
-      summary: "",
-      notes: [],
-      redirects: [],
-      fixes: [],
-    }));
     await visitPage(`/files?vault=talks&id=${talks[0]?.id}`, {
       listFiles: () => ({ items: talks }),
-      getFile: () => talks[0] as never,
-      explainUrl,
+      getFile: () => ({ ...talks[0], blobUrl: undefined }) as never,
     });
     await screen.findByText(/public on Walrus until its storage expires/);
-    await waitFor(() => expect(screen.queryByText("By blob ID")).toBeNull());
-    expect(explainUrl).toHaveBeenCalledWith({ body: { url: `/cdn/${talks[0]?.blobId}` } });
+    expect(screen.queryByText("By blob ID")).toBeNull();
   });
 
   it("copies signed URLs for a selection of restricted files", async () => {
@@ -174,7 +162,7 @@ describe("the page of files", () => {
     await user.click(screen.getByRole("button", { name: "Copy URLs" }));
     const items = await screen.findAllByRole("menuitem");
     expect(items.at(-1)?.textContent).toBe(
-      "URL with the blob ID: edges may reject it, but the blob is public on Walrus",
+      "URL with the blob ID: public on Walrus until its storage expires",
     );
     await user.click(items[0] as Element);
     const dialog = within(await screen.findByRole("dialog"));

@@ -156,7 +156,7 @@ describe("the page of uploads", () => {
     await userEvent.click(await screen.findByRole("button", { name: "Copy URL" }));
     const [first, , last] = await screen.findAllByRole("menuitem");
     expect(first?.textContent).toContain("Signed URL");
-    expect(last?.textContent).toContain("the blob is public on Walrus");
+    expect(last?.textContent).toContain("public on Walrus until its storage expires");
   });
 
   it("says why a file was refused, and tries again", async () => {

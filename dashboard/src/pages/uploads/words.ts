@@ -101,7 +101,7 @@ export const words = selectTranslation({
     byName: "URL with the file name: always serves the current version",
     byNameRestricted: "URL with the file name: the vault's access setting applies",
     byId: "URL with the blob ID: always serves this version",
-    byIdRestricted: "URL with the blob ID: edges may reject it, but the blob is public on Walrus",
+    byIdRestricted: "URL with the blob ID: public on Walrus until its storage expires",
     copied: (links: number) => plural(links, "URL copied", "# URLs copied"),
     copyFailed: "The browser blocked access to the clipboard",
     stateText: {
