@@ -9,7 +9,7 @@ use super::{
     help::{self, examples},
     keep_warm::STATUS_HELP,
     tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
-    vault_settings::VaultSettingsArgs,
+    vault_settings::{AccessArg, VaultSettingsArgs},
 };
 
 #[derive(Debug, ClapArgs)]
@@ -42,6 +42,10 @@ pub(crate) struct FollowArgs {
     /// Sui address to follow. Omit it to see the status, or to change only the trusted senders
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     pub(crate) address: Option<String>,
+    /// If the vault does not exist, create it with this access mode and with image resizing. An existing vault is not
+    /// changed, and must have this mode [default: the vault must exist]
+    #[arg(long, value_name = "MODE", requires = "address")]
+    pub(crate) access: Option<AccessArg>,
     /// Also add the blobs that this address sends, such as your publisher. "anyone" trusts every sender. Repeatable
     #[arg(long, value_name = "SENDER")]
     pub(crate) trust: Vec<String>,
@@ -49,7 +53,7 @@ pub(crate) struct FollowArgs {
     #[arg(long, value_name = "SENDER")]
     pub(crate) distrust: Vec<String>,
     /// List the blobs that were skipped, with the reasons
-    #[arg(long, conflicts_with_all = ["address", "trust", "distrust"])]
+    #[arg(long, conflicts_with_all = ["address", "access", "trust", "distrust"])]
     pub(crate) skipped: bool,
 }
 
@@ -160,7 +164,7 @@ pub(crate) enum VaultsCommand {
     /// Anyone can send a blob to an address, so only the blobs that the address stored itself are added, unless you pass
     /// --trust. The control plane keeps following after the command ends, for as long as your API key is valid.
     #[command(after_long_help = examples(&[
-        "wcdn vaults follow nfts \"$ADDRESS\"",
+        "wcdn vaults follow nfts \"$ADDRESS\" --access public",
         "wcdn vaults follow nfts --skipped",
         "wcdn vaults follow nfts --trust \"$PUBLISHER_ADDRESS\"",
     ]))]

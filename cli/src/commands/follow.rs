@@ -6,10 +6,11 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep};
 use wcdn_json::{follows as json, word};
 use wcdn_proto::pb::admin::v1::{
-    Follow, FollowAddressRequest, FollowState, GetFollowRequest, ListSkippedBlobsRequest,
-    UnfollowAddressRequest,
+    CreateVaultRequest, Follow, FollowAddressRequest, FollowState, GetFollowRequest,
+    GetVaultRequest, ListSkippedBlobsRequest, UnfollowAddressRequest, VaultAccess,
 };
 
+use super::publicity;
 use crate::{
     args::FollowArgs,
     client::{Admin, Client},
@@ -22,6 +23,7 @@ use crate::{
 };
 
 const LABEL: &str = "the followed address";
+const VAULT_LABEL: &str = "the vault";
 
 /// Time for which the command waits for the first scan. That of a small wallet ends within it.
 const SCAN_WAIT: Duration = Duration::from_secs(15);
@@ -45,9 +47,12 @@ pub(super) async fn run(
     output: &Output,
     args: FollowArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let FollowArgs { vault, address, trust, distrust, skipped } = args;
+    let FollowArgs { vault, address, access, trust, distrust, skipped } = args;
     if skipped {
         return list_skipped(client, output, vault).await;
+    }
+    if let Some(access) = access {
+        Box::pin(ensure_vault(client, output, &vault, access.into())).await?;
     }
     let follow = if address.is_none() && trust.is_empty() && distrust.is_empty() {
         fetch(client, vault).await?
@@ -76,6 +81,50 @@ pub(super) async fn stop(
         output.remark(&format!("stopped following {address}; the vault keeps its files"))?;
     }
     Ok(CommandOutcome::Done)
+}
+
+/// Creates the vault unless it exists. An existing one must have `access`, because a change would also affect its other files.
+async fn ensure_vault(
+    client: &mut Client,
+    output: &Output,
+    name: &str,
+    access: VaultAccess,
+) -> Result<(), Failure> {
+    let shown = text::quoted(name);
+    let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
+    match client.call(VAULT_LABEL, GetVaultRequest { vault: name.to_owned() }, rpc).await {
+        Ok(response) => {
+            let actual = client.present(VAULT_LABEL, response.vault, "no vault")?.access();
+            if actual == access {
+                return Ok(());
+            }
+            let mode = |access: VaultAccess| word(access.as_str_name(), "VAULT_ACCESS_");
+            let told = format!(
+                "vault {shown} exists, and its access mode is {}; use another name, omit \
+                 --access, or run: wcdn vaults update {shown} --access {}",
+                mode(actual),
+                mode(access)
+            );
+            return Err(Failure::Declined { told });
+        }
+        Err(failure) if failure.is_refused_for("VAULT_UNKNOWN") => {}
+        Err(failure) => return Err(failure),
+    }
+    let request = CreateVaultRequest {
+        name: name.to_owned(),
+        access: access.into(),
+        resize_images: true,
+        ..CreateVaultRequest::default()
+    };
+    let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
+    let response = client.call(VAULT_LABEL, request, rpc).await?;
+    print_warning(&response.warning);
+    let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
+    if !output.is_quiet() {
+        complain(&format!("created vault {shown}, which resizes images"));
+    }
+    publicity::announce_vault(&vault);
+    Ok(())
 }
 
 async fn fetch(client: &mut Client, vault: String) -> Result<Follow, Failure> {

@@ -62,7 +62,10 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     assert!(sent.status.is_success(), "{sent:?}");
 
     user.assert_fails("vaults follow v 0xa1", "64 hexadecimal digits").await;
-    user.run(&format!("vaults follow v {OWNER}")).await;
+    user.assert_fails(&format!("vaults follow new {OWNER}"), "\"new\"").await;
+    user.assert_fails(&format!("vaults follow v {OWNER} --access key"), "mode is public").await;
+    user.run(&format!("vaults follow v {OWNER} --access public")).await;
+    assert_eq!(user.get("/vaults/v").await["resizeImages"], false);
     let follow = wait_for_status(&user, "following").await;
     assert_eq!([&follow["addedBlobs"], &follow["skippedBlobs"]], [4, 3], "{follow}");
     wait_for_files(&user, &[kept.blob, sold.blob, deleted.blob, edited.blob]).await;
