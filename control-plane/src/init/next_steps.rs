@@ -95,7 +95,7 @@ fn server_steps(args: &InitArgs, config: &Config, is_replacement: bool) -> Vec<S
             "Log in:\n     wcdn login http://{api} --api-key-file {}",
             first_key_path(config).display()
         ));
-        steps.extend(args.no_uploads.then(|| import_step("wcdn", &format!("https://{host}"))));
+        steps.extend(args.no_uploads.then(|| follow_step("wcdn", &format!("https://{host}"))));
     }
     steps.extend(args.public_api.then(|| public_api::next_step(host)));
     steps
@@ -132,7 +132,7 @@ fn rehearsal_steps(args: &InitArgs, config: &Config, is_replacement: bool) -> Ve
             key_file.display()
         ),
         match args.no_uploads {
-            true => import_step(REHEARSAL_CLI, rehearsal::EDGE_URL),
+            true => follow_step(REHEARSAL_CLI, rehearsal::EDGE_URL),
             false => "Continue with docs/production/rehearsal.md.".to_owned(),
         },
     ]
@@ -153,12 +153,12 @@ fn funding_step(network: &str) -> String {
     )
 }
 
-fn import_step(cli: &str, edge_url: &str) -> String {
+fn follow_step(cli: &str, edge_url: &str) -> String {
     format!(
-        "List your blobs in files.csv, with the columns name and id, and import them:\n     \
-         {cli} vaults create media --access public --resize-images\n     \
-         {cli} vaults import blobs files.csv --vault media\n   \
-         Each file is then at {edge_url}/cdn/n/media/NAME. For a thumbnail, add ?width=256."
+        "Serve the blobs that your Sui address owns, to anyone:\n     \
+         {cli} vaults follow media YOUR_ADDRESS --access public\n   \
+         Each blob is then at {edge_url}/cdn/BLOB_ID. For a thumbnail, add ?width=256.\n   \
+         To add other blobs, see docs/guides/your-blobs.md."
     )
 }
 

@@ -275,10 +275,7 @@ fn a_server_without_uploads_has_no_publisher_until_they_are_enabled() {
         let dir = home.path();
         let without_uploads = format!("{flags} --no-uploads");
         let steps = String::from_utf8(init(dir, &without_uploads).stdout).unwrap();
-        assert!(
-            steps.contains("vaults import blobs") && steps.contains("enable-uploads"),
-            "{steps}"
-        );
+        assert!(steps.contains("vaults follow") && steps.contains("enable-uploads"), "{steps}");
         for word in ["publisher", "wallet", "/usr/local/bin"] {
             assert!(!steps.contains(word), "{steps}");
         }

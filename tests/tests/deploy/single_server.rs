@@ -1,4 +1,4 @@
-//! The single-server guide, run against the Debian package.
+//! The guides to a single server, run against the Debian package.
 
 use std::{
     fs,
@@ -13,6 +13,7 @@ use wcdn_tests::{
 use super::{named, programs, script};
 
 const GUIDE: &str = "../docs/production/single-server.md";
+const BLOBS_GUIDE: &str = "../docs/guides/your-blobs.md";
 const BACKUP_GUIDE: &str = "../docs/operations/backup-single-server.md";
 
 /// Returns the lines of the shell blocks in one section of a guide.
@@ -21,6 +22,15 @@ fn commands(page: &str, heading: &str) -> Vec<String> {
     let section = guide.split("\n## ").find(|text| text.lines().next() == Some(heading)).unwrap();
     let blocks = section.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
     blocks.flat_map(str::lines).map(str::to_owned).collect()
+}
+
+/// Checks that there are `count` commands, and that none joins several.
+fn assert_command_count(commands: &[String], count: usize) {
+    assert_eq!(commands.len(), count, "{commands:#?}");
+    for command in commands {
+        let is_piped = command.contains('|') && !command.contains("install.wal.app");
+        assert!(!is_piped && !command.contains(['&', ';', '$', '`']), "a chain: {command}");
+    }
 }
 
 /// Builds the package, and runs commands on a simulated server that has it.
@@ -48,21 +58,30 @@ fn root_recovers_the_backups_of_the_service_on_an_empty_server() {
 #[test]
 #[ignore = "needs Linux namespaces"]
 fn a_server_without_uploads_serves_thumbnails_over_tls_and_can_enable_uploads() {
-    let prepare = include_str!("single_server/no_uploads_before.sh").to_owned();
-    let check = include_str!("single_server/no_uploads_after.sh").to_owned();
-    let install = commands(GUIDE, "Install without uploads");
-    assert_eq!(told(run_on_server(&[vec![prepare], install, vec![check]].concat())), "");
+    let install = commands(BLOBS_GUIDE, "Install");
+    assert_command_count(&install, 5);
+    let mut lines = vec![include_str!("single_server/no_uploads_before.sh").to_owned()];
+    // Enabling uploads ends with testnet's exchange of SUI for WAL.
+    lines.extend(
+        install
+            .iter()
+            .map(|it| it.replace("mainnet", "testnet").replace("YOUR_ADDRESS", "$address")),
+    );
+    lines.push(include_str!("single_server/no_uploads_after.sh").to_owned());
+    let output = run_on_server(&lines);
+    let transcript = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert_eq!(told(output), "");
+    for command in &install[2..] {
+        let step = format!("\n     {command}\n");
+        assert!(transcript.contains(&step), "init does not print {command:?}:\n{transcript}");
+    }
 }
 
 #[test]
 #[ignore = "needs Linux namespaces"]
 fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
     let install = commands(GUIDE, "Install");
-    assert_eq!(install.len(), 10, "{install:#?}");
-    for command in &install {
-        let is_piped = command.contains('|') && !command.contains("install.wal.app");
-        assert!(!is_piped && !command.contains(['&', ';', '$', '`']), "a chain: {command}");
-    }
+    assert_command_count(&install, 10);
 
     let deploy = commands(GUIDE, "Deploy from a laptop or CI");
     let save = commands(BACKUP_GUIDE, "Save the wallets and the configuration");

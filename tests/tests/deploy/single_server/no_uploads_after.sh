@@ -1,13 +1,23 @@
 # shellcheck shell=bash
-# Commands for `run`, after the guide's "Install without uploads": checks the server, enables uploads, and uploads a file.
+# Commands for `run`, after the guide "Put a CDN in front of your blobs": checks the server, enables uploads, and uploads a file.
 
-fetch() { eventually curl -fsS --cacert root.pem -o "$2" "https://cdn.example.com/cdn/n/media/$1"; }
+fetch() { eventually curl -fsS --cacert root.pem -o "$2" "https://cdn.example.com/cdn/$1"; }
+# shellcheck disable=SC2317 # `eventually` calls it.
+is_refused() { [[ $(curl -sS --cacert root.pem "https://cdn.example.com/cdn/$1") == *NOT_SERVED_HERE* ]]; }
 expect() { grep -aq "$1" "$2" || { echo "$2 lacks: $1"; return 1; }; }
 
-fetch photo.png original
+photo=$(cat photo.id)
+fetch "$photo" original
 cmp original photo.png
-fetch 'photo.png?width=64&format=webp' thumbnail
+fetch "$photo?width=64&format=webp" thumbnail
 expect WEBP thumbnail
+
+sent=$(cat sent.id)
+eventually is_refused "$sent"
+printf 'name,id\nsent.txt,%s\n' "$sent" >files.csv
+wcdn vaults import blobs files.csv --vault media
+fetch "$sent" imported
+expect unsolicited imported
 
 echo 'Annual report' >report.txt
 wcdn upload report.txt --vault media &>upload.log && exit 1
@@ -36,7 +46,7 @@ expect 'wcdn origins create own http://127.0.0.1:31415 --publisher' doctor.log
 wcdn origins create own http://127.0.0.1:31415 --publisher
 
 wcdn upload report.txt --vault media --wait
-fetch report.txt served
+fetch n/media/report.txt served
 cmp served report.txt
-fetch photo.png original
+fetch "$photo" original
 exit 0

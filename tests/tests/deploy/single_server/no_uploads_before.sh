@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Commands for `run`, before the guide's "Install without uploads": stores an image on Walrus, and lists it in files.csv.
+# Commands for `run`, before the guide "Put a CDN in front of your blobs". $address stores an image, and a publisher sends it a blob.
 
 python3 - <<'END'
 import struct, zlib
@@ -10,6 +10,7 @@ pixels = zlib.compress((b"\0" + bytes(range(128))) * 128)
 with open("photo.png", "wb") as png:
     png.write(b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", pixels) + chunk(b"IEND", b""))
 END
-curl -fsS -X PUT --data-binary @photo.png -o stored.json 'http://127.0.0.1:4590/v1/blobs?epochs=50'
-blob=$(python3 -c 'import json; print(json.load(open("stored.json"))["newlyCreated"]["blobObject"]["blobId"])')
-printf 'name,id\nphoto.png,%s\n' "$blob" >files.csv
+address=0x$(printf 'a1%.0s' {1..32})
+find_blob_id() { python3 -c 'import re, sys; print(re.search(r"blobId.: *.([\w-]+)", sys.stdin.read())[1])'; }
+curl -fsS --data-binary @photo.png "http://127.0.0.1:4590/_objects?owner=$address&epochs=50" | find_blob_id >photo.id
+curl -fsS -X PUT -d unsolicited "http://127.0.0.1:4590/v1/blobs?epochs=50&send_object_to=$address" | find_blob_id >sent.id
