@@ -11,6 +11,7 @@ pub(crate) mod files;
 pub(crate) mod first_byte;
 pub(crate) mod first_run;
 pub(crate) mod flood;
+pub(crate) mod follow;
 pub(crate) mod half;
 pub(crate) mod handshakes;
 pub(crate) mod hedge;

@@ -108,6 +108,8 @@ pub(crate) enum Scenario {
     Fairness,
     /// Pending files, uploads, new edges and rollbacks over long links, compared with plain HTTP.
     WideArea,
+    /// A vault that follows a wallet of 100,000 blobs: the first pass, an idle pass, an edge's memory, and the delay of a new blob.
+    Follow,
     /// Latency and memory during a snapshot of one million files on SQLite, and the time to recover them.
     Backups,
     /// The renewal forecast for five million files on PostgreSQL, and the time and memory that planning needs.
@@ -205,6 +207,7 @@ impl Scenario {
             Self::Resize => claims::resize::measure,
             Self::Variants => claims::variants::measure,
             Self::Fairness => claims::fairness::measure,
+            Self::Follow => claims::follow::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,
             Self::S3 => claims::s3::measure,
