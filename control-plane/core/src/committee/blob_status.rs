@@ -72,6 +72,22 @@ impl CommitteeTracker {
         timeout(LOOKUP_TIMEOUT, majority_status(queries, count)).await.ok()?
     }
 
+    /// Checks whether storage nodes with more than half of the shards report that a blob is not stored.
+    ///
+    /// It queries every node, because most of the sample of [`Self::blob_status`] can be dishonest or behind the chain.
+    pub(crate) async fn confirm_blob_is_gone(&self, blob: &BlobId) -> bool {
+        let nodes = self.shared.status_client.nodes.lock().clone();
+        let total: usize = nodes.iter().map(|(_, shards)| shards).sum();
+        let vote = |(node, shards): (StorageNode, usize)| async move {
+            match node.status(blob).await {
+                Ok(BlobStatus::Nonexistent | BlobStatus::Invalid) => shards,
+                _ => 0,
+            }
+        };
+        let votes: FuturesUnordered<_> = nodes.into_iter().map(vote).collect();
+        timeout(LOOKUP_TIMEOUT, has_shard_majority(votes, total)).await.unwrap_or(false)
+    }
+
     /// Returns the epoch until which a blob is certain to be stored. A deletable blob has none.
     pub(crate) fn guaranteed_end_epoch(&self, status: BlobStatus) -> Option<u32> {
         let BlobStatus::Permanent { end_epoch, is_certified: true } = status else { return None };
@@ -92,6 +108,18 @@ async fn majority_status(
         }
     }
     None
+}
+
+/// Returns true as soon as the votes, each a number of shards, exceed half of `total`.
+async fn has_shard_majority(mut votes: impl Stream<Item = usize> + Unpin, total: usize) -> bool {
+    let mut agreeing = 0;
+    while let Some(shards) = votes.next().await {
+        agreeing += shards;
+        if agreeing > total / 2 {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns the highest epoch that nodes with more than half of the shards have reached. Each report has its node's shards.
@@ -120,6 +148,13 @@ mod tests {
         assert_eq!(majority_epoch([&liars[..], &[(Some(40), 5), (None, 1)]].concat()), Some(40));
         assert_eq!(majority_epoch([&liars[..], &[(None, 6)]].concat()), None);
         assert_eq!(majority_epoch(Vec::new()), None);
+    }
+
+    #[tokio::test]
+    async fn many_small_nodes_cannot_confirm_that_a_blob_is_gone() {
+        assert!(!has_shard_majority(stream::iter([1, 1, 1, 1, 1, 0]), 10).await);
+        assert!(!has_shard_majority(stream::iter([0]), 0).await);
+        assert!(has_shard_majority(stream::iter([1, 5]).chain(stream::pending()), 10).await);
     }
 
     #[tokio::test]

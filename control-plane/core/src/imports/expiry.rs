@@ -142,10 +142,21 @@ impl ImporterInner {
         }
         let status = match object {
             ObjectState::StoresUntil(_) => None,
-            _ => self.committees.blob_status(&import.blob).await,
+            _ => self.confirmed_status(import, epoch).await,
         };
         let has_storage_nodes = self.committees.has_storage_nodes();
         Some(Evidence { end_epoch: import.end_epoch, object, status, epoch, has_storage_nodes })
+    }
+
+    /// Returns a blob's status. An expired file is never checked again, so a loss before the recorded end needs confirmation.
+    async fn confirmed_status(&self, import: &DueImport, epoch: u32) -> Option<BlobStatus> {
+        let status = self.committees.blob_status(&import.blob).await?;
+        let is_lost_early = matches!(status, BlobStatus::Nonexistent | BlobStatus::Invalid)
+            && !(1..=epoch).contains(&import.end_epoch);
+        if is_lost_early && !self.committees.confirm_blob_is_gone(&import.blob).await {
+            return None;
+        }
+        Some(status)
     }
 }
 
