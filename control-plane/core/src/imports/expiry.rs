@@ -36,7 +36,9 @@ const NEAR_EXPIRY_MS: u64 = 15 * FAR_INTERVAL_MS;
 /// The state on Sui of a blob's recorded object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ObjectState {
-    /// No object is recorded, or no full node responded.
+    /// No object is recorded.
+    Absent,
+    /// No full node responded.
     Unread,
     StoresUntil(u32),
     /// The object has expired, was deleted, or has another blob.
@@ -113,11 +115,12 @@ impl ImporterInner {
 
     /// Returns the state of each import's object.
     async fn read_objects(&self, due: &[DueImport], epoch: u32) -> Vec<ObjectState> {
-        let mut states = vec![ObjectState::Unread; due.len()];
+        let mut states = vec![ObjectState::Absent; due.len()];
         let mut positions = Vec::new();
         let mut wanted = Vec::new();
         for (position, import) in due.iter().enumerate().filter(|(_, it)| it.needs_check) {
             if let Ok(id) = import.object.parse::<ObjectId>() {
+                states[position] = ObjectState::Unread;
                 positions.push(position);
                 wanted.push((id, import.blob));
             }
@@ -236,7 +239,13 @@ impl Evidence {
                 stored(end_epoch.max(still_valid))
             }
             (_, Some(_)) => stored(still_valid),
-            (_, None) if has_ended && !self.has_storage_nodes => gone,
+            // An object that could not be read may have been extended.
+            (ObjectState::Absent | ObjectState::Void, None)
+                if has_ended && !self.has_storage_nodes =>
+            {
+                gone
+            }
+            (ObjectState::Absent, None) if !self.has_storage_nodes => stored(recorded),
             (_, None) => {
                 let end_epoch = if keeps_object { recorded } else { 0 };
                 CheckedExpiry { next_check_ms: retry_ms, ..stored(end_epoch) }
@@ -268,8 +277,12 @@ mod tests {
             (38, Unread, nonexistent, true, (38, true, true)),
             (38, Unread, None, true, (38, true, false)),
             (45, Void, None, true, (0, false, false)),
-            (38, Unread, None, false, (38, true, true)),
-            (0, Unread, None, false, (0, true, false)),
+            (38, Absent, None, true, (38, true, false)),
+            (38, Absent, None, false, (38, true, true)),
+            (38, Void, None, false, (38, false, true)),
+            (38, Unread, None, false, (38, true, false)),
+            (45, Absent, None, false, (45, true, false)),
+            (0, Absent, None, false, (0, true, false)),
         ] {
             let evidence = Evidence { end_epoch, object, status, epoch: 40, has_storage_nodes };
             let it = evidence.conclude(|_| 0);
