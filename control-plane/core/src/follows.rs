@@ -37,6 +37,9 @@ const TICK: Duration = Duration::from_secs(2);
 
 const MAX_RUNNING_WORKERS: usize = 8;
 
+/// Running workers compete for the full node's rate limit, so this also bounds a tenant's share of it.
+const MAX_RUNNING_WORKERS_PER_TENANT: usize = 2;
+
 const MIN_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The polls of all follows together use one call in this many of the full node's rate limit.
@@ -124,7 +127,12 @@ impl Scheduler {
         let due_at = |follow: &Follow| self.waiting.get(&follow.id)?.due_at(follow);
         due.retain(|follow| due_at(follow).is_none_or(|at| at <= now));
         due.sort_by_key(due_at);
-        for follow in due.into_iter().take(MAX_RUNNING_WORKERS.saturating_sub(running.len())) {
+        let mut owners = Vec::from_iter(running.into_iter().map(|follow| follow.owner));
+        for follow in due {
+            if !may_start(&owners, &follow.owner) {
+                continue;
+            }
+            owners.push(follow.owner.clone());
             let worker = self.waiting.remove(&follow.id);
             let mut worker = worker.unwrap_or_else(|| Box::new(Worker::new(&follow)));
             let context = Arc::clone(&self.context);
@@ -136,7 +144,29 @@ impl Scheduler {
     }
 }
 
+/// Returns whether a worker of `owner` may start. `running` has the owner of each running worker.
+fn may_start(running: &[String], owner: &str) -> bool {
+    let own = running.iter().filter(|other| *other == owner).count();
+    running.len() < MAX_RUNNING_WORKERS
+        && (owner.is_empty() || own < MAX_RUNNING_WORKERS_PER_TENANT)
+}
+
 fn poll_interval(follows: usize, calls_per_second: u32) -> Duration {
     let seconds = follows as u64 * POLL_SHARE_DIVISOR / u64::from(calls_per_second);
     Duration::from_secs(seconds).max(MIN_POLL_INTERVAL)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenant_cannot_take_every_worker() {
+        let running = |owner: &str, count: usize| vec![owner.to_owned(); count];
+        assert!(may_start(&running("ann", 1), "ann"));
+        assert!(!may_start(&running("ann", 2), "ann"));
+        assert!(may_start(&running("ann", 2), "bob"));
+        assert!(may_start(&running("", 7), ""));
+        assert!(!may_start(&running("", 8), "bob"));
+    }
 }

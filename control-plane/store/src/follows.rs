@@ -38,6 +38,7 @@ from_row! {
         id: String,
         vault: String,
         vault_name: String,
+        owner: String,
         address: String,
         trusted: String,
         api_key: String,
@@ -53,7 +54,7 @@ from_row! {
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT w.id, w.vault, v.name AS vault_name, w.address, w.trusted, w.api_key, \
+            "SELECT w.id, w.vault, v.name AS vault_name, v.owner, w.address, w.trusted, w.api_key, \
              COALESCE((SELECT k.name FROM api_keys k WHERE k.id = w.api_key), '') AS key_name, \
              w.revision, w.synced_revision, w.synced_at_ms, w.problem \
              FROM follows w CROSS JOIN vaults v WHERE v.id = w.vault AND w.is_stopped = 0 ",
@@ -68,6 +69,7 @@ impl Row {
             id: self.id.parse().map_err(|()| CORRUPT_FOLLOW_ERROR)?,
             vault: self.vault.parse().map_err(|()| CORRUPT_FOLLOW_ERROR)?,
             vault_name: self.vault_name,
+            owner: self.owner,
             address: self.address.parse().map_err(|_| CORRUPT_FOLLOW_ERROR)?,
             trusted: self.trusted.split_whitespace().map(str::to_owned).collect(),
             key_id: self.api_key,

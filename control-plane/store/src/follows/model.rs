@@ -33,6 +33,8 @@ pub struct Follow {
     pub id: FollowId,
     pub vault: VaultId,
     pub vault_name: String,
+    /// The tenant that owns the vault; empty for an operator's vault.
+    pub owner: String,
     pub address: ObjectId,
     /// Further senders whose blobs are added: addresses in their full form, or [`ANYONE`].
     pub trusted: BTreeSet<String>,
