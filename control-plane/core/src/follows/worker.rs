@@ -150,6 +150,11 @@ impl Worker {
             saving = store.record_follow_status(context.fence, follow, is_synced, problem).await;
             self.saved = saving.is_ok().then_some((status, now));
         }
+        // A tenant could otherwise keep the operator's alert firing, for example by revoking its own key.
+        let result = match result {
+            Err(FollowError::Blocked(_)) if !follow.owner.is_empty() => Ok(()),
+            result => result,
+        };
         record_item(&self.label, result.and(saving.map_err(FollowError::from)));
     }
 }
