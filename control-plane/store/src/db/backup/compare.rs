@@ -168,6 +168,14 @@ const CHECKS: &[Check] = &[
         describe: |publisher, _| format!("The stopped import from {publisher:?} may resume."),
     },
     Check {
+        select: "SELECT name, '' FROM main.vaults v WHERE id IN (SELECT id FROM copy.vaults) \
+                 AND (SELECT address || ' ' || api_key || ' ' || trusted FROM main.follows WHERE vault = v.id AND is_stopped = 0) \
+                 IS NOT (SELECT address || ' ' || api_key || ' ' || trusted FROM copy.follows WHERE vault = v.id AND is_stopped = 0)",
+        describe: |vault, _| {
+            format!("A change to the wallet or senders that the vault {vault:?} follows is lost.")
+        },
+    },
+    Check {
         select: "SELECT hex(content), cid FROM main.blocks WHERE content NOT IN (SELECT content FROM copy.blocks)",
         describe: |content, cid| {
             format!("The content {} is no longer blocked.", blocked_id(content, cid))

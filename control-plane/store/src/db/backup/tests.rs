@@ -222,6 +222,9 @@ async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
 #[tokio::test]
 async fn a_restore_lists_changes_that_no_catalog_segment_has_named_yet() {
     let (fresh, store) = Backend::Sqlite.store().await;
+    for vault in ["nfts", "kept"] {
+        add_vault(&store, vault).await;
+    }
     for setup in [
         "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms) \
          VALUES ('blog', 'v', '', 'first', '', '', 1, 1, 1), ('kept', 'w', '', 'only', '', '', 1, 1, 1)",
@@ -234,6 +237,7 @@ async fn a_restore_lists_changes_that_no_catalog_segment_has_named_yet() {
         "INSERT INTO alert_channels (name, kind, settings, least, enabled, failing_since_ms, problem) \
          VALUES ('pager', 1, x'', 1, 1, 0, ''), ('kept', 1, x'', 1, 1, 0, '')",
         "INSERT INTO region_drains VALUES ('eu', 1, '', '', 1), ('kept', 1, '', '', 1)",
+        "INSERT INTO follows (id, vault, address, trusted, api_key) SELECT name, id, '0x1', 'anyone', '' FROM vaults",
     ] {
         store.run(setup).await;
     }
@@ -248,6 +252,7 @@ async fn a_restore_lists_changes_that_no_catalog_segment_has_named_yet() {
         with_states!("INSERT INTO cordons VALUES ('edge-1', {cordon.manual}, '', '', 1)"),
         "UPDATE region_drains SET drained_at_ms = 0 WHERE region = 'eu'",
         "INSERT INTO region_drains VALUES ('us', 1, '', '', 1)",
+        "UPDATE follows SET trusted = '' WHERE id = 'nfts'",
     ] {
         store.run(change).await;
     }
@@ -266,6 +271,7 @@ async fn a_restore_lists_changes_that_no_catalog_segment_has_named_yet() {
         r#"The cordoned edge "edge-1" may receive traffic again."#,
         r#"The region "eu" is drained again."#,
         r#"The region "us" is no longer drained."#,
+        r#"A change to the wallet or senders that the vault "nfts" follows is lost."#,
     ];
     assert_eq!(restored.dropped, expected);
 }
