@@ -2080,6 +2080,55 @@ export interface Operations {
     body?: Api.CatalogPageRequest | null;
   }; gives: Api.CatalogPage };
   /**
+   * Stop following a wallet
+   *
+   * The vault keeps its files.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  unfollowAddress: { takes: {
+    /** Vault ID or name. */
+    id: string;
+  }; gives: undefined };
+  /**
+   * Get the wallet that a vault follows
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  getFollow: { takes: {
+    /** Vault ID or name. */
+    id: string;
+  }; gives: Api.Follow };
+  /**
+   * Follow a wallet
+   *
+   * Keeps the vault in step with the blobs that a Sui address owns, or changes the senders that it trusts. This needs no wallet
+   * key, and buys no storage. The blobs are read in the background. Files are added in the name of this API key, and only while
+   * it may write to the vault.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  followAddress: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    body: Api.FollowChange;
+  }; gives: Api.Follow };
+  /**
+   * List the skipped blobs of a followed wallet
+   *
+   * Returns each blob object whose files are not all in the vault, with the reason.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listSkippedBlobs: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.SkippedBlob> };
+  /**
    * Revoke a vault invitation
    *
    * Requires an API key with the scope `files:write`.
@@ -2617,6 +2666,10 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   checkVaultDomain: ["POST", "/vaults/{id}/domains/{host}/check", ["files:write"]],
   emptyVault: ["POST", "/vaults/{id}/empty", ["files:write"]],
   exportCatalog: ["POST", "/vaults/{id}/export", ["files:write"]],
+  unfollowAddress: ["DELETE", "/vaults/{id}/follow", ["files:write"]],
+  getFollow: ["GET", "/vaults/{id}/follow", ["files:read"]],
+  followAddress: ["POST", "/vaults/{id}/follow", ["files:write"]],
+  listSkippedBlobs: ["GET", "/vaults/{id}/follow/skipped", ["files:read"]],
   deleteInvitation: ["DELETE", "/vaults/{id}/invitations", ["files:write"]],
   listInvitations: ["GET", "/vaults/{id}/invitations", ["files:write"]],
   createInvitation: ["POST", "/vaults/{id}/invitations", ["files:write"]],

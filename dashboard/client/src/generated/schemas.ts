@@ -996,6 +996,41 @@ export type FolderUpload = {
   vault: string;
 };
 
+/** A vault that follows a Sui address, and its progress. */
+export type Follow = {
+  /** Number of blob objects whose files were added. */
+  addedBlobs: number;
+  address: string;
+  /** Name of the API key that adds the files. */
+  followedBy: string;
+  /** Number of blob objects that wait to be added or skipped. */
+  pendingBlobs: number;
+  /** Reason why following is failing. Null if it is not. */
+  problem?: string | null;
+  /** Number of blob objects that were skipped, wholly or in part. */
+  skippedBlobs: number;
+  /** "scanning" while all blobs are being read, "following" afterwards, or "failing". */
+  status: string;
+  /** Time when the vault was last known to be in step, to within a minute. Null if never. */
+  syncedAt?: string | null;
+  /** Senders whose blobs are added, besides the address itself. "anyone" stands for all senders. */
+  trustedSenders: string[];
+  /** The 10 untrusted senders with the most blobs, in that order. */
+  untrustedSenders: UntrustedSender[];
+  /** Name of the vault. */
+  vault: string;
+};
+
+/** The address to follow, and changes to the senders that the vault trusts. */
+export type FollowChange = {
+  /** Sui address: `0x` and 64 hexadecimal digits. It can be omitted if the vault already follows one. */
+  address?: string;
+  /** Senders to stop trusting. The files that were added for their blobs move to the trash. */
+  distrust?: string[];
+  /** Senders to trust in addition, as Sui addresses or "anyone". By default, only the followed address is trusted. */
+  trust?: string[];
+};
+
 /** The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included. */
 export type Funding = {
   /** The WAL to add for the renewals that start within 60 days, in FROST, rounded up to 0.0001 WAL. Null if unknown. */
@@ -1370,7 +1405,7 @@ export type KeyImpactItem = {
   /** Time when the access expires by itself. Null if it never does, or the time is unknown. */
   expiresAt?: string | null;
   /**
-   * In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+   * In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls", "follow" or "signed_urls". In `remains`:
    * "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
    * "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
    * Later versions may add kinds.
@@ -1507,6 +1542,11 @@ export type ListedFile = {
   name?: string;
   /** Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected. */
   size?: number | null;
+  /**
+   * ID of the content's Sui object, if known. It reveals the expiry of a deletable blob. An object with another blob is
+   * ignored.
+   */
+  suiObject?: string | null;
   tags?: string[];
 };
 
@@ -1515,6 +1555,11 @@ export type ListedResult = {
   blobId?: string | null;
   /** Error code, if the file was not added. */
   code?: string | null;
+  /**
+   * True if the file is not renewed and Walrus did not report its expiry, and omitted otherwise. To learn the expiry,
+   * import the file with its `suiObject`, or follow that object's owner.
+   */
+  expiryUnknown?: boolean;
   /** ID of the added file. Null in a dry run, or if the file was not added. */
   id?: string | null;
   name: string;
@@ -2605,7 +2650,7 @@ export type RemainingContent = {
   file: string;
   /** True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it. */
   serverSideEncryption?: boolean;
-  /** The content's blob URL. Null if the content was blocked, or if edges reject the URL because of `content.only`. */
+  /** The content's blob URL. Null if edges no longer serve it for this file: it is withdrawn, blocked, or excluded by `content.only`. */
   url?: string | null;
 };
 
@@ -2972,6 +3017,24 @@ export type SiteUpdate = {
   protection?: SiteProtection | null;
 };
 
+/** A blob object whose files are not all in the vault. */
+export type SkippedBlob = {
+  blobId: string;
+  /** Description of the reason. */
+  message: string;
+  /**
+   * "untrusted_sender", "unknown_sender", "uncertified", "expired", "over_limit", "incomplete" (some names are invalid or
+   * taken) or "pending" (its content could not be read yet).
+   */
+  reason: string;
+  /** Sui address that stored or sent the object. Null if unknown. */
+  sender?: string | null;
+  /** Size in bytes. */
+  size: number;
+  /** ID of the Sui object. */
+  suiObject: string;
+};
+
 /** The status of a pin. */
 export type Standing = {
   /** Number of edges that should cache the blob: two per region, or one in a single-edge region. */
@@ -3210,6 +3273,13 @@ export type TrustRule = {
   /** The permissions of the rule's sessions, and their last use. This key has no secret. */
   key: Key;
   name: string;
+};
+
+/** An address that has sent blobs to the followed one, and is not trusted. */
+export type UntrustedSender = {
+  address: string;
+  /** Number of its blob objects that were skipped. */
+  blobs: number;
 };
 
 /** The status of a resumable upload. */
@@ -3525,7 +3595,7 @@ export type Version = {
   blobId?: string | null;
   /**
    * Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
-   * `serverSideEncryption` is true.
+   * `serverSideEncryption` is true. Also omitted if edges refuse the ID because the file is in the trash or not public.
    */
   blobUrl?: string;
   /**
@@ -3616,6 +3686,11 @@ export type Version = {
    * - `expired`: the paid storage period has ended.
    */
   status: string;
+  /**
+   * ID of the Sui object from which the version was imported. Its owner can extend the storage with `walrus extend`.
+   * Omitted if it is unknown, or if WCDN has bought the storage.
+   */
+  suiObject?: string;
   uploadedAt?: string | null;
   uploadedBy: string;
   /** URL that serves this exact version by its blob ID, for each region. */

@@ -2655,6 +2655,64 @@ class Operations(BaseClient):
         )
         return result
 
+    def unfollow_address(self, id: str) -> None:
+        """Stop following a wallet
+
+        The vault keeps its files.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        """
+        self._call("DELETE", f"/vaults/{quote_segment(id)}/follow")
+
+    def get_follow(self, id: str) -> api.Follow:
+        """Get the wallet that a vault follows
+
+        Requires an API key with the scope `files:read`.
+
+        - `id`: Vault ID or name.
+        """
+        result: api.Follow = self._call("GET", f"/vaults/{quote_segment(id)}/follow")
+        return result
+
+    def follow_address(self, id: str, body: api.FollowChange) -> api.Follow:
+        """Follow a wallet
+
+        Keeps the vault in step with the blobs that a Sui address owns, or changes the senders that it trusts. This needs no wallet
+        key, and buys no storage. The blobs are read in the background. Files are added in the name of this API key, and only while
+        it may write to the vault.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        """
+        result: api.Follow = self._call("POST", f"/vaults/{quote_segment(id)}/follow", body=body)
+        return result
+
+    def list_skipped_blobs(
+        self,
+        id: str,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.SkippedBlob]:
+        """List the skipped blobs of a followed wallet
+
+        Returns each blob object whose files are not all in the vault, with the reason.
+
+        Requires an API key with the scope `files:read`.
+
+        - `id`: Vault ID or name.
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list(
+            "GET",
+            f"/vaults/{quote_segment(id)}/follow/skipped",
+            query={"cursor": cursor, "limit": limit},
+        )
+
     def delete_invitation(self, id: str, *, invitation: str | None = None) -> None:
         """Revoke a vault invitation
 

@@ -416,7 +416,7 @@ class Version(TypedDict):
     """
     blobUrl: NotRequired[str]
     """Blob URL to share, on the same host as the file's `url`. Omitted if `blobId` is null, or if `namesOnly`, `needsPin` or
-    `serverSideEncryption` is true.
+    `serverSideEncryption` is true. Also omitted if edges refuse the ID because the file is in the trash or not public.
     """
     cid: NotRequired[str | None]
     """IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
@@ -491,6 +491,10 @@ class Version(TypedDict):
     - `certified`: the content is stored on Walrus, and edges can serve it.
     - `failed`: the content could not be stored on Walrus.
     - `expired`: the paid storage period has ended.
+    """
+    suiObject: NotRequired[str]
+    """ID of the Sui object from which the version was imported. Its owner can extend the storage with `walrus extend`.
+    Omitted if it is unknown, or if WCDN has bought the storage.
     """
     uploadedAt: NotRequired[str | None]
     uploadedBy: str
@@ -1257,6 +1261,43 @@ class FolderUpload(TypedDict):
     """ID or name of the vault."""
 
 
+class Follow(TypedDict):
+    """A vault that follows a Sui address, and its progress."""
+
+    addedBlobs: int
+    """Number of blob objects whose files were added."""
+    address: str
+    followedBy: str
+    """Name of the API key that adds the files."""
+    pendingBlobs: int
+    """Number of blob objects that wait to be added or skipped."""
+    problem: NotRequired[str | None]
+    """Reason why following is failing. Null if it is not."""
+    skippedBlobs: int
+    """Number of blob objects that were skipped, wholly or in part."""
+    status: str
+    """ "scanning" while all blobs are being read, "following" afterwards, or "failing"."""
+    syncedAt: NotRequired[str | None]
+    """Time when the vault was last known to be in step, to within a minute. Null if never."""
+    trustedSenders: list[str]
+    """Senders whose blobs are added, besides the address itself. "anyone" stands for all senders."""
+    untrustedSenders: list[UntrustedSender]
+    """The 10 untrusted senders with the most blobs, in that order."""
+    vault: str
+    """Name of the vault."""
+
+
+class FollowChange(TypedDict):
+    """The address to follow, and changes to the senders that the vault trusts."""
+
+    address: NotRequired[str]
+    """Sui address: `0x` and 64 hexadecimal digits. It can be omitted if the vault already follows one."""
+    distrust: NotRequired[list[str]]
+    """Senders to stop trusting. The files that were added for their blobs move to the trash."""
+    trust: NotRequired[list[str]]
+    """Senders to trust in addition, as Sui addresses or "anyone". By default, only the followed address is trusted."""
+
+
 class Funding(TypedDict):
     """The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included."""
 
@@ -1635,7 +1676,7 @@ class KeyImpactItem(TypedDict):
     expiresAt: NotRequired[str | None]
     """Time when the access expires by itself. Null if it never does, or the time is unknown."""
     kind: str
-    """In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls" or "signed_urls". In `remains`:
+    """In `stops`: "webhook", "hook", "invitation", "membership", "session", "upload_urls", "follow" or "signed_urls". In `remains`:
     "child_key", "trust_rule", "alert_channel", "signed_urls", "signing_secret", "key_secret", "webhook_secret",
     "hook_secret", "member", "vault_keys", "file_keys", "domain", "certificate" or "site_password".
     Later versions may add kinds.
@@ -1775,6 +1816,10 @@ class ListedFile(TypedDict):
     """
     size: NotRequired[int | None]
     """Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected."""
+    suiObject: NotRequired[str | None]
+    """ID of the content's Sui object, if known. It reveals the expiry of a deletable blob. An object with another blob is
+    ignored.
+    """
     tags: NotRequired[list[str]]
 
 
@@ -1783,6 +1828,10 @@ class ListedResult(TypedDict):
     """Blob ID or quilt patch ID of the file. Null if the file was not added."""
     code: NotRequired[str | None]
     """Error code, if the file was not added."""
+    expiryUnknown: NotRequired[bool]
+    """True if the file is not renewed and Walrus did not report its expiry, and omitted otherwise. To learn the expiry,
+    import the file with its `suiObject`, or follow that object's owner.
+    """
     id: NotRequired[str | None]
     """ID of the added file. Null in a dry run, or if the file was not added."""
     name: str
@@ -2897,7 +2946,7 @@ class RemainingContent(TypedDict):
     serverSideEncryption: NotRequired[bool]
     """True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it."""
     url: NotRequired[str | None]
-    """The content's blob URL. Null if the content was blocked, or if edges reject the URL because of `content.only`."""
+    """The content's blob URL. Null if edges no longer serve it for this file: it is withdrawn, blocked, or excluded by `content.only`."""
 
 
 class Removal(TypedDict):
@@ -3242,6 +3291,24 @@ class SiteUpdate(TypedDict):
     protection: NotRequired[SiteProtection | None]
 
 
+class SkippedBlob(TypedDict):
+    """A blob object whose files are not all in the vault."""
+
+    blobId: str
+    message: str
+    """Description of the reason."""
+    reason: str
+    """ "untrusted_sender", "unknown_sender", "uncertified", "expired", "over_limit", "incomplete" (some names are invalid or
+    taken) or "pending" (its content could not be read yet).
+    """
+    sender: NotRequired[str | None]
+    """Sui address that stored or sent the object. Null if unknown."""
+    size: int
+    """Size in bytes."""
+    suiObject: str
+    """ID of the Sui object."""
+
+
 class Standing(TypedDict):
     """The status of a pin."""
 
@@ -3494,6 +3561,14 @@ class TrustRule(TypedDict):
     key: Key
     """The permissions of the rule's sessions, and their last use. This key has no secret."""
     name: str
+
+
+class UntrustedSender(TypedDict):
+    """An address that has sent blobs to the followed one, and is not trusted."""
+
+    address: str
+    blobs: int
+    """Number of its blob objects that were skipped."""
 
 
 class Upload(TypedDict):
