@@ -110,7 +110,7 @@ export function mockFile(
     size,
     contentType: "application/octet-stream",
     cid: null,
-    blobUrl: Object.values(urlsFor(`/cdn/${blobId}`))[0] ?? "",
+    blobUrl: `${edges[0]?.[1]}/cdn/${blobId}`,
     urls: urlsFor(`/cdn/${blobId}`),
     urlsByName: urlsFor(`/cdn/n/${vault}/${encodeURI(name)}`),
     served: REGIONS.map((region) => region.name),
