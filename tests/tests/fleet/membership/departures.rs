@@ -23,15 +23,15 @@ const EXTRA: &str = "extra";
 async fn start(control_planes: u16, drain_delay: Span) -> (Fleet, EdgeProcess, TempDir) {
     let data = tempfile::tempdir().unwrap();
     let database = if control_planes > 1 { Some(migrated_postgres().await) } else { None };
-    let fleet = Fleet::with(|topology| {
+    let fleet = Box::pin(Fleet::with(|topology| {
         topology.control_plane = true;
         topology.control_planes = control_planes;
         topology.control.store.url = database.map(|url| url.parse().unwrap());
         topology.use_production_liveness();
         topology.data = Some(data.path().to_owned());
-    })
+    }))
     .await;
-    let edge = start_edge(&fleet, &data, drain_delay).await;
+    let edge = Box::pin(start_edge(&fleet, &data, drain_delay)).await;
     (fleet, edge, data)
 }
 
