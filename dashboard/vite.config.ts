@@ -37,7 +37,11 @@ export default defineConfig(({ mode }) => ({
     // All target browsers support modulepreload.
     modulePreload: { polyfill: false },
   },
-  server: { proxy: { "/api": controlPlaneUrl, "/docs": controlPlaneUrl } },
+  server: {
+    proxy: { "/api": controlPlaneUrl, "/docs": controlPlaneUrl },
+    // A test compares the dashboard's permissions with the control plane's table.
+    fs: { allow: [".", "../control-plane/core/src/auth/operation"] },
+  },
   test: {
     environment: "jsdom",
     setupFiles: "./src/demo/setup.ts",
