@@ -219,6 +219,7 @@ table_rows! {
         skips_renewal: i64,
         encryption_plan: Option<String>,
         encryption_problem: String,
+        expiry_check_ms: i64,
     }
 
     struct FormerPatchRow in "former_patches" {

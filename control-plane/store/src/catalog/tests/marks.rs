@@ -71,8 +71,7 @@ pub(super) const MARKS: &[(&str, Mark, &str)] = &[
          needs_operator estimated_cost_frost retained chunk_hashes walrus_length renewal_problem \
          renewal_failed_ms renewal_retry_ms recoverable missing planned_quilt preload_skipped \
          encryption_plan encryption_problem \
-         is_split split_of split_offset split_epochs extend_epochs own_epochs is_rejected"),
-    ("blobs", SafeToLose("the expiry of an import is then read again"), "expiry_check_ms"),
+         is_split split_of split_offset split_epochs extend_epochs own_epochs is_rejected expiry_check_ms"),
     ("former_patches", CatalogWith("UPDATE OF content ON blobs"), "patch blob"),
     ("blocks", CatalogWith("INSERT ON blocks"),
         "content reason blocked_by blocked_at_ms cid matching_cid match_at_ms"),
