@@ -160,7 +160,7 @@ async fn named_urls_follow_their_vault_and_keep_a_private_id_secret() {
     let revalidation = [BROWSER, ("if-none-match", &weak)];
     let reply = get(&fleet.client, &url, &revalidation).await;
     assert_eq!((reply.status.as_u16(), reply.header("etag")), (304, weak.as_str()));
-    assert_eq!(fleet.get(&format!("/cdn/{id}")).await.code(), "NOT_SERVED_HERE");
+    assert_never_compressed(&fleet, &fleet.edge(0, &format!("/cdn/{id}")), &[BROWSER]).await;
     assert!(owner.file("styles%2Fa.css").await["blobUrl"].is_null());
 
     changed(&fleet, &owner, (Method::PATCH, "/vaults/styles"), &json!({"compress": false})).await;
