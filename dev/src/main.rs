@@ -135,6 +135,9 @@ enum Command {
         /// IP address to listen on. The publisher uses port 4590 and the aggregators use 4591 to 4593.
         #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
         address: IpAddr,
+        /// Chain that the Sui full node reports, such as testnet, for a control plane that is configured for it. Default: a local chain.
+        #[arg(long, value_name = "NAME")]
+        chain: Option<String>,
     },
     /// Move the Walrus simulator of a running wcdn-dev ahead in time, to test expiry and renewal.
     #[command(
@@ -212,8 +215,9 @@ fn main() -> ExitCode {
         if args.common.check_config {
             return Ok(());
         }
-        if let Some(Command::Walrus { address }) = args.command {
-            let standin = walrus::start(&topology, address, shutdown).await?;
+        if let Some(Command::Walrus { address, chain }) = &args.command {
+            let standin = walrus::start(&topology, *address, shutdown).await?;
+            standin.full_node.set_chain_name(chain.clone());
             println!("Walrus simulator started; the publisher is at {}", standin.publisher_url);
             standin.join().await;
             return Ok(());

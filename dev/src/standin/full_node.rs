@@ -175,6 +175,11 @@ impl FullNode {
         *self.faults.lock() = faults;
     }
 
+    /// Sets [`FullNodeFaults::chain`], and keeps the other faults.
+    pub fn set_chain_name(&self, name: Option<String>) {
+        self.faults.lock().chain = name;
+    }
+
     #[doc(hidden)]
     #[deprecated(note = "renamed to `set_faults`")]
     pub fn misbehave(&self, faults: FullNodeFaults) {
