@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod backups;
 pub(crate) mod browsers;
+pub(crate) mod by_id;
 pub(crate) mod disk;
 pub(crate) mod encryption;
 pub(crate) mod events;

@@ -27,6 +27,11 @@ pub(crate) struct ControlPlane {
 impl ControlPlane {
     /// Starts it with its keys and `control-plane.db` in `home`.
     pub(crate) fn start(home: &Path) -> anyhow::Result<Self> {
+        Self::start_binary(&sibling("wcdn-control-plane")?, home, "[walrus]\nnetwork = \"local\"\n")
+    }
+
+    /// Like [`Self::start`], with any build and more configuration. `tables` must include `[walrus]`.
+    pub(crate) fn start_binary(binary: &Path, home: &Path, tables: &str) -> anyhow::Result<Self> {
         let (grpc, http, admin) = (free_port()?, free_port()?, free_port()?);
         let gossip = free_udp_port()?;
         let file = |name: &str| home.join(name).display().to_string();
@@ -37,7 +42,7 @@ impl ControlPlane {
             "[listen]\ngrpc = \"127.0.0.1:{grpc}\"\nhttp = \"127.0.0.1:{http}\"\nadmin = \"127.0.0.1:{admin}\"\n\
              gossip = \"127.0.0.1:{gossip}\"\n[store]\npath = \"{}\"\n\
              [cluster]\nkey_file = \"{}\"\nsigning_key_file = \"{}\"\n\
-             [keys]\nfixed_key_file = \"{}\"\n[walrus]\nnetwork = \"local\"\n[limits]\ndrain_delay = \"0s\"\nkey_per_minute = 0\n",
+             [keys]\nfixed_key_file = \"{}\"\n[limits]\ndrain_delay = \"0s\"\nkey_per_minute = 0\n{tables}",
             file("control-plane.db"),
             file("cluster.key"),
             file("signing.key"),
@@ -45,7 +50,7 @@ impl ControlPlane {
         );
         let config = home.join("control-plane.toml");
         fs::write(&config, text)?;
-        let mut command = Command::new(sibling("wcdn-control-plane")?);
+        let mut command = Command::new(binary);
         command.args(["--log", "error", "--config"]).arg(config);
         let control_plane = Self { process: Process::start(&mut command)?, grpc, http, gossip };
         wait_until("the control plane is ready", || Viewer::text(admin, "/readyz").is_ok())?;

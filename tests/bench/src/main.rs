@@ -72,7 +72,8 @@ struct Args {
     /// The commit that `first-run` and `build` compare HEAD with.
     #[arg(long, value_name = "COMMIT", default_value = claims::first_run::BASELINE)]
     baseline: String,
-    /// An older `wcdn-node` for `viewer` and `proof` to compare the edge with, without the two builds of `build`.
+    /// An older `wcdn-node` for `viewer`, `proof` and `by-id` to compare the edge with, without the two builds of `build`.
+    /// `by-id` also runs the `wcdn-control-plane` in the same directory.
     #[arg(long, value_name = "FILE")]
     baseline_edge: Option<PathBuf>,
     /// Run one short round of each scenario, as a smoke test.

@@ -52,6 +52,8 @@ pub(crate) enum Scenario {
     Sessions,
     /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
     Names,
+    /// Hits and misses by ID, relative to the build of --baseline-edge. Without that option, --all skips it.
+    ById,
     /// Time and memory needed to compute a blob ID.
     Id,
     /// Hits in the regional Redis, and memory hits while Redis is down.
@@ -159,6 +161,12 @@ impl Scenario {
             Self::Handshakes => return claims::handshakes::measure(&plan(args)?),
             Self::Hits => return hits(args),
             Self::Proof => return proof(args),
+            Self::ById if args.all && args.baseline_edge.is_none() => return Ok(Vec::new()),
+            Self::ById => {
+                let baseline = args.baseline_edge.as_deref();
+                let baseline = baseline.context("name an older wcdn-node with --baseline-edge")?;
+                return claims::by_id::measure(baseline, args.quick);
+            }
             Self::FirstRun | Self::Build if args.quick => return Ok(Vec::new()),
             Self::FirstRun => return claims::first_run::measure(&args.baseline),
             Self::Build => return claims::first_run::measure_build(&args.baseline),

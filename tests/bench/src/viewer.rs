@@ -91,6 +91,11 @@ impl Viewer {
 
     /// The body of an answer, which must be a 200.
     pub(crate) fn body(&mut self, path: &str) -> anyhow::Result<Vec<u8>> {
+        Ok(self.fetch(path)?.1)
+    }
+
+    /// Returns the head and the body of a response, which must be a 200.
+    pub(crate) fn fetch(&mut self, path: &str) -> anyhow::Result<(Answer, Vec<u8>)> {
         self.ask(path)?;
         let (answer, here) = self.head()?;
         ensure!(answer.status == 200, "{path} returned status {}", answer.status);
@@ -103,7 +108,7 @@ impl Viewer {
         let mut body = self.buffer[begin..begin + here].to_vec();
         body.resize(length, 0);
         self.stream.read_exact(&mut body[here..])?;
-        Ok(body)
+        Ok((answer, body))
     }
 
     fn ask(&mut self, path: &str) -> anyhow::Result<()> {
