@@ -1,7 +1,8 @@
 //! Decides what becomes of the objects that are due, and changes their files.
 //!
 //! A blob object records no creator, and anyone can transfer one to any address. Only its owner can change it afterwards, so the
-//! sender of its last transaction is either the owner or the address that sent it. That sender must be trusted.
+//! sender of its last transaction is either the owner or the address that sent it. That sender must be trusted. The transaction is
+//! recorded when the object is first seen certified, so the owner's later changes do not hide the sender.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -249,6 +250,12 @@ impl Updates {
 
     fn skip(&mut self, object: FollowedObject, state: State) {
         match state {
+            // Its files were added while every sender was trusted.
+            State::UnknownSender if object.has_files() => {
+                let due_ms = now_ms().saturating_add(FIRST_RETRY_MS);
+                let object = FollowedObject { state, attempts: 1, due_ms, ..object };
+                self.push(object, FileAction::Release);
+            }
             // A transaction that has just finished may not be in a checkpoint yet.
             State::UnknownSender if object.attempts == 0 => {
                 self.retry(object, State::Pending, String::new());
@@ -291,5 +298,42 @@ fn skip_reason(follow: &Follow, object: &FollowedObject, epoch: u32) -> Option<S
         Some(State::UnknownSender)
     } else {
         Some(State::UntrustedSender)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::BlobId;
+    use wcdn_store::follows::model::ChainObject;
+
+    use super::*;
+
+    #[test]
+    fn files_are_released_unless_the_sender_is_known_and_trusted() {
+        let added = FollowedObject {
+            chain: ChainObject {
+                id: ObjectId::from_bytes([1; 32]),
+                version: 1,
+                blob: BlobId::from_bytes([2; 32]),
+                length: 10,
+                end_epoch: 40,
+                is_certified: true,
+                last_transaction: "digest".to_owned(),
+            },
+            is_owned: true,
+            sender: String::new(),
+            state: State::Added,
+            media_type: String::new(),
+            problem: String::new(),
+            attempts: 0,
+            due_ms: 1,
+        };
+        for (state, is_retried) in [(State::UntrustedSender, false), (State::UnknownSender, true)] {
+            let mut updates = Updates::default();
+            updates.skip(added.clone(), state);
+            let ObjectUpdate { object, files } = updates.list.remove(0);
+            assert!(matches!(files, FileAction::Release), "{state:?}");
+            assert_eq!((object.state, object.due_ms > 0), (state, is_retried));
+        }
     }
 }

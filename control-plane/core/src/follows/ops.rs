@@ -162,8 +162,8 @@ fn to_skipped(object: FollowedObject) -> admin::SkippedBlob {
     let message = match object.state {
         State::UntrustedSender => "its sender is not trusted".to_owned(),
         State::UnknownSender => format!(
-            "neither the full node nor the archive has its last transaction, {}; extend the blob, \
-             or import it by its object ID",
+            "neither the full node nor the archive has its transaction {}; import the blob by its \
+             object ID",
             object.chain.last_transaction
         ),
         State::Uncertified => "its upload has not been certified".to_owned(),

@@ -91,6 +91,7 @@ pub struct ChainObject {
     pub length: u64,
     pub end_epoch: u32,
     pub is_certified: bool,
+    /// In a [`FollowedObject`], the last transaction at the time when the object was first seen certified.
     pub last_transaction: String,
 }
 

@@ -133,6 +133,8 @@ async fn drop_excess(
 }
 
 /// Inserts objects, and makes the known ones due if they or the follow have changed.
+///
+/// A certified object keeps its recorded transaction. Any later one is the owner's, and would hide who sent the object.
 async fn upsert(
     tx: &mut Tx,
     follow: &Follow,
@@ -156,7 +158,9 @@ async fn upsert(
     upsert.push(
         " ON CONFLICT (follow, object) DO UPDATE SET revision = excluded.revision, \
          version = excluded.version, end_epoch = excluded.end_epoch, \
-         is_certified = excluded.is_certified, last_transaction = excluded.last_transaction, \
+         is_certified = excluded.is_certified, \
+         last_transaction = CASE WHEN followed_objects.is_certified = 1 \
+         THEN followed_objects.last_transaction ELSE excluded.last_transaction END, \
          is_owned = 1, attempts = 0, due_ms = excluded.due_ms \
          WHERE excluded.version > followed_objects.version \
          OR (excluded.version = followed_objects.version \

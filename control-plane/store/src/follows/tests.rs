@@ -186,6 +186,18 @@ async fn an_object_is_due_again_only_after_a_change(on: Backend) {
     scene.follow = changed.unwrap().unwrap();
     scene.record(&extended).await;
     assert_eq!(scene.due().await.len(), 1);
+    scene.process().await.unwrap();
+
+    // The owner's changes to a certified object do not replace the transaction that names its sender.
+    for (version, digest, recorded) in
+        [(1, "register", "register"), (2, "certify", "certify"), (3, "extend", "certify")]
+    {
+        let last_transaction = digest.to_owned();
+        let is_certified = version > 1;
+        let changed = ChainObject { version, is_certified, last_transaction, ..object(2, 2, 40) };
+        scene.record(&[changed]).await;
+        assert_eq!(scene.due().await[0].chain.last_transaction, recorded);
+    }
 }
 
 async fn only_files_that_following_added_are_changed(on: Backend) {
