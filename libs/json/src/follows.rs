@@ -66,7 +66,7 @@ pub struct SkippedBlob {
     /// Sui address that stored or sent the object. Null if unknown.
     sender: Option<String>,
     /// "untrusted_sender", "unknown_sender", "uncertified", "expired", "over_limit", "incomplete" (some names are invalid or
-    /// taken) or "pending" (its content could not be read yet).
+    /// taken), "stored_here" (this deployment stored it) or "pending" (its content could not be read yet).
     reason: String,
     /// Description of the reason.
     message: String,

@@ -65,12 +65,20 @@ impl Batch<'_> {
             return Ok(false);
         }
         let with_new_sender = Box::pin(self.find_senders(&mut due)).await?;
+        // Adding these would publish other vaults' files, or keep a deleted upload renewing.
+        let new = due.iter().filter(|object| !object.has_files());
+        let new = Vec::from_iter(new.map(|object| object.chain.blob));
+        let stored_here = store.blobs_stored_here(&new, &self.follow.owner);
+        let stored_here = Box::pin(store.in_time(stored_here)).await?;
         let mut updates = Updates::default();
         let (mut plain, mut quilts) = (Vec::new(), Vec::new());
         for object in due {
             match skip_reason(self.follow, &object, self.epoch) {
                 _ if !object.is_owned => updates.push(object, FileAction::Release),
                 Some(state) => updates.skip(object, state),
+                None if !object.has_files() && stored_here.contains(&object.chain.blob) => {
+                    updates.skip(object, State::StoredHere);
+                }
                 None if object.state != State::Added
                     && importer.may_be_quilt(object.chain.length) =>
                 {

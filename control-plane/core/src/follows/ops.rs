@@ -166,6 +166,9 @@ fn to_skipped(object: FollowedObject) -> admin::SkippedBlob {
              object ID",
             object.chain.last_transaction
         ),
+        State::StoredHere => {
+            "this deployment stored it for a vault; to add it here too, import it".to_owned()
+        }
         State::Uncertified => "its upload has not been certified".to_owned(),
         State::Expired => format!("it expired at epoch {}", object.chain.end_epoch),
         _ => object.problem,

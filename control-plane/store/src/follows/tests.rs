@@ -25,6 +25,7 @@ on_both!(
     an_object_is_due_again_only_after_a_change,
     only_files_that_following_added_are_changed,
     a_file_stays_until_the_last_object_of_its_blob_leaves,
+    another_tenants_upload_hides_only_a_blob_that_was_first_stored_here,
 );
 
 const ADDRESS: ObjectId = ObjectId::from_bytes([0xa1; 32]);
@@ -235,5 +236,21 @@ async fn a_file_stays_until_the_last_object_of_its_blob_leaves(on: Backend) {
             scene.process().await.unwrap();
         }
         assert_eq!(end_epoch().await, expected);
+    }
+}
+
+async fn another_tenants_upload_hides_only_a_blob_that_was_first_stored_here(on: Backend) {
+    let Scene { _fresh, store, fence, follow } = Scene::new(on).await;
+    for (byte, was_stored) in [(1, false), (2, true), (3, true)] {
+        store.record_prior_storage(fence, &blob(byte), was_stored).await.unwrap();
+    }
+    // The second upload has no verdict yet.
+    add_file(&store, &follow.vault, "a", 3).await;
+    add_file(&store, &follow.vault, "b", 4).await;
+    store.run("UPDATE blobs SET content = id").await;
+    let blobs = [1, 2, 3, 4, 5].map(blob);
+    for (tenant, expected) in [(follow.owner.as_str(), vec![1, 3, 4]), ("bob", vec![1, 4])] {
+        let stored = store.blobs_stored_here(&blobs, tenant).await.unwrap();
+        assert_eq!(stored, BTreeSet::from_iter(expected.into_iter().map(blob)), "{tenant:?}");
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
 
 use super::changes;
@@ -53,6 +54,38 @@ impl Store {
             "SELECT id FROM blob_provenance WHERE id = $1 AND provenance = {provenance.first}"
         ));
         Ok(select.bind(blob.as_bytes().to_vec()).fetch_optional(&self.readers).await?.is_some())
+    }
+
+    /// Returns those of `blobs` that this deployment first stored or is storing, and those that it uploaded or renewed for `tenant`.
+    ///
+    /// Another tenant's upload of someone else's blob does not count, because it must not restrict that blob.
+    pub async fn blobs_stored_here(
+        &self,
+        blobs: &[BlobId],
+        tenant: &str,
+    ) -> Result<BTreeSet<BlobId>, StoreError> {
+        let mut stored = BTreeSet::new();
+        for blobs in blobs.chunks(ROWS) {
+            let mut connection = self.readers.acquire().await?;
+            let mut select = with_blobs(&connection, blobs);
+            // A purchase or an upload that has no verdict yet counts as ours.
+            select.push(with_states!(
+                " SELECT a.id FROM a WHERE COALESCE(\
+                 (SELECT p.provenance FROM blob_provenance p WHERE p.id = a.id), \
+                 (SELECT {provenance.claimed} FROM unconfirmed_purchases u \
+                 WHERE u.blob >= a.id AND u.blob < a.upper_id LIMIT 1), \
+                 (SELECT {provenance.claimed} FROM blobs b WHERE b.content >= a.id \
+                 AND b.content < a.upper_id AND LENGTH(b.digest) > 0 LIMIT 1), \
+                 {provenance.foreign}) <> {provenance.foreign} \
+                 OR (SELECT 1 FROM blobs b WHERE b.content >= a.id AND b.content < a.upper_id \
+                 AND (LENGTH(b.digest) > 0 OR b.publisher <> '') \
+                 AND COALESCE((SELECT v.owner FROM vaults v WHERE v.id = b.vault), b.owner) = "
+            ));
+            select.bind(tenant).push(" LIMIT 1) IS NOT NULL");
+            let ids: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *connection).await?;
+            stored.extend(ids.iter().filter_map(|id| BlobId::try_from(&id[..]).ok()));
+        }
+        Ok(stored)
     }
 }
 
@@ -140,8 +173,8 @@ pub(super) async fn prune(tx: &mut Tx, epoch: u32, limit: u16) -> Result<(), Sto
 }
 
 /// Starts a statement with the table `a`: for each blob, the range of its content IDs.
-fn with_blobs(tx: &Tx, blobs: &[BlobId]) -> Statement {
-    let mut statement = Statement::new(tx, "WITH a (id, upper_id) AS (VALUES ");
+fn with_blobs(connection: &AnyConnection, blobs: &[BlobId]) -> Statement {
+    let mut statement = Statement::new(connection, "WITH a (id, upper_id) AS (VALUES ");
     statement.rows(blobs, |row, blob| {
         row.bind(blob.as_bytes().to_vec()).bind(content_id_upper_bound(blob));
     });

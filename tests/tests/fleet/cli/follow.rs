@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use wcdn_dev::standin::{
     full_node::{self, FullNodeFaults},
-    funds::WALLET_ADDRESS,
+    funds::{MAIN_WALLET_ADDRESS, WALLET_ADDRESS},
 };
 use wcdn_proto::{BlobId, ObjectId};
 use wcdn_tests::{Fleet, bytes, eventually, timed};
@@ -75,7 +75,7 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     assert_eq!(Vec::from_iter(BTreeSet::from_iter(reasons)), ["uncertified", "untrusted_sender"]);
 
     let scans = simulator.full_node.calls(full_node::Method::ListOwnedObjects);
-    user.rest.upload_to("v", &edited.blob.to_string(), &bytes(8, 100)).await;
+    let upload = user.rest.upload_to("v", &edited.blob.to_string(), &bytes(8, 100)).await;
     let attributes = Tags::from([("Content-Type".to_owned(), "text/css".to_owned())]);
     wallets.set_attributes(kept.object, attributes).unwrap();
     for object in [kept.object, unsolicited.object] {
@@ -102,6 +102,17 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     wait_for_files(&user, &[kept.blob, edited.blob, minted.blob, published]).await;
     user.post("/vaults/v/follow", json!({"distrust": [WALLET_ADDRESS.to_string()]})).await;
     wait_for_files(&user, &[kept.blob, edited.blob, minted.blob]).await;
+
+    // The publisher's wallet owns the upload that replaced `edited`.
+    user.rest.sees(&upload, "certified", 0).await;
+    user.run(&format!("vaults follow own {MAIN_WALLET_ADDRESS} --access public --trust anyone"))
+        .await;
+    eventually("the deployment's own blob is skipped", async || {
+        user.run_json("vaults follow own --skipped").await["blobs"][0]["reason"] == "stored_here"
+    })
+    .await;
+    assert_eq!(user.get("/vaults/own").await["files"], 0);
+    user.run("vaults unfollow own").await;
 
     let outage = Some(StatusCode::SERVICE_UNAVAILABLE);
     simulator.full_node.set_faults(FullNodeFaults { status: outage, ..FullNodeFaults::default() });
