@@ -175,6 +175,11 @@ impl Chain {
         self.snapshot_behind(Duration::ZERO)
     }
 
+    /// Raises the checkpoint height as if a minute had passed, so that earlier transactions are no longer recent.
+    pub fn skip_checkpoints(&self) {
+        self.transact(|ledger| ledger.transactions += 60_000 / CHECKPOINT_INTERVAL_MS);
+    }
+
     /// Returns the state as it was `lag` ago, or the oldest state that is kept.
     pub(super) fn snapshot_behind(&self, lag: Duration) -> Snapshot {
         // This adds an epoch that is due to the history.

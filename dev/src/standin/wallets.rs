@@ -95,6 +95,8 @@ impl Wallets {
             let blob = BlobId::from_bytes(rand::random());
             self.store.objects.put(self.new_object(owner, blob, SEEDED_BYTES, term));
         }
+        // A real wallet does not fill in a second. A new follower would read all of these transactions besides its scan.
+        self.chain.skip_checkpoints();
         Ok(())
     }
 
