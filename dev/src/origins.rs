@@ -41,6 +41,9 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     }
     if let Some(standin) = standin {
         config.walrus.full_node.get_or_insert_with(|| standin.full_node_url.clone());
+        if let [_, .., archive] = standin.full_nodes.as_slice() {
+            config.walrus.archive.get_or_insert_with(|| archive.url().clone());
+        }
         config.walrus.staking_object.get_or_insert(STAKING_OBJECT);
         config.walrus.system_object.get_or_insert(SYSTEM_OBJECT);
         config.walrus.wal_coin_type.get_or_insert_with(|| funds::WAL_COIN_TYPE.to_owned());

@@ -49,7 +49,7 @@ pub struct Topology {
     pub epoch_duration: Duration,
     /// The largest blob that the stand-in's publisher takes.
     pub max_body: usize,
-    /// Number of simulated Sui full nodes. All but the first listen on free ports.
+    /// Number of simulated Sui full nodes. All but the first listen on free ports. The last of several is also the archive.
     pub full_nodes: u16,
     /// The rate at which control planes may call each simulated full node for Walrus Sites, instead of the default.
     /// Setting it also disables the full nodes' own rate limit.

@@ -22,7 +22,12 @@ const OWNER: ObjectId = ObjectId::from_bytes([0xa1; 32]);
 const STRANGER: ObjectId = ObjectId::from_bytes([0xb0; 32]);
 
 async fn start() -> (Fleet, Account) {
-    let (fleet, uploader) = fleet(|topology| topology.regions = 1).await;
+    let (fleet, uploader) = fleet(|topology| {
+        topology.regions = 1;
+        // The second node is the archive.
+        topology.full_nodes = 2;
+    })
+    .await;
     uploader.has_vault(json!({"name": "v"})).await;
     let user = Account::new(&fleet, &uploader.key);
     (fleet, user)
@@ -60,6 +65,10 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     let url = format!("{}/v1/blobs?epochs=5&send_object_to={OWNER}", fleet.publisher());
     let sent = fleet.client.request(Method::PUT, &url).body(bytes(7, 1_001)).send().await;
     assert!(sent.status.is_success(), "{sent:?}");
+    // Only the archive has the senders of these blobs.
+    let pruned_before = simulator.chain.snapshot().checkpoint + 1;
+    simulator.full_node.set_faults(FullNodeFaults { pruned_before, ..FullNodeFaults::default() });
+    simulator.chain.skip_checkpoints();
 
     user.assert_fails("vaults follow v 0xa1", "64 hexadecimal digits").await;
     user.assert_fails(&format!("vaults follow new {OWNER}"), "\"new\"").await;
@@ -68,6 +77,7 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     assert_eq!(user.get("/vaults/v").await["resizeImages"], false);
     let follow = wait_for_status(&user, "following").await;
     assert_eq!([&follow["addedBlobs"], &follow["skippedBlobs"]], [4, 3], "{follow}");
+    assert!(simulator.full_nodes[1].calls(full_node::Method::BatchGetTransactions) > 0);
     wait_for_files(&user, &[kept.blob, sold.blob, deleted.blob, edited.blob]).await;
     assert!(user.run("vaults follow v").await.contains(&format!("--trust {WALLET_ADDRESS}")));
     let skipped = user.run_json("vaults follow v --skipped").await;
