@@ -230,6 +230,15 @@ async fn a_file_stays_until_the_last_object_of_its_blob_leaves(on: Backend) {
     scene.record(&[object(1, 7, 50), object(2, 7, 40)]).await;
     scene.process().await.unwrap();
     assert_eq!(end_epoch().await, Some(50));
+
+    // A recovery from the catalog restores the file, but not its objects. The next scan adopts the file.
+    let before = scene.file(7).await.unwrap();
+    scene.store.run("DELETE FROM followed_objects").await;
+    scene.record(&[object(1, 7, 50), object(2, 7, 40)]).await;
+    scene.process().await.unwrap();
+    let after = scene.file(7).await.unwrap();
+    assert_eq!((after.id, after.versions), (before.id, 1));
+
     for (id, expected) in [(1, Some(40)), (2, None)] {
         scene.depart(&[id]).await;
         while !scene.due().await.is_empty() {
