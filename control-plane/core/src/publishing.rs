@@ -18,6 +18,7 @@ pub mod ops;
 mod payments;
 mod plan;
 mod preload;
+mod prior_storage;
 mod publish;
 mod publishers;
 mod quilts;

@@ -141,22 +141,6 @@ impl PublishingLeader {
         }
     }
 
-    /// Records whether someone else has already stored a blob. Call it before the first attempt, whose result does not show that.
-    ///
-    /// Without a response from storage nodes, the store infers the answer from the purchase.
-    pub(super) async fn record_prior_storage(&self, blob: &BlobId) {
-        let was_stored = match self.shared.committees.blob_status(blob).await {
-            None => return,
-            Some(BlobStatus::Nonexistent) => false,
-            Some(BlobStatus::Invalid) => true,
-            Some(
-                BlobStatus::Permanent { is_certified, .. } | BlobStatus::Deletable { is_certified },
-            ) => is_certified,
-        };
-        let record = || self.store().record_prior_storage(self.fence, blob, was_stored);
-        self.store().retry_forever("record who stored a blob", record).await;
-    }
-
     /// Checks with storage nodes that the blob has no permanent registration, which every payment of ours creates.
     async fn is_blob_unregistered(&self, blob: &BlobId) -> bool {
         let status = self.shared.committees.blob_status(blob).await;

@@ -74,8 +74,8 @@ impl PublishingLeader {
         // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
         let (mut errors, mut tried, mut failures) = (BTreeMap::new(), 0, 0);
         let earlier = self.load_purchases(upload).await;
-        let is_first_attempt = upload.attempts == 0 && earlier.latest_publisher().is_none();
-        if is_first_attempt && !upload.uploads.is_empty() {
+        // Earlier attempts may have been for a quilt, or during an outage that also hid the blob's status.
+        if earlier.latest_publisher().is_none() && !upload.uploads.is_empty() {
             Box::pin(self.record_prior_storage(&upload.blob)).await;
         }
         // Attempts made by an older control plane have recorded only their publisher.

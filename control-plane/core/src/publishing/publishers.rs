@@ -180,6 +180,11 @@ impl Publishers {
         PublisherCandidate { name: key.name, client }
     }
 
+    /// Picks aggregators that are not ejected.
+    pub(super) fn aggregators(&self) -> Vec<Aggregator> {
+        pick_aggregators(&self.health)
+    }
+
     /// Returns the sources for downloading a stored blob: edges, whose caches are free to read, and then aggregators.
     pub(super) fn download_sources(&self, nodes: &Nodes, warm: &[KeepWarm]) -> Vec<Aggregator> {
         [pick_warm_edges(nodes, &self.trusted_client, warm), pick_aggregators(&self.health)]

@@ -19,7 +19,7 @@ use crate::{
 const OF_BLOB: &str = " FROM blobs b WHERE b.content >= a.id AND b.content < a.upper_id)";
 
 impl Store {
-    /// Records whether Walrus had a blob just before the first request to store it.
+    /// Records whether Walrus may have had a blob just before a request to store it.
     pub async fn record_prior_storage(
         &self,
         fence: FencingToken,
@@ -109,8 +109,8 @@ pub(crate) async fn record_certification(
     Ok(())
 }
 
-/// Decides for those of these stored blobs that have no verdict: imports, older uploads, and uploads for which storage nodes did not
-/// respond. Such a blob is ours if a publisher created a Sui object for an upload, or if we paid for it as a quilt. Tusky's quilts cost
+/// Decides for those of these stored blobs that have no verdict: imports, uploads by an older control plane, and the results of repacking or
+/// encrypting. Such a blob is ours if a publisher created a Sui object for an upload, or if we paid for it as a quilt. Tusky's quilts cost
 /// nothing, and can hold other people's files.
 pub(super) async fn infer(tx: &mut Tx, blobs: BTreeSet<BlobId>) -> Result<(), StoreError> {
     for blobs in Vec::from_iter(blobs).chunks(ROWS) {

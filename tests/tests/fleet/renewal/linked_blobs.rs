@@ -189,4 +189,16 @@ async fn without_storage_nodes_the_cost_is_shown_and_the_full_term_is_bought_onc
     renew(&mut fleet, &mut uploader).await;
     assert_eq!(ends_at(&uploader, &linked, 43).await["costFrost"], TERM_COST);
     assert_eq!(purchases(&fleet.publisher(), &blob).await, 2);
+
+    // Both uploads buy storage, so only an aggregator shows which of them is someone else's blob.
+    store(&fleet, 2, "epochs=20").await;
+    let user = Account::new(&fleet, &uploader.key);
+    for (seed, status) in [(2, 200), (3, 403)] {
+        let content = bytes(seed, 5_000);
+        let file = uploader.upload("uploaded", &content).await;
+        uploader.sees(&file, "certified", 0).await;
+        user.run(&format!("files delete {file} --wait")).await;
+        let url = fleet.edge(0, &format!("/cdn/{}", id_of(fleet.encoding, &content)));
+        assert_eq!(fleet.client.get(&url).await.status, status);
+    }
 }

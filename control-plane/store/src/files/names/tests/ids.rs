@@ -88,7 +88,7 @@ async fn only_content_that_nobody_had_stored_is_marked(on: Backend) {
     let scene = scene(on).await;
     let store = &scene.store;
     store.run_id_step().await.unwrap();
-    // Each upload buys a new Sui object. Storage nodes report nothing for the last one.
+    // Each upload buys a new Sui object. An older control plane has stored the last one.
     for (n, was_stored) in [(1, Some(false)), (2, Some(true)), (3, None)] {
         scene.add(&format!("{n}.txt"), n).await;
         store.run("UPDATE blobs SET object = '0x1'").await;
