@@ -131,7 +131,7 @@ macro_rules! select {
             " AND f.trashed_at_ms = 0 AND b.state IN ({blob.certified}, {blob.expired}) \
              THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 AND ",
             $is_live,
-            " AND f.trashed_at_ms = 0 AND b.state = {blob.expired} \
+            " AND f.trashed_at_ms = 0 AND b.state = {blob.expired} AND b.skips_renewal = 0 \
              THEN b.recoverable ELSE 0 END AS is_recovering, b.served, \
              CASE WHEN b.served = '' THEN '' ELSE b.preload_skipped END AS preload_skipped \
              FROM files f JOIN vaults v ON v.id = f.vault \

@@ -20,8 +20,8 @@ use crate::{
     s3::details::StoredDetails,
 };
 
-/// SQL that is true if edges serve the blob `b` under its content ID: it is on Walrus, or it expired although it was meant to renew, so
-/// that edges may still have it cached. Use it inside `with_states!`.
+/// SQL that is true if edges serve the blob `b` under its content ID: it is on Walrus, or it has expired and was imported or meant to
+/// renew, so that edges may still have it cached. Use it inside `with_states!`.
 macro_rules! is_served_by_id {
     () => {
         "(b.state = {blob.certified} OR (b.state = {blob.expired} AND b.recoverable = 1))"

@@ -263,7 +263,7 @@ impl SourceReader {
         Ok(edges.chain(aggregators).map(remote).collect())
     }
 
-    /// Lists the edges that may still have an expired version. There are none unless it was meant to renew.
+    /// Lists the edges that may still have an expired version. There are none unless it was imported or meant to renew.
     async fn find_cached_copies(&self) -> S3Result<VecDeque<Remote>> {
         let ObjectContent { file, version, .. } = &self.content;
         let store = &self.s3.records.store;

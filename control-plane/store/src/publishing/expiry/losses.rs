@@ -35,6 +35,7 @@ from_row! {
         vault_name: String,
         renews: i64,
         deployed: i64,
+        imported: i64,
     }
 }
 
@@ -94,14 +95,30 @@ fn acknowledgement_draft(losses: &[ExpiryLoss], author: &Author) -> AuditDraft {
 }
 
 /// Records the expiry of these rows of `blobs`, and marks those that were meant to renew as recoverable.
+///
+/// An import keeps its name too, because an edge may have it pinned, and anyone can store its blob again. No renewal searches for it, so it
+/// is marked as missing, and does not count as a stored copy.
 pub(super) async fn record_expiry(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<(), StoreError> {
     let mut versions = live_versions(tx, keys).await?;
-    let renewing = versions.iter().filter(|version| version.renews != 0);
-    let recoverable = Vec::from_iter(BTreeSet::from_iter(renewing.map(|it| it.blob.clone())));
-    for keys in recoverable.chunks(ROWS) {
-        let mut update = Statement::new(tx, "UPDATE blobs SET recoverable = 1 WHERE id IN ");
-        update.list(keys.iter().cloned());
-        update.build().execute(&mut **tx).await?;
+    let mut renewing = BTreeSet::new();
+    let mut imports = BTreeSet::new();
+    for version in &versions {
+        if version.renews != 0 {
+            renewing.insert(version.blob.clone());
+        } else if version.imported != 0 {
+            imports.insert(version.blob.clone());
+        }
+    }
+    imports.retain(|key| !renewing.contains(key));
+    for (keys, text) in [
+        (renewing, "UPDATE blobs SET recoverable = 1 WHERE id IN "),
+        (imports, "UPDATE blobs SET recoverable = 1, missing = 1 WHERE id IN "),
+    ] {
+        for keys in Vec::from_iter(keys).chunks(ROWS) {
+            let mut update = Statement::new(tx, text);
+            update.list(keys.iter().cloned());
+            update.build().execute(&mut **tx).await?;
+        }
     }
     // Events and losses count each file once.
     versions.dedup_by(|a, b| a.file == b.file);
@@ -122,6 +139,7 @@ async fn live_versions(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>
         let mut select = Statement::new(
             tx,
             "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, \
+             (SELECT COUNT(*) FROM blobs b WHERE b.id = r.blob AND LENGTH(b.digest) = 0) AS imported, \
              (SELECT COUNT(*) FROM blobs b WHERE b.id = r.blob AND ",
         );
         select.push(vault_renews_row!());

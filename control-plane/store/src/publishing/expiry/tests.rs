@@ -217,6 +217,14 @@ async fn an_import_without_renewal_expires_only_after_a_check(on: Backend) {
     let outdated = due.clone();
     store.record_expiry_checks(fence, &[(due, gone)]).await.unwrap();
     assert_eq!(stored().await, (VersionState::Expired, 42, String::new()));
+    assert!(store.is_version_served_by_id(&file, 1).await.unwrap(), "an edge may have it pinned");
+    store.run("UPDATE vaults SET renews = 1").await;
+    let expired = store.file(&file).await.unwrap().unwrap();
+    assert!(!expired.current.stored.renewal.is_recovering);
+    assert!(!store.has_recoverable_objects(&vault).await.unwrap());
+    let page = store.expiry_page(Cohort::Recoverable(42), None, 10).await.unwrap();
+    assert!(page.last.is_some() && page.renewals(26).is_empty(), "nothing is bought");
+    store.run("UPDATE vaults SET renews = 0").await;
 
     store.record_import_expiry(&vault, &[ImportExpiry { end_epoch: 50, ..expiry }]).await.unwrap();
     store.record_expiry_checks(fence, &[(outdated, gone)]).await.unwrap();
