@@ -33,7 +33,7 @@ impl Importer {
     /// Looks up content that a vault is to link to. `known_bytes` is its size, if a source has just reported it.
     ///
     /// # Errors
-    /// [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
+    /// [`Refusal::NoContent`]; [`Refusal::NoSource`] if no source returns its length.
     pub(crate) async fn resolve_content(
         &self,
         vault: &Vault,

@@ -97,15 +97,21 @@ impl ImportWorker {
         let Some(content) = file.content else {
             return self.download_and_ingest(account, import, file, spec).await;
         };
-        let bytes = match self.shared.sources.length(content).await {
-            Ok(bytes) => bytes,
-            // Trust the size that the account reported.
-            Err(ProbeFailure::Unanswered) => file.bytes,
-            // Tusky may still have content that has expired on Walrus.
-            Err(ProbeFailure::Absent) => {
-                return self.download_and_ingest(account, import, file, spec).await;
+        let sources = &self.shared.sources;
+        let length = Box::pin(sources.length(content)).await;
+        let is_absent = match length {
+            Ok(_) => false,
+            Err(ProbeFailure::Absent) => true,
+            Err(ProbeFailure::Unanswered | ProbeFailure::Unreachable) => {
+                Box::pin(sources.aggregators_lack(content)).await
             }
         };
+        // Tusky may still have content that has expired on Walrus.
+        if is_absent {
+            return self.download_and_ingest(account, import, file, spec).await;
+        }
+        // Without a response, trust the size that the account reported.
+        let bytes = length.unwrap_or(file.bytes);
         let end_epoch = self.shared.end_epochs.end_epoch(file.end_epoch, file.expires_at_ms).await;
         loop {
             match self

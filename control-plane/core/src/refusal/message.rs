@@ -504,7 +504,7 @@ impl Refusal {
             Self::NoContent { id } => format!("{id} was not found on Walrus"),
             Self::NoSource { id } => {
                 format!(
-                    "cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again"
+                    "cannot check whether {id} exists on Walrus, because no edge returned it; try again"
                 )
             }
             Self::NoCopy => "cannot convert between this content's IPFS CID and Walrus blob ID; \
