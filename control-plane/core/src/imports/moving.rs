@@ -101,7 +101,7 @@ impl ImportWorker {
         let length = Box::pin(sources.length(content)).await;
         let is_absent = match length {
             Ok(_) => false,
-            Err(ProbeFailure::Absent) => true,
+            Err(ProbeFailure::Absent | ProbeFailure::NotAQuilt) => true,
             Err(ProbeFailure::Unanswered | ProbeFailure::Unreachable) => {
                 Box::pin(sources.aggregators_lack(content)).await
             }

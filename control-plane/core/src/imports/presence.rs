@@ -29,6 +29,8 @@ pub(super) struct ContentPresenceProber {
 pub(super) enum ProbeFailure {
     /// Every source that responded reported the content missing.
     Absent,
+    /// An edge found that the blob is not a quilt.
+    NotAQuilt,
     /// Every source failed or timed out.
     Unanswered,
     /// No source accepted a connection.
@@ -124,7 +126,7 @@ impl ContentPresenceProber {
 impl ProbeFailure {
     pub(super) fn into_refusal(self, id: ContentId) -> Refusal {
         match self {
-            Self::Absent => Refusal::NoContent { id },
+            Self::Absent | Self::NotAQuilt => Refusal::NoContent { id },
             Self::Unanswered | Self::Unreachable => Refusal::NoSource { id },
         }
     }
@@ -133,6 +135,7 @@ impl ProbeFailure {
 impl From<AggregatorError> for ProbeFailure {
     fn from(error: AggregatorError) -> Self {
         match error {
+            AggregatorError::NotAQuilt => Self::NotAQuilt,
             _ if error.is_not_found() => Self::Absent,
             _ if error.outage().is_some_and(|outage| outage != Outage::Broken) => Self::Unreachable,
             _ => Self::Unanswered,
@@ -183,6 +186,7 @@ where
         let share = deadline.saturating_duration_since(Instant::now()) / shares;
         match timeout(share, running.next()).await {
             Ok(Some(Ok(result))) => return Ok(result),
+            Ok(Some(Err(ProbeFailure::NotAQuilt))) => return Err(ProbeFailure::NotAQuilt),
             Ok(Some(Err(ProbeFailure::Absent))) => failure = ProbeFailure::Absent,
             Ok(Some(Err(ProbeFailure::Unreachable))) => {
                 unreachable += 1;

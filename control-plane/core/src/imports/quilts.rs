@@ -53,7 +53,7 @@ impl QuiltInspector {
     /// Returns a quilt's index, or the length of any other blob. `known_bytes` saves the request for that length.
     ///
     /// # Errors
-    /// [`Refusal::NoContent`]; [`Refusal::NoSource`], also for a blob that looks like a quilt if no source returns its index.
+    /// [`Refusal::NoContent`]; [`Refusal::NoSource`], also for a blob that looks like a quilt if no source can read its index.
     pub(super) async fn inspect(
         &self,
         sources: &ContentPresenceProber,
@@ -63,21 +63,24 @@ impl QuiltInspector {
         let content = ContentId::Blob(blob);
         let refusal = |failure: ProbeFailure| failure.into_refusal(content);
         // A pending entry proves nothing: a forged patch ID can name any blob as its quilt.
-        let is_known_quilt =
-            self.indexes.get(&blob).is_some_and(|entry| matches!(entry.get(), Some(Ok(_))));
-        if !is_known_quilt {
-            let bytes = match known_bytes {
-                Some(bytes) => bytes,
-                None => sources.length(content).await.map_err(refusal)?,
-            };
-            // An aggregator returns 500 for the index of a plain blob, as it does for its own failures.
-            if !self.has_quilt_length(bytes)
-                || sources.first_byte(blob, bytes).await.map_err(refusal)? != quilt::VERSION
-            {
-                return Ok(BlobKind::Plain { bytes });
-            }
+        if let Some(Ok(index)) = self.indexes.get(&blob).and_then(|entry| entry.get().cloned()) {
+            return Ok(BlobKind::Quilt(index));
         }
-        self.index(sources, blob).await.map(BlobKind::Quilt).map_err(refusal)
+        let bytes = match known_bytes {
+            Some(bytes) => bytes,
+            None => sources.length(content).await.map_err(refusal)?,
+        };
+        // An aggregator returns 500 for the index of a plain blob, as it does for its own failures.
+        if !self.has_quilt_length(bytes)
+            || sources.first_byte(blob, bytes).await.map_err(refusal)? != quilt::VERSION
+        {
+            return Ok(BlobKind::Plain { bytes });
+        }
+        match self.index(sources, blob).await {
+            Ok(index) => Ok(BlobKind::Quilt(index)),
+            Err(ProbeFailure::NotAQuilt) => Ok(BlobKind::Plain { bytes }),
+            Err(failure) => Err(refusal(failure)),
+        }
     }
 
     /// Returns the index of a blob that is known to be a quilt.

@@ -47,6 +47,9 @@ pub enum AggregatorError {
     /// 404 `OBJECT_ID_RESOLUTION_FAILED`: no such Sui object.
     #[error("the origin did not find the Sui object")]
     ObjectNotFound,
+    /// 404 `NOT_A_QUILT`, which only a WCDN edge returns: the blob has no valid quilt index.
+    #[error("the origin reported that the blob is not a quilt")]
+    NotAQuilt,
     /// 404 without a reason: the path is unknown, so this is no aggregator, or an old one.
     #[error(
         "the origin does not recognize the API path; check that the origin's URL points to a Walrus aggregator"
@@ -200,6 +203,7 @@ impl AggregatorError {
             (404, "BLOB_NOT_FOUND") => Self::BlobNotFound,
             (404, "QUILT_PATCH_NOT_FOUND") => Self::PatchNotFound,
             (404, "OBJECT_ID_RESOLUTION_FAILED") => Self::ObjectNotFound,
+            (404, "NOT_A_QUILT") => Self::NotAQuilt,
             (404, _) => Self::UnknownPath,
             (429, _) => Self::TooManyRequests { retry_after },
             (451, _) => Self::Blocked,

@@ -136,6 +136,7 @@ fn each_status_maps_to_its_own_error() {
     assert!(matches!(told(404, "BLOB_NOT_FOUND", None), E::BlobNotFound));
     assert!(matches!(told(404, "QUILT_PATCH_NOT_FOUND", None), E::PatchNotFound));
     assert!(matches!(told(404, "OBJECT_ID_RESOLUTION_FAILED", None), E::ObjectNotFound));
+    assert!(matches!(told(404, "NOT_A_QUILT", None), E::NotAQuilt));
     assert!(matches!(told(416, "INVALID_BYTE_RANGE", None), E::RangeNotSatisfiable));
     assert!(matches!(told(451, "FORBIDDEN_BLOB", None), E::Blocked));
     assert!(

@@ -41,11 +41,14 @@ async fn every_form_of_id_imports_its_own_file_on_an_edge_that_serves_only_names
     let url = format!("{}/v1/blobs", fleet.publisher());
     let response = fleet.client.request(Method::PUT, &url).body(plain.clone()).send().await.json();
     let object = text(&response["newlyCreated"]["blobObject"]["id"]);
+    // This one also starts with a quilt's version, but has no index.
+    let lookalike = Bytes::from([&[1, 255, 255, 255, 255][..], &plain[5..]].concat());
+    let lookalike_id = fleet.store(lookalike.clone()).await;
 
     let list = format!(
         "name,id,blobId\nboth,{patch},{quilt}\nimg/a.png,,{quilt}\nfolder/,{quilt_object},\n\
          url,https://a.example/v1/blobs/by-quilt-id/{quilt}/%2Fimg%2Fa.png,{quilt}\n\
-         object,https://a.example/v1/blobs/by-object-id/{object},\n"
+         object,https://a.example/v1/blobs/by-object-id/{object},\nlookalike,{lookalike_id},\n"
     );
     user.cli.write("list", list);
     user.run(import).await;
@@ -59,6 +62,7 @@ async fn every_form_of_id_imports_its_own_file_on_an_edge_that_serves_only_names
         ("folder/b", &b),
         ("url", &a),
         ("object", &plain),
+        ("lookalike", &lookalike),
         ("b", &b),
     ] {
         assert_serves(&fleet, name, content).await;
