@@ -3,11 +3,12 @@
 //! The whole list is parsed first, then sent in sequential batches. Files that were already imported get no new
 //! version, so an interrupted import can be run again.
 
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, time::Duration};
 
 use serde::Serialize;
+use tokio::time::sleep;
 use wcdn_proto::{
-    ContentId,
+    Backoff, ContentId,
     pb::admin::v1::{ImportFilesRequest, ImportFilesResponse, ListedFile, ListedResult},
 };
 
@@ -29,6 +30,10 @@ const CALL_LABEL: &str = "the import";
 
 /// Files per request; the API's limit.
 const BATCH_SIZE: usize = 100;
+
+/// Number of times that a request is repeated for files that timed out, and the delays before them.
+const MAX_RETRIES: u32 = 3;
+const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
 
 /// Maximum size of a list, in bytes.
 const MAX_LIST_BYTES: u64 = 256 << 20;
@@ -108,14 +113,14 @@ impl ListImport {
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
         // The control plane may wait for storage nodes before it adds each batch.
-        client.raise_call_timeout(std::time::Duration::from_secs(30));
+        client.raise_call_timeout(Duration::from_secs(30));
         let mut results = Vec::with_capacity(self.rows.len());
         let progress = Progress::new(output.is_quiet());
         for (batch, rows) in self.rows.chunks(BATCH_SIZE).enumerate() {
             // A batch with quilts can have more files than one response.
             let mut page_token = Some(String::new());
             while let Some(token) = page_token {
-                let response = self.send_batch(client, rows, token).await.map_err(|failure| {
+                let response = self.import_page(client, rows, token).await.map_err(|failure| {
                     progress.clear();
                     failure.partly(batch * BATCH_SIZE, self.rows.len())
                 })?;
@@ -134,6 +139,24 @@ impl ListImport {
             failed => {
                 Err(Failure::NotAll { failed, of: total, what: "files could not be imported" })
             }
+        }
+    }
+
+    /// Imports one page of a batch, and repeats it while files time out. Edges keep what they have read, so a retry is faster.
+    async fn import_page(
+        &self,
+        client: &mut Client,
+        rows: &[FileRow],
+        page_token: String,
+    ) -> Result<ImportFilesResponse, Failure> {
+        let mut retries = 0;
+        loop {
+            let response = self.send_batch(client, rows, page_token.clone()).await?;
+            if retries == MAX_RETRIES || !should_retry(&response.results) {
+                return Ok(response);
+            }
+            sleep(RETRY_DELAYS.delay(retries)).await;
+            retries += 1;
         }
     }
 
@@ -212,6 +235,22 @@ impl ListImport {
     }
 }
 
+/// Returns whether files timed out, and a retry would not add one of them as a version after a later row with its name.
+fn should_retry(results: &[ListedResult]) -> bool {
+    let timed_out =
+        |result: &ListedResult| matches!(result.reason.as_str(), "DEADLINE" | "SOURCES_SILENT");
+    let is_replaced = |(index, failed): (usize, &ListedResult)| {
+        let name = failed.name.trim_start_matches('/');
+        let replaces = |later: &ListedResult| {
+            let other = later.name.trim_start_matches('/');
+            let is_in_folder = failed.name.ends_with('/') && other.starts_with(name);
+            later.reason.is_empty() && (other == name || is_in_folder)
+        };
+        timed_out(failed) && results[index..].iter().any(replaces)
+    };
+    results.iter().any(timed_out) && !results.iter().enumerate().any(is_replaced)
+}
+
 /// Adds up the purchases that follow the import, in FROST. Files in one blob share a purchase.
 fn renewal_cost(results: &[ListedResult]) -> Option<u64> {
     let due = results.iter().filter(|result| result.renewal_cost_frost > 0);
@@ -283,6 +322,24 @@ mod tests {
             ..ListedResult::default()
         });
         assert_eq!(renewal_cost(&without_ids), Some(10));
+    }
+
+    #[test]
+    fn a_timeout_is_retried_unless_that_reorders_versions() {
+        for (results, expected) in [
+            ([("a", ""), ("b", "CONTENT_UNKNOWN")], false),
+            ([("a", "DEADLINE"), ("ab", "")], true),
+            ([("a", ""), ("a", "SOURCES_SILENT")], true),
+            ([("a", "DEADLINE"), ("a", "")], false),
+            ([("a/", "DEADLINE"), ("a/b", "")], false),
+        ] {
+            let results = results.map(|(name, reason)| ListedResult {
+                name: name.to_owned(),
+                reason: reason.to_owned(),
+                ..ListedResult::default()
+            });
+            assert_eq!(should_retry(&results), expected, "{results:?}");
+        }
     }
 
     #[test]

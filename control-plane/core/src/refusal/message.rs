@@ -626,7 +626,7 @@ impl Refusal {
             Self::AuditForgotten => {
                 "old audit log entries expired during the export; run the export again".into()
             }
-            Self::Deadline => "the request deadline was exceeded".into(),
+            Self::Deadline => "the request deadline was exceeded; try again".into(),
             Self::Stalled => "the stream was closed because the client stopped reading".into(),
             Self::Draining => {
                 "the control plane is shutting down; retry, or use another replica".into()

@@ -116,7 +116,7 @@ handlers! {
     ListImports             => imports::ops::list(records).await;
     ListImportFiles         => imports::ops::files(records).await;
     StopImport              => imports::ops::stop(records).await;
-    ImportFiles             => imports::ops::listed::import(records, importer).await;
+    ImportFiles             => imports::ops::listed::import(records, importer, limits).await;
     ImportCatalog           => imports::ops::catalog::import(records, importer).await;
 
     // KeepWarmService

@@ -1,8 +1,10 @@
 //! Imports a list of content that is already on Walrus. A row that fails does not affect the others.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::{StreamExt as _, future::join_all, stream};
+use tokio::time::{Instant, timeout_at};
+use wcdn_config::Limits;
 use wcdn_proto::{BlobId, ContentId, ObjectId, WalrusRef, pb::admin::v1 as admin};
 use wcdn_store::{files::model::FileName, publishing::expiry::ImportExpiry, vaults::model::Vault};
 
@@ -34,6 +36,14 @@ struct ListImport<'a> {
     caller: &'a Caller,
     vault: Vault,
     request: admin::ImportFilesRequest,
+    deadlines: Deadlines,
+}
+
+/// The times at which lookups end, so that slow rows leave time to add the others.
+#[derive(Debug, Clone, Copy)]
+struct Deadlines {
+    resolve: Instant,
+    check: Instant,
 }
 
 /// A position in a list: the index of a row, and of a file among those that the row stands for.
@@ -62,9 +72,11 @@ struct CheckedFile {
 pub async fn import(
     records: &Records,
     importer: &Importer,
+    limits: &Limits,
     caller: &Caller,
     request: admin::ImportFilesRequest,
 ) -> Result<admin::ImportFilesResponse, Refusal> {
+    let deadlines = Deadlines::new(limits.call_timeout.duration(), caller.deadline);
     let vault = vaults::ops::find(records, caller, &request.vault).await?;
     if request.renew {
         importer.0.intake.check_enabled()?;
@@ -76,7 +88,7 @@ pub async fn import(
         return Err(Refusal::invalid("files", problem));
     }
     let start = Cursor::parse(&request.page_token, rows)?;
-    let import = ListImport { records, importer, caller, vault, request };
+    let import = ListImport { records, importer, caller, vault, request, deadlines };
     Box::pin(import.run(start)).await
 }
 
@@ -113,7 +125,7 @@ impl ListImport<'_> {
         Ok(admin::ImportFilesResponse { results, next_page_token })
     }
 
-    /// Resolves rows from `start` until the page is full. No lookup is cancelled, so the next page finds its quilts cached.
+    /// Resolves rows from `start` until the page is full. A full page cancels no lookup, so the next page finds its quilts cached.
     async fn resolve_page(&self, start: Cursor) -> Page {
         let rows = self.request.files.len();
         let mut page = Page::default();
@@ -137,7 +149,7 @@ impl ListImport<'_> {
 
     async fn resolve_row(&self, index: usize) -> Result<Vec<ResolvedFile>, Refusal> {
         let row = self.parse_row(index)?;
-        self.importer.resolve_row(&row).await
+        finish_by(self.deadlines.resolve, Box::pin(self.importer.resolve_row(&row))).await
     }
 
     /// Validates a row before any request to Walrus, and once for all of its files.
@@ -175,7 +187,10 @@ impl ListImport<'_> {
         };
         let name = name.clone();
         match file {
-            Ok(file) => (row, name, self.check_file(listed, file).await),
+            Ok(file) => {
+                let check = Box::pin(self.check_file(listed, file));
+                (row, name, finish_by(self.deadlines.check, check).await)
+            }
             Err(refusal) => (row, name, Err(refusal)),
         }
     }
@@ -275,6 +290,15 @@ impl ListImport<'_> {
     }
 }
 
+impl Deadlines {
+    fn new(call_timeout: Duration, client_deadline: Option<Instant>) -> Self {
+        let now = Instant::now();
+        let remaining = client_deadline.map_or(Duration::MAX, |deadline| deadline - now);
+        let available = call_timeout.min(remaining);
+        Self { resolve: now + available / 2, check: now + available / 5 * 4 }
+    }
+}
+
 impl Cursor {
     fn parse(token: &str, rows: usize) -> Result<Self, Refusal> {
         if token.is_empty() {
@@ -314,6 +338,14 @@ impl Page {
     }
 }
 
+/// Cancels a lookup at `deadline`, and fails its row with [`Refusal::Deadline`].
+async fn finish_by<T>(
+    deadline: Instant,
+    lookup: impl Future<Output = Result<T, Refusal>>,
+) -> Result<T, Refusal> {
+    timeout_at(deadline, lookup).await.unwrap_or(Err(Refusal::Deadline))
+}
+
 /// Returns the Sui object that a row imports, or lists beside its content.
 fn listed_object(row: &admin::ListedFile) -> Result<Option<ObjectId>, Refusal> {
     if let Ok(WalrusRef::Object(object)) = row.content_id.parse::<WalrusRef>() {
@@ -343,6 +375,8 @@ fn is_media_type(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::future::pending;
+
     use proptest::prelude::*;
 
     use super::*;
@@ -357,6 +391,20 @@ mod tests {
             is_whole_row: false,
         };
         if count == 0 { Err(Refusal::NoCopy) } else { Ok((0..count).map(file).collect()) }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_lookups_fail_before_the_request_does() {
+        for (client_timeout_s, expected_s) in [(None, [15, 24]), (Some(10), [5, 8])] {
+            let start = Instant::now();
+            let client = client_timeout_s.map(|seconds| start + Duration::from_secs(seconds));
+            let Deadlines { resolve, check } = Deadlines::new(Duration::from_secs(30), client);
+            for (deadline, expected_s) in [resolve, check].into_iter().zip(expected_s) {
+                let result = finish_by::<()>(deadline, pending()).await;
+                assert!(matches!(result, Err(Refusal::Deadline)));
+                assert_eq!(start.elapsed().as_secs(), expected_s);
+            }
+        }
     }
 
     proptest! {
