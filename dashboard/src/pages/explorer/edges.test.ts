@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { NODES } from "@/demo/scenario";
 import { edgeUrlForPath, parseEdgeDurationMs, setEdgeFetch, probeEdge as testEdge } from "./edges";
-import { parseLookupTarget } from "./target";
+import { objectPath, parseLookupTarget } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -62,5 +62,8 @@ describe("what was pasted", () => {
       id: "site/a b.jpg",
     });
     expect(parseLookupTarget("cat.jpg")).toEqual({ kind: "words", text: "cat.jpg" });
+    const object = `0x${"2a".repeat(32)}`;
+    expect(objectPath(` ${object}\n`)).toBe(`/v1/blobs/by-object-id/${object}`);
+    expect(objectPath("0x2a.png")).toBeUndefined();
   });
 });

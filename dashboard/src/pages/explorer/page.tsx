@@ -11,7 +11,7 @@ import { CidLookupView } from "./cid";
 import { FileLookupView } from "./file";
 import { LookupForm } from "./find";
 import { MatchingFiles } from "./matches";
-import { type LookupTarget, parseLookupTarget } from "./target";
+import { type LookupTarget, objectPath, parseLookupTarget } from "./target";
 import { UrlLookupView } from "./url";
 import { words } from "./words";
 
@@ -19,17 +19,14 @@ const route = getRouteApi("/explorer");
 
 export function ExplorerPage() {
   const { id: text = "" } = route.useSearch();
+  const url = isUrl(text) ? text.trim() : objectPath(text);
   return (
     // The result renders the page header, which is displayed above the search form.
     <div className="contents [&>header]:-order-1">
       <LookupForm key={`find ${text}`} text={text} />
       {/* Remount per search, so that the previous blob is not shown while this one loads. */}
-      {isUrl(text) ? (
-        <UrlLookupView
-          key={text}
-          url={text.trim()}
-          render={(target) => <LookupResult target={target} />}
-        />
+      {url ? (
+        <UrlLookupView key={text} url={url} render={(target) => <LookupResult target={target} />} />
       ) : (
         <LookupResult key={text} target={parseLookupTarget(text)} />
       )}

@@ -13,6 +13,12 @@ export type LookupTarget =
   | { kind: "change" | "request"; id: string }
   | { kind: "words"; text: string };
 
+/** Returns the edge path of a Sui object ID, or undefined for other text. */
+export function objectPath(pasted: string): string | undefined {
+  const text = pasted.trim();
+  return /^0x[0-9a-fA-F]{64}$/.test(text) ? `/v1/blobs/by-object-id/${text}` : undefined;
+}
+
 export function parseLookupTarget(pasted: string): LookupTarget {
   const text = pasted.trim();
   if (text === "") return { kind: "nothing" };

@@ -59,10 +59,12 @@ async fn route(edge: &Edge, query: DryRunRequest) -> Result<DryRunResult, ServeE
         Err(result) => return (*result).map(|reply| describe_reply(&reply)),
     };
     let mut resolver = resolver_for(edge, &request, &url)?;
+    // The rules for a Sui object are those of its blob.
+    let is_object = matches!(url.target(), Target::Object(_));
     for _ in 0..MAX_STEPS {
         match inspect(edge, &request, &*resolver) {
             Ok(Some(result)) => return Ok(result),
-            Ok(None) if resolver.loads_in_dry_run() => resolver.load().await?,
+            Ok(None) if is_object || resolver.loads_in_dry_run() => resolver.load().await?,
             // Resolving other URLs would fetch content.
             Ok(None) => {
                 let mut result = describe_unresolved(edge, url.target());

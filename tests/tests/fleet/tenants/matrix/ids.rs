@@ -137,6 +137,9 @@ async fn every_form_of_id_follows_its_vault() {
     Box::pin(network.fleet.restart_edge(OWN_EDGE, move |config| config.content.only = own)).await;
     let ann = network.tenant("ann").await;
     let forms = Box::pin(create_forms(&network, &ann)).await;
+    let by_object = forms.iter().find(|form| form.path.contains("by-object-id")).unwrap();
+    let explained = ann.post("/explain", json!({"url": by_object.path})).await;
+    assert_eq!(explained["vault"], "ann", "{explained}");
     let settings = json!({"resizeImages": true, "allowedReferrers": ["app.test"]});
     change(&network, Method::PATCH, "/vaults/ann", settings).await;
 
