@@ -100,6 +100,7 @@ async fn a_private_file_explains_who_serves_its_blob_urls() {
     shell.run("vaults create photos --access private -q").await.done();
     let shown = shell.run("files show fil_1").await.done();
     assert!(shown.contains("your edges refuse it if you stored it first\n"), "{shown}");
+    assert!(!shown.contains("\neu "), "{shown}");
 }
 
 #[tokio::test]

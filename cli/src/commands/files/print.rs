@@ -241,6 +241,10 @@ fn print_fields(
         output.line(&format!("{:<15} {ENCRYPTED_BLOB_URLS}", "blob URLs"))?;
     } else if signed.is_some() && !version.urls.is_empty() {
         output.line(&format!("{:<15} {BLOB_URLS}", "blob URLs"))?;
+        // The control plane omits `blob_url` if edges refuse the ID.
+        if version.blob_url.is_none() {
+            return Ok(());
+        }
     }
     if let Some(url) = &version.blob_url
         && !version.urls.values().any(|regional| regional == url)
