@@ -38,7 +38,7 @@ use tokio::{sync::Semaphore, time::Instant};
 use wcdn_config::Config;
 use wcdn_daemon::congestion::{Rejection, Selection};
 use wcdn_daemon::tls::Certificates;
-use wcdn_proto::{BlobId, NodeId, pb::admin::v1::Check};
+use wcdn_proto::{BlobId, NodeId, pb::admin::v1::Check, walrus_site::WalrusSiteName};
 use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
@@ -68,6 +68,8 @@ pub struct Doctor {
     without_publishers: Check,
     /// `None` if Walrus Sites are disabled.
     full_nodes: Option<FullNodePool>,
+    /// The value of `walrus_sites.allow`. `None` if Walrus Sites are disabled.
+    allowed_walrus_sites: Option<Vec<WalrusSiteName>>,
     /// Present if this host rejected `listen.congestion_control`.
     congestion_rejection: Option<Rejection>,
 }
@@ -89,6 +91,7 @@ pub struct Deployment<'a> {
 impl Doctor {
     pub fn new(config: &Config, tls: Option<&ServerTls>, full_nodes: Option<FullNodePool>) -> Self {
         let connect_timeout = public_urls::TIMEOUT;
+        let sites = &config.walrus_sites;
         Self {
             backups: BackupMonitor::new(&config.backup),
             uploads: UploadMonitor::new(&config.storing),
@@ -100,6 +103,7 @@ impl Doctor {
             is_public_network: config.walrus.network.public().is_some(),
             without_publishers: publishers::without_publishers(config),
             full_nodes,
+            allowed_walrus_sites: sites.is_enabled().then(|| sites.allow.clone()),
             congestion_rejection: None,
         }
     }
@@ -123,6 +127,7 @@ impl Doctor {
             deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
+        let allowed_sites = self.allowed_walrus_sites.as_deref();
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::fetch_edge_clocks_and_settings(nodes, &statuses).await;
@@ -157,7 +162,7 @@ impl Doctor {
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
             Box::pin(warm_vaults::check(store, nodes)),
-            Box::pin(site_pins::check(store, log, &edges.tested)),
+            Box::pin(site_pins::check(store, log, &edges.tested, allowed_sites)),
         );
         let (event_log, drains, master_keys, backups) = tokio::join!(
             Box::pin(event_log::check(store)),

@@ -11,12 +11,15 @@ mod recovery;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::process::Command;
-use wcdn_dev::{Topology, standin::full_node::FullNodeFaults};
+use wcdn_dev::{
+    Topology,
+    standin::{full_node::FullNodeFaults, sites::examples::PAGES},
+};
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
 use wcdn_tests::{
     Fleet, bytes, control_plane::Seat, operator::Operator, program::program, sites,
-    uploader::Uploader,
+    uploader::Uploader, walrus_sites,
 };
 use wcdn_walrus::blob_id;
 
@@ -150,6 +153,8 @@ async fn a_live_site_fails_while_an_edge_rejects_one_of_its_files() {
     let (mut fleet, deployer) = sites::fleet(|topology| {
         topology.regions = 1;
         topology.edge.content.only = Some(Only::Names);
+        walrus_sites::configure(topology);
+        topology.control.walrus_sites.allow = vec![PAGES.to_string().parse().unwrap()];
     })
     .await;
     deployer.create_site("undeployed").await;
@@ -167,7 +172,10 @@ async fn a_live_site_fails_while_an_edge_rejects_one_of_its_files() {
 
     // The home page keeps its pin, but the new file has none.
     deployer.deploy("www", &[("index.html", "home"), ("app.js", "script")]).await;
+    fleet.cluster.standin().unwrap().sites.publish_examples().await.unwrap();
+    walrus_sites::refresh(&fleet.operator(), PAGES).await;
     let report = doctor(&fleet, &[]).await;
+    report.assert("fail", "site-pins", &PAGES.to_string(), "unpinned files");
     report.assert(
         "fail",
         "site-pins",

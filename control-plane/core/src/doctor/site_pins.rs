@@ -6,6 +6,7 @@ use tokio::time::timeout;
 use wcdn_proto::{
     BlobId, ContentId,
     pb::{admin::v1::Check, edge::v1::ManifestFile},
+    walrus_site::WalrusSiteName,
 };
 use wcdn_store::{Store, StoreError, sites::model::Site, vaults::model::VaultScope};
 
@@ -26,15 +27,27 @@ const PAGE_SIZE: u16 = 100;
 const NEXT_STEP: &str = "Set content.only = \"own\" on these edges, and restart them. To keep \"pinned\", \
     run `wcdn cache pins create URL` for each file after every deploy.";
 
-/// Returns a failure for each site whose live deploy has a file that an edge rejects.
-pub(super) async fn check(store: &Store, log: &Log, edges: &[TestedEdge]) -> Vec<Check> {
+/// Returns a failure for each live site with a file that an edge rejects. `allow` is `None` if Walrus Sites are disabled.
+pub(super) async fn check(
+    store: &Store,
+    log: &Log,
+    edges: &[TestedEdge],
+    allow: Option<&[WalrusSiteName]>,
+) -> Vec<Check> {
     let mut checks = Vec::new();
     let restricted = edges.iter().filter(|edge| edge.result.serves_pinned);
     let names = format_name_list(restricted.map(|edge| &edge.registration.node));
     if names.is_empty() {
         return checks;
     }
-    let result = timeout(TIMEOUT, Box::pin(check_sites(store, log, &names, &mut checks))).await;
+    let search = async {
+        check_sites(store, log, &names, &mut checks).await?;
+        match allow {
+            Some(allow) => check_walrus_sites(store, log, &names, allow, &mut checks).await,
+            None => Ok(()),
+        }
+    };
+    let result = timeout(TIMEOUT, Box::pin(search)).await;
     let subject = CheckBuilder::new(CHECK_NAME, "");
     match result {
         Ok(Ok(())) => {}
@@ -78,23 +91,54 @@ async fn check_site(
     let Some(manifest) = Box::pin(store.manifest(&site.live)).await? else { return Ok(None) };
     let state = log.state().read();
     let unpinned = manifest.files.iter().filter(|file| !is_pinned(file, state.pins()));
-    let paths = Vec::from_iter(unpinned.map(|file| &file.path));
+    let paths = Vec::from_iter(unpinned.map(|file| file.path.as_str()));
+    Ok(report_unpinned(&site.name, edge_names, &paths))
+}
+
+/// Checks the Walrus Sites that are on the allow list or have a custom domain. Any viewer can add others.
+async fn check_walrus_sites(
+    store: &Store,
+    log: &Log,
+    edge_names: &str,
+    allow: &[WalrusSiteName],
+    checks: &mut Vec<Check>,
+) -> Result<(), StoreError> {
+    for id in Box::pin(store.pinned_walrus_sites(allow)).await? {
+        if checks.len() >= usize::from(PAGE_SIZE) {
+            break;
+        }
+        let Some(site) = Box::pin(store.walrus_site(&id)).await? else { continue };
+        let manifest = Box::pin(store.walrus_site_manifest(&site.manifest_id)).await?;
+        let Some(manifest) = manifest else { continue };
+        let state = log.state().read();
+        let files = manifest.resources.iter();
+        let unpinned = files.filter(|file| !has_pin(&file.content[..], state.pins()));
+        let paths = Vec::from_iter(unpinned.map(|file| file.path.as_str()));
+        checks.extend(report_unpinned(&id.to_string(), edge_names, &paths));
+    }
+    Ok(())
+}
+
+fn report_unpinned(site: &str, edge_names: &str, paths: &[&str]) -> Option<Check> {
     if paths.is_empty() {
-        return Ok(None);
+        return None;
     }
     let message = format!(
         "content.only = \"pinned\" on {edge_names} rejects {} of the live deploy with 403: {}",
         format_count(paths.len(), "unpinned file"),
         format_name_list(paths)
     );
-    Ok(Some(CheckBuilder::new(CHECK_NAME, &site.name).fail(message, NEXT_STEP)))
+    Some(CheckBuilder::new(CHECK_NAME, site).fail(message, NEXT_STEP))
 }
 
 /// Applies the edge's rule: a file needs a pin of its blob or quilt, and a split file needs one of every part.
 fn is_pinned(file: &ManifestFile, pins: &BTreeSet<BlobId>) -> bool {
-    let has_pin = |id: &[u8]| ContentId::try_from(id).is_ok_and(|id| pins.contains(&id.blob()));
     match file.details.as_ref().and_then(|details| details.split.as_ref()) {
-        Some(split) => split.parts.iter().all(|part| has_pin(&part.id[..])),
-        None => file.file.as_ref().is_some_and(|version| has_pin(&version.content[..])),
+        Some(split) => split.parts.iter().all(|part| has_pin(&part.id[..], pins)),
+        None => file.file.as_ref().is_some_and(|version| has_pin(&version.content[..], pins)),
     }
+}
+
+fn has_pin(content: &[u8], pins: &BTreeSet<BlobId>) -> bool {
+    ContentId::try_from(content).is_ok_and(|id| pins.contains(&id.blob()))
 }
