@@ -109,6 +109,7 @@ impl Said {
             reads: None,
             content_keys: self.content_keys.clone(),
             current_patch: String::new(),
+            ids: None,
             walrus_site_problem: self.sites.problems.get(&asked.vault).map_or(0, |it| *it as i32),
         }
     }

@@ -1,11 +1,13 @@
 //! Reading the entries of the ID index. A vault has one entry per ID, however many of its files have that ID.
 
+use std::collections::BTreeSet;
+
 use prost::Message as _;
 use wcdn_proto::{
-    ContentId, Position,
+    ContentId, Position, QuiltPatchId,
     pb::{
         edge::v1::{ListIdsRequest, ListIdsResponse},
-        event::v1::{IdEntry, IdFile},
+        event::v1::{IdEntry, IdFile, Ids},
     },
 };
 
@@ -21,6 +23,9 @@ use crate::{
 
 /// Maximum number of entries of each kind in a page.
 const PAGE_ENTRIES: u16 = 1_000;
+
+/// Maximum number of files that a lookup returns. A quilt has at most 666 patches, each in any number of vaults.
+const MAX_FILES_PER_LOOKUP: i64 = 10_000;
 
 /// A version that has an ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +43,33 @@ impl Store {
         request: &ListIdsRequest,
     ) -> Result<Option<ListIdsResponse>, StoreError> {
         self.in_turn(FEED_SHARE, self.in_time(self.read_id_page(request))).await
+    }
+
+    /// Returns the entries of an ID and its patches, with the marks of the blobs that contain them. `None` until the first scan has finished.
+    pub async fn id_entries(&self, id: &ContentId) -> Result<Option<Ids>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let select = sqlx::query("SELECT seq FROM head WHERE one = 1 AND has_ids = 1");
+        if select.fetch_optional(&mut *tx).await?.is_none() {
+            return Ok(None);
+        }
+        // A patch ID is its quilt's ID and five more bytes.
+        let mut last = id.to_vec();
+        last.resize(QuiltPatchId::BYTES, u8::MAX);
+        let select = sqlx::query_as(
+            "SELECT DISTINCT id, vault FROM file_ids WHERE id >= $1 AND id <= $2 \
+             AND is_served = 1 ORDER BY id, vault LIMIT $3",
+        );
+        let select = select.bind(id.to_vec()).bind(last).bind(MAX_FILES_PER_LOOKUP);
+        let keys: Vec<EntryKey> = select.fetch_all(&mut *tx).await?;
+        let mut entries = load(&mut tx, &keys).await?;
+        let files = entries.iter().filter_map(|entry| entry.file.as_ref());
+        let present = files.filter_map(|file| ContentId::try_from(&file.content[..]).ok());
+        let mark_key = |id: ContentId| (id.blob().as_bytes().to_vec(), String::new());
+        let mark_keys: BTreeSet<EntryKey> = present.chain([*id]).map(mark_key).collect();
+        let marks = load(&mut tx, &Vec::from_iter(mark_keys)).await?;
+        entries.extend(marks.into_iter().filter(|mark| mark.first_stored));
+        tx.rollback().await?;
+        Ok(Some(Ids { entries }))
     }
 
     /// Returns a version within `scope` that has this ID: one of the file `preferred`, or else the one that edges try first.

@@ -34,6 +34,7 @@ impl NameCache {
             .chain(key_of_problem)
             .chain(request.content_keys.iter().map(|id| NameKey::of_content_key(id)));
         *at >= self.fresh_from()
+            && response.ids.as_ref().is_none_or(|ids| self.ids.is_current(ids))
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
             && keys.all(|key| self.files.is_unchanged_since(&key, *at))
     }
@@ -45,6 +46,7 @@ impl NameCache {
             cached.is_some_and(|cached| cached.leads_to.is_some() && self.is_fresh(cached.at))
         };
         response.entries().any(|(key, entry)| entry.leads_to.is_some() && !is_cached(&key))
+            || response.ids.as_ref().is_some_and(|ids| self.ids.adds_file(ids))
     }
 
     /// Returns the cached settings of a vault or a site's host name, unless they are stale.
@@ -102,6 +104,9 @@ impl NameCache {
         let LookupResponse { request, at, .. } = response;
         if !request.former_patch.is_empty() {
             return self.cache_current_patch(response);
+        }
+        if let Some(ids) = &response.ids {
+            return self.ids.cache_lookup(ids);
         }
         if let Some(problem) = response.problem {
             return self.cache_problem(&request.vault, problem, *at);

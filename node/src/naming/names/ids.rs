@@ -5,6 +5,8 @@
 //! serve an ID that it had withdrawn.
 
 mod checkpoint;
+mod looked_up;
+mod overflow;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -21,8 +23,9 @@ use wcdn_types::{
     pb::event::v1::{FileDetails, IdEntry},
 };
 
+pub(super) use self::looked_up::LookedUpIds;
 pub(crate) use self::table::IdHolder;
-use self::table::Table;
+use self::{looked_up::MAX_CACHED_LOOKUPS, table::Table};
 use super::{FileVersion, recent::RecentlyUsedCache};
 use crate::event_log::Log;
 
@@ -38,8 +41,9 @@ pub(crate) struct IdIndex {
     log: Arc<Log>,
     is_enabled: bool,
     table: RwLock<Table>,
-    /// The versions of recently requested files, by the serial number of their holder.
-    versions: RecentlyUsedCache<u64, Arc<FileVersion>>,
+    /// The versions of recently requested files, by the address of their holder. Keeping the holder keeps that address unique.
+    versions: RecentlyUsedCache<usize, (Arc<IdHolder>, Arc<FileVersion>)>,
+    lookups: RecentlyUsedCache<ContentId, Arc<LookedUpIds>>,
     changed: Notify,
     /// Whether a listing has failed since the last gap.
     has_failed: AtomicBool,
@@ -48,12 +52,14 @@ pub(crate) struct IdIndex {
 }
 
 /// The index's knowledge of one ID.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct IndexedId {
     /// The vaults' files with the ID, the earliest first.
     pub(crate) holders: Vec<Arc<IdHolder>>,
     /// Whether this deployment first stored the blob, or the quilt that contains the patch.
     pub(crate) is_first_stored: bool,
+    /// Whether the ID may have more entries, which did not fit in the index.
+    pub(crate) is_partial: bool,
 }
 
 impl IdIndex {
@@ -69,6 +75,7 @@ impl IdIndex {
                 stale_before,
             )),
             versions: RecentlyUsedCache::new(MAX_CACHED_VERSIONS),
+            lookups: RecentlyUsedCache::new(MAX_CACHED_LOOKUPS),
             changed: Notify::new(),
             has_failed: AtomicBool::new(false),
             is_dirty: AtomicBool::new(false),
@@ -76,12 +83,7 @@ impl IdIndex {
     }
 
     pub(crate) fn find(&self, id: &ContentId) -> IndexedId {
-        if !self.is_enabled {
-            return IndexedId::default();
-        }
-        let (mut holders, is_first_stored) = self.table.read().find(id);
-        holders.sort_by(|a, b| (a.created_at_ms, &a.vault).cmp(&(b.created_at_ms, &b.vault)));
-        IndexedId { holders, is_first_stored }
+        self.table.read().find(id)
     }
 
     /// Returns whether a vault has this blob, or one of its patches.
@@ -100,8 +102,9 @@ impl IdIndex {
     }
 
     /// Returns the version that `holder` has under `id`. Its `ETag` has that ID, even if Walrus stores it under another.
-    pub(crate) fn version(&self, id: &ContentId, holder: &IdHolder) -> Arc<FileVersion> {
-        if let Some(version) = self.versions.find(&holder.serial) {
+    pub(crate) fn version(&self, id: &ContentId, holder: &Arc<IdHolder>) -> Arc<FileVersion> {
+        let address = Arc::as_ptr(holder).addr();
+        if let Some((_, version)) = self.versions.find(&address) {
             return version;
         }
         let media_type = match &*holder.media_type {
@@ -117,13 +120,13 @@ impl IdIndex {
         let details = FileDetails { etag_id: id.to_vec().into(), ..FileDetails::default() };
         let version = FileVersion::with_details(Some(&file), &details);
         let version = Arc::new(version.unwrap_or_else(|| FileVersion::from(&file)));
-        self.versions.insert_if(holder.serial, Arc::clone(&version), |_| true);
+        self.versions.insert_if(address, (Arc::clone(holder), Arc::clone(&version)), |_| true);
         version
     }
 
-    /// Returns whether an ID that the index lacks belongs to no vault.
+    /// Returns whether an ID that the index lacks, and that is not partial, belongs to no vault.
     pub(crate) fn is_complete(&self) -> bool {
-        self.log.positions.trusts_caches() && self.table.read().is_complete()
+        self.log.positions.trusts_caches() && self.table.read().is_listed()
     }
 
     /// Returns whether a starting edge has nothing to wait for: the index is listed, or cannot be listed now.

@@ -246,8 +246,11 @@ impl NameCache {
                 charge.inspect(|charge| charge.spend());
                 LookupOutcome::NothingNew
             }
-            // Peers never share content keys or patch IDs.
-            None if !request.content_keys.is_empty() || is_patch_lookup(&request) => {
+            // Peers never share content keys or IDs.
+            None if !request.content_keys.is_empty()
+                || is_patch_lookup(&request)
+                || !request.id.is_empty() =>
+            {
                 LookupOutcome::NoResponse
             }
             None => {

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use wcdn_types::{
-    Name, NameKey, Position, QuiltPatchId,
+    ContentId, Name, NameKey, Position, QuiltPatchId,
     pb::edge::v1::{
         FindNamesRequest, FindNamesResponse, KeyReads, SealedContentKey, WalrusSiteProblem,
     },
     walrus_site::subdomain_of_lookup_name,
 };
 
-use super::{FileVersion, NameEntry, ReadPermission, VaultSettings};
+use super::{FileVersion, NameEntry, ReadPermission, VaultSettings, ids::LookedUpIds};
 
 /// A lookup result, valid at least up to its log position.
 #[derive(Debug)]
@@ -29,6 +29,8 @@ pub(crate) struct LookupResponse {
     pub(crate) problem: Option<WalrusSiteProblem>,
     /// The current ID of the requested former patch, if its file has been repacked.
     pub(super) current_patch: Option<QuiltPatchId>,
+    /// The entries of the requested ID.
+    pub(super) ids: Option<Arc<LookedUpIds>>,
 }
 
 impl LookupResponse {
@@ -40,6 +42,10 @@ impl LookupResponse {
             let problem = parse_problem(&request, response.walrus_site_problem);
             let negative = problem.is_none().then(|| (NameKey::of_vault(&request.vault), None));
             let names = negative.into_iter().collect();
+            let ids = match ContentId::try_from(&request.id[..]) {
+                Ok(id) => Some(Arc::new(LookedUpIds::new(id, &response.ids?.entries, at))),
+                Err(_) => None,
+            };
             return Some(Self {
                 request,
                 at,
@@ -49,6 +55,7 @@ impl LookupResponse {
                 permission: None,
                 problem,
                 current_patch: response.current_patch.parse().ok(),
+                ids,
             });
         };
         let name = |name: &_| {
@@ -67,6 +74,7 @@ impl LookupResponse {
             permission: response.reads,
             problem: None,
             current_patch: None,
+            ids: None,
         })
     }
 

@@ -95,6 +95,7 @@ fn answer(question: &FindNamesRequest, at: Position, version: u8) -> FindNamesRe
         reads: Some(KeyReads { reads: true, until_ms: 0 }),
         walrus_site_problem: 0,
         current_patch: String::new(),
+        ids: None,
         content_keys: Vec::new(),
     }
 }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use wcdn_types::{KeyId, NameKey, pb::edge::v1::FindNamesRequest};
+use wcdn_types::{BlobId, ContentId, KeyId, NameKey, pb::edge::v1::FindNamesRequest};
 
 use super::{
-    ContentKeyError, DecryptionKey, FileVersion, LookupResponse, NameCache, NameEntry,
-    VaultSettings, read_permission_key, version::Encryption,
+    ContentKeyError, DecryptionKey, FileVersion, IndexedId, LookupResponse, NameCache, NameEntry,
+    VaultSettings, ids::LookedUpIds, read_permission_key, version::Encryption,
 };
 use crate::clients::Account;
 
@@ -89,6 +89,25 @@ impl<'n> NameCacheView<'n> {
         self.find_vault(id)
     }
 
+    /// Returns the entries of an ID: those of a lookup if the index has only some, and otherwise those of the index.
+    pub(crate) fn find_id(&self, id: &ContentId) -> IndexedId {
+        let indexed = self.names.ids.find(id);
+        if indexed.is_partial
+            && let Some(ids) = self.looked_up_ids(id)
+        {
+            return ids.table.find(id);
+        }
+        indexed
+    }
+
+    /// Returns whether a vault has this blob, or one of its patches.
+    pub(crate) fn has_file_in(&self, blob: &BlobId) -> bool {
+        self.names.ids.has_file_in(blob)
+            || self
+                .looked_up_ids(&ContentId::Blob(*blob))
+                .is_some_and(|ids| ids.table.has_file_in(blob))
+    }
+
     /// Resolves an NFC-normalized path in a vault.
     pub(crate) fn find_file(
         &self,
@@ -159,6 +178,14 @@ impl<'n> NameCacheView<'n> {
                 permission.until_ms.map_or(NameResolution::NotFound, NameResolution::Found)
             }
         }
+    }
+
+    fn looked_up_ids(&self, id: &ContentId) -> Option<Arc<LookedUpIds>> {
+        let mut own = self.current_responses().filter_map(|response| response.ids.as_ref());
+        own.find(|ids| ids.covers(id)).cloned().or_else(|| {
+            let cached = |id| self.names.ids.cached_lookup(&id);
+            cached(*id).or_else(|| cached(ContentId::Blob(id.blob())))
+        })
     }
 
     fn resolve(&self, key: &NameKey) -> NameResolution<Arc<FileVersion>> {

@@ -17,8 +17,8 @@ use crate::{
     replication::{Progress, Replica, Schedule, SyncError},
 };
 
-const FULL_PROBLEM: &str =
-    "not all IDs fit in names.id_memory; raise that setting, and restart the edge";
+const FULL_PROBLEM: &str = "not all IDs fit in names.id_memory, so some requests by ID need a \
+    control plane; raise that setting, and restart the edge";
 
 /// The source of the ID index.
 #[derive(Debug)]

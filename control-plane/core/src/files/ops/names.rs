@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wcdn_proto::{
-    BlobId, KeyId, Name, NameKey, QuiltPatchId,
+    BlobId, ContentId, KeyId, Name, NameKey, QuiltPatchId,
     pb::{admin::v1 as admin, edge::v1 as edge},
 };
 use wcdn_store::{
@@ -56,8 +56,16 @@ pub async fn lookup_names(
     walrus_sites: &WalrusSites,
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
-    let edge::FindNamesRequest { vault, paths, file, version, key_id, content_keys, former_patch } =
-        request;
+    let edge::FindNamesRequest {
+        vault,
+        paths,
+        file,
+        version,
+        key_id,
+        content_keys,
+        former_patch,
+        id,
+    } = request;
     check_lookup_limits(&vault, &content_keys)?;
     check_lookup_limits(&vault, &paths)?;
     let key = match key_id.as_str() {
@@ -71,6 +79,10 @@ pub async fn lookup_names(
     let store = &records.store;
     // Take the position before reading the database, so that no later event is older than the response.
     let position = Some(records.log.state().read().position().into());
+    if let Ok(id) = ContentId::try_from(&id[..]) {
+        let ids = store.in_time(store.id_entries(&id)).await?;
+        return Ok(edge::FindNamesResponse { position, ids, ..Default::default() });
+    }
     if !former_patch.is_empty() {
         let current_patch = lookup_current_patch(records, &former_patch).await?;
         return Ok(edge::FindNamesResponse { position, current_patch, ..Default::default() });

@@ -1,7 +1,7 @@
 //! Encoding of the ID index, for the state directory and for new peers. Call these functions on a blocking thread.
 //!
 //! ```text
-//! checkpoint = epoch | seq | is complete (1) | length-delimited messages wcdn.event.v1.IdEntry
+//! checkpoint = epoch | seq | flags (1) | overflow filter, if flagged | length-delimited messages wcdn.event.v1.IdEntry
 //! ```
 //!
 //! The entries are valid at least up to that position. An incomplete index keeps only its first-stored marks.
@@ -11,7 +11,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use prost::Message as _;
 use wcdn_types::{Position, pb::event::v1::IdEntry};
 
-use super::IdIndex;
+use super::{
+    IdIndex,
+    overflow::{FILTER_BYTES, Overflow},
+};
+
+/// Flag for a checkpoint whose files are valid.
+const IS_COMPLETE: u8 = 1;
+
+/// Flag for a checkpoint with an overflow filter.
+const HAS_OVERFLOW: u8 = 2;
 
 /// Number of entries that are encoded under one lock. Requests would otherwise queue behind a waiting event.
 const ENTRIES_PER_LOCK: usize = 256;
@@ -25,15 +34,19 @@ impl IdIndex {
         // Read the position first: whatever is read afterwards is valid at least up to it.
         let applied = self.log.positions.applied();
         let table = self.table.read();
-        if !table.is_listed() && table.entry_count() == 0 {
+        if !table.is_listed() && table.entry_count() == 0 && table.overflow.is_none() {
             return false;
         }
-        let was_complete = table.is_complete();
+        let was_complete = table.is_listed();
         let at = applied.max(table.stale_before);
-        drop(table);
         bytes.extend([at.epoch, at.seq].map(u64::to_le_bytes).as_flattened());
         let flag = bytes.len();
         bytes.push(0);
+        if let Some(overflow) = &table.overflow {
+            bytes[flag] = HAS_OVERFLOW;
+            bytes.extend_from_slice(overflow.filter());
+        }
+        drop(table);
         let mut after = None;
         loop {
             let table = self.table.read();
@@ -46,7 +59,9 @@ impl IdIndex {
             }
             if after == start {
                 let has_new_gap = table.stale_before > at;
-                bytes[flag] = u8::from(was_complete && table.is_complete() && !has_new_gap);
+                if was_complete && !has_new_gap {
+                    bytes[flag] |= IS_COMPLETE;
+                }
                 return true;
             }
         }
@@ -84,9 +99,16 @@ impl IdIndex {
         let (seq, rest) = rest.split_first_chunk::<8>()?;
         let (flag, mut rest) = rest.split_first()?;
         let saved = Position { epoch: u64::from_le_bytes(*epoch), seq: u64::from_le_bytes(*seq) };
-        let valid_at = accept(saved).filter(|_| *flag == 1);
+        let valid_at = accept(saved).filter(|_| flag & IS_COMPLETE != 0);
         if !self.is_enabled {
             return Some(());
+        }
+        let has_overflow = flag & HAS_OVERFLOW != 0;
+        if has_overflow {
+            let filter;
+            (filter, rest) = rest.split_first_chunk::<FILTER_BYTES>()?;
+            let changed_at = valid_at.map_or(Position::ORIGIN, |_| saved);
+            self.table.write().overflow = Some(Overflow::new(Some(filter), changed_at));
         }
         while !rest.is_empty() {
             let entry = IdEntry::decode_length_delimited(&mut rest).ok()?;
@@ -96,7 +118,10 @@ impl IdIndex {
         }
         if let Some(at) = valid_at {
             let mut table = self.table.write();
-            table.finish_listing(at);
+            // The entries that did not fit may fit now, so the index is listed again. It is usable meanwhile.
+            if !has_overflow {
+                table.finish_listing(at);
+            }
             table.settle(at);
         }
         Some(())

@@ -12,6 +12,8 @@ use wcdn_types::{
     pb::event::v1::{IdEntry, IdFile, IdKind},
 };
 
+use super::{IndexedId, overflow::Overflow};
+
 /// The vault number of the entry that marks a blob as first stored.
 const NO_VAULT: u32 = 0;
 
@@ -26,8 +28,6 @@ pub(crate) struct IdHolder {
     pub(super) media_type: Arc<str>,
     /// The ID on Walrus, if it is another one.
     pub(super) content: Option<Box<ContentId>>,
-    /// A number that no other holder in this process has.
-    pub(super) serial: u64,
 }
 
 /// An ID and a vault. A quilt's patches follow the quilt, and integers compare faster than bytes.
@@ -46,9 +46,9 @@ struct Entry {
     holder: Option<Arc<IdHolder>>,
 }
 
-/// A table without eviction. Once it is full, it only updates and removes entries.
+/// A table without eviction. Once it is full, it only updates and removes entries, and records the blobs of new ones.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(in crate::names) struct Table {
     entries: BTreeMap<Key, Entry>,
     capacity: usize,
     /// The removals after `settled_at`, which an earlier event or page must not undo.
@@ -56,14 +56,18 @@ pub(super) struct Table {
     vault_numbers: HashMap<Arc<str>, u32>,
     /// The vault IDs and media types that holders share.
     texts: HashSet<Arc<str>>,
-    last_serial: u64,
     /// The end of the latest gap in the log.
     pub(super) stale_before: Position,
     /// The table reflects all events up to this position, or knows that it is stale.
     pub(super) settled_at: Position,
+    /// The position of the latest change.
+    changed_at: Position,
     /// The start of the latest complete listing.
     listed_at: Position,
+    /// Whether an entry did not fit since the latest listing became due.
     pub(super) has_overflowed: bool,
+    /// Kept until a listing fits, so that a gap does not forget these blobs.
+    pub(super) overflow: Option<Overflow>,
 }
 
 impl Key {
@@ -96,16 +100,17 @@ impl Table {
             removed: HashMap::new(),
             vault_numbers: HashMap::new(),
             texts: HashSet::new(),
-            last_serial: 0,
             stale_before,
             settled_at: Position::ORIGIN,
+            changed_at: Position::ORIGIN,
             listed_at: Position::ORIGIN,
             has_overflowed: false,
+            overflow: None,
         }
     }
 
     /// Returns an ID's holders that are not stale, and whether its blob is marked as first stored.
-    pub(super) fn find(&self, id: &ContentId) -> (Vec<Arc<IdHolder>>, bool) {
+    pub(in crate::names) fn find(&self, id: &ContentId) -> IndexedId {
         let start = Key::new(id, NO_VAULT);
         let mut holders: Vec<Arc<IdHolder>> = Vec::new();
         let mut is_first_stored = false;
@@ -116,18 +121,27 @@ impl Table {
             is_first_stored |= key.vault == NO_VAULT;
             holders.extend(self.usable_holder(entry).cloned());
         }
-        if let ContentId::Patch(patch) = id {
-            // A stable ID or a former patch ID also stands for the content in the file's present quilt.
-            let present = holders.iter().filter_map(|holder| holder.content.as_deref());
-            let mut quilts = present.map(ContentId::blob).chain([patch.quilt()]);
-            is_first_stored = quilts.any(|quilt| {
+        holders.sort_by(|a, b| (a.created_at_ms, &a.vault).cmp(&(b.created_at_ms, &b.vault)));
+        // A stable ID or a former patch ID also stands for the content in the file's present quilt.
+        let present = holders.iter().filter_map(|holder| holder.content.as_deref());
+        let mut blobs = present.map(ContentId::blob).chain([id.blob()]);
+        if let ContentId::Patch(_) = id {
+            is_first_stored = blobs.clone().any(|quilt| {
                 self.entries.contains_key(&Key::new(&ContentId::Blob(quilt), NO_VAULT))
             });
         }
-        (holders, is_first_stored)
+        let is_partial =
+            self.overflow.as_ref().is_some_and(|overflow| blobs.any(|it| overflow.contains(&it)));
+        IndexedId { holders, is_first_stored, is_partial }
     }
 
-    pub(super) fn has_file_in(&self, blob: &BlobId) -> bool {
+    /// Returns whether entries that were read at `at` still hold for a blob that may not have fit.
+    pub(super) fn is_unchanged_since(&self, blob: &BlobId, at: Position) -> bool {
+        at >= self.stale_before
+            && self.overflow.as_ref().is_none_or(|it| it.is_unchanged_since(blob, at))
+    }
+
+    pub(in crate::names) fn has_file_in(&self, blob: &BlobId) -> bool {
         let start = Key::new(&ContentId::Blob(*blob), NO_VAULT);
         let mut entries = self.entries.range(start..).take_while(|(key, _)| key.blob == start.blob);
         entries.any(|(_, entry)| self.usable_holder(entry).is_some())
@@ -142,14 +156,14 @@ impl Table {
         self.listed_at >= self.stale_before
     }
 
-    pub(super) fn is_complete(&self) -> bool {
-        self.is_listed() && !self.has_overflowed
-    }
-
     /// Inserts, replaces or removes an entry, unless a later change to it is known. A malformed entry is ignored.
     pub(super) fn apply(&mut self, wire: &IdEntry, at: Position) {
         let Ok(id) = ContentId::try_from(&wire.id[..]) else { return };
         let key = Key::new(&id, self.vault_number(&wire.vault));
+        self.changed_at = self.changed_at.max(at);
+        if let Some(overflow) = &mut self.overflow {
+            overflow.record_change(&id.blob(), at);
+        }
         let inserted_at = self.entries.get(&key).map(|entry| entry.at);
         if inserted_at.or_else(|| self.removed.get(&key).copied()).is_some_and(|known| known > at) {
             return;
@@ -163,9 +177,12 @@ impl Table {
                 return;
             }
         };
-        // A mark without its files would refuse public content, so nothing is added after the first entry that did not fit.
+        // A dropped entry leaves no position, so a late event could add an outdated one. Nothing is added until the next listing.
         if inserted_at.is_none() && (self.has_overflowed || self.entries.len() >= self.capacity) {
             self.has_overflowed = true;
+            let overflow =
+                self.overflow.get_or_insert_with(|| Overflow::new(None, self.changed_at));
+            overflow.insert(&id.blob());
             return;
         }
         self.entries.insert(key, Entry { at, holder });
@@ -182,6 +199,7 @@ impl Table {
         if started_at >= stale_before {
             self.listed_at = started_at;
             self.entries.retain(|_, entry| entry.at >= stale_before);
+            self.overflow.take_if(|_| !self.has_overflowed);
         }
     }
 
@@ -235,7 +253,6 @@ impl Table {
     }
 
     fn new_holder(&mut self, vault: &str, file: &IdFile) -> Arc<IdHolder> {
-        self.last_serial += 1;
         Arc::new(IdHolder {
             vault: self.intern(vault),
             kind: file.kind(),
@@ -244,7 +261,6 @@ impl Table {
             created_at_ms: file.created_at_ms,
             media_type: self.intern(&file.media_type),
             content: ContentId::try_from(&file.content[..]).ok().map(Box::new),
-            serial: self.last_serial,
         })
     }
 }

@@ -44,7 +44,7 @@ fn vaults(index: &IdIndex, id: ContentId) -> Vec<String> {
 }
 
 fn is_complete(index: &IdIndex) -> bool {
-    index.table.read().is_complete()
+    index.table.read().is_listed()
 }
 
 #[test]
@@ -103,15 +103,38 @@ fn a_checkpoint_from_before_the_journal_keeps_only_its_marks() {
     }
 }
 
-#[test]
-fn a_full_index_is_incomplete_and_still_withdraws_what_it_has() {
+fn full() -> IdIndex {
     let index = empty(2);
     assert!(index.insert_page(&[file(blob(1), "a", 1), mark(blob(1)), mark(blob(2))], at(1)));
     index.finish_listing(at(1));
-    assert!(index.is_full() && !is_complete(&index) && !index.needs_listing());
+    index
+}
+
+#[test]
+fn a_full_index_knows_which_ids_need_a_lookup() {
+    let index = full();
+    assert!(index.is_full() && is_complete(&index) && !index.needs_listing());
+    let looked_up = LookedUpIds::new(blob(2), &[mark(blob(2))], at(1));
     index.apply_event(&[removal(blob(1), "a"), mark(blob(3))], at(2));
     assert!(vaults(&index, blob(1)).is_empty() && index.find(&blob(1)).is_first_stored);
-    assert!(!index.find(&blob(3)).is_first_stored);
+    assert_eq!([1, 2, 3, 4].map(|n| index.find(&blob(n)).is_partial), [false, true, true, false]);
+
+    assert!(index.is_current(&looked_up));
+    index.apply_event(&[removal(blob(2), "a")], at(3));
+    assert!(!index.is_current(&looked_up));
+}
+
+#[test]
+fn a_full_index_is_usable_after_a_restart_and_recovers_with_more_memory() {
+    let restored = empty(100);
+    restored.restore(&full().export(), at(1)).unwrap();
+    assert_eq!(vaults(&restored, blob(1)), ["a"]);
+    assert!(restored.find(&blob(2)).is_partial && restored.needs_listing());
+
+    assert!(restored.insert_page(&[file(blob(1), "a", 1), mark(blob(1)), mark(blob(2))], at(1)));
+    restored.finish_listing(at(1));
+    let found = restored.find(&blob(2));
+    assert!(found.is_first_stored && !found.is_partial && !restored.is_full());
 }
 
 proptest! {

@@ -76,8 +76,10 @@ pub(in crate::edge) fn check_root(
     blob: &BlobId,
 ) -> Result<(), ServeError> {
     let ids = &edge.names.ids;
-    let may_resolve = ids.has_file_in(blob)
-        || !needs_vault(edge, blob, ids.find(&ContentId::Blob(*blob)).is_first_stored)
+    let indexed = ids.find(&ContentId::Blob(*blob));
+    let may_resolve = indexed.is_partial
+        || ids.has_file_in(blob)
+        || !needs_vault(edge, blob, indexed.is_first_stored)
         || api_key::is_internal_read(edge, &request.headers);
     if may_resolve { Ok(()) } else { Err(refuse(edge)) }
 }

@@ -33,7 +33,7 @@ pub(super) struct IdUrl<'a, R> {
     request: &'a Request,
     url: R,
     view: NameCacheView<'a>,
-    /// The error of a vault's lookup. No further vault is looked up.
+    /// The error of a lookup. Nothing further is looked up.
     lookup_error: Option<ServeError>,
     /// The index of the quilt, if the URL names a whole one.
     quilt_index: Option<Arc<CachedQuiltIndex>>,
@@ -44,6 +44,7 @@ enum Stop {
     Failed(ServeError),
     LoadUrl,
     LookUpVault(Arc<str>),
+    LookUpId(ContentId),
     LoadQuiltIndex(BlobId),
 }
 
@@ -86,7 +87,8 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
         // The `ETag` of a variant must not reveal the current ID.
         if let ResourceKind::Repacked(former) = &resource.kind
             && let FormerFile::Patch(former) = **former
-            && !self.edge.names.ids.find(&ContentId::Patch(former)).holders.is_empty()
+            && let indexed = self.view.find_id(&ContentId::Patch(former))
+            && (indexed.is_partial || !indexed.holders.is_empty())
         {
             id = ContentId::Patch(former);
         }
@@ -113,17 +115,20 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
     /// Returns the vault's part in the response for `id`.
     fn authorize(&self, id: ContentId, may_resize: bool) -> Result<IdVault, Stop> {
         let Self { edge, request, .. } = *self;
-        let IndexedId { holders, is_first_stored } = edge.names.ids.find(&id);
+        let IndexedId { holders, is_first_stored, is_partial } = self.view.find_id(&id);
         let needs_vault = || by_id::needs_vault(edge, &id.blob(), is_first_stored);
-        if (holders.is_empty() && !needs_vault())
+        if (holders.is_empty() && !is_partial && !needs_vault())
             || api_key::is_internal_read(edge, &request.headers)
         {
             return Ok(IdVault::None);
         }
         let mut selection = self.select(&id, &holders, may_resize)?;
+        if is_partial && selection.is_err() {
+            return Err(self.lookup_error.clone().map_or(Stop::LookUpId(id), Stop::Failed));
+        }
         if let ContentId::Blob(quilt) = id
             && holders.is_empty()
-            && edge.names.ids.has_file_in(&quilt)
+            && self.view.has_file_in(&quilt)
         {
             selection = self.select_for_quilt(quilt)?;
         }
@@ -165,7 +170,7 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
         let mut first = None;
         for patch in cached.index.patches() {
             let id = ContentId::Patch(patch.id(quilt));
-            match self.select(&id, &self.edge.names.ids.find(&id).holders, false)? {
+            match self.select(&id, &self.view.find_id(&id).holders, false)? {
                 Ok(file) => first = first.or(Some(file)),
                 refused => return Ok(refused),
             }
@@ -183,7 +188,7 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
     fn try_vault(
         &self,
         id: &ContentId,
-        holder: &IdHolder,
+        holder: &Arc<IdHolder>,
         resizes: bool,
     ) -> Result<Selection, Stop> {
         let Self { edge, request, .. } = *self;
@@ -220,10 +225,9 @@ impl<'a, R: Resolver> IdUrl<'a, R> {
         Ok(Ok(file))
     }
 
-    /// Looks up a vault whose settings are in neither the replica nor its latest event.
-    async fn look_up(&mut self, vault: Arc<str>) {
+    /// Looks up a vault whose settings are in neither the replica nor its latest event, or an ID that did not fit in the index.
+    async fn look_up(&mut self, query: FindNamesRequest) {
         let Self { edge, request, .. } = *self;
-        let query = FindNamesRequest { vault: vault.to_string(), ..FindNamesRequest::default() };
         let charge = || {
             edge.fills.charge_lookup(request.account()).map_err(|error| ServeError::from(&error))
         };
@@ -250,7 +254,14 @@ impl<R: Resolver> Resolver for IdUrl<'_, R> {
             match stop {
                 None | Some(Stop::Failed(_)) => {}
                 Some(Stop::LoadUrl) => self.url.load().await?,
-                Some(Stop::LookUpVault(vault)) => self.look_up(vault).await,
+                Some(Stop::LookUpVault(vault)) => {
+                    let vault = vault.to_string();
+                    self.look_up(FindNamesRequest { vault, ..FindNamesRequest::default() }).await;
+                }
+                Some(Stop::LookUpId(id)) => {
+                    let id = id.to_vec().into();
+                    self.look_up(FindNamesRequest { id, ..FindNamesRequest::default() }).await;
+                }
                 Some(Stop::LoadQuiltIndex(quilt)) => {
                     let listing = edge.quilts.list(quilt, request.account(), edge.patience);
                     self.quilt_index = Some(Box::pin(listing).await?);

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_node::config::Only;
-use wcdn_proto::QuiltPatchId;
+use wcdn_proto::{ByteSize, QuiltPatchId};
 use wcdn_tests::{client::Reply, decimal_id, eventually};
 
 use super::store_bytes;
@@ -126,6 +126,36 @@ async fn change(network: &Network, method: Method, path: &str, body: Value) {
     changed(&network.fleet, &network.operator.rest, (method, path), &body).await;
 }
 
+async fn restart_with_id_memory(network: &mut Network, memory: ByteSize) {
+    for edge in [OWN_EDGE, OPEN_EDGE] {
+        Box::pin(network.fleet.restart_edge(edge, move |config| config.names.id_memory = memory))
+            .await;
+    }
+}
+
+/// Checks that edges whose index has no capacity apply the same rules, and that they recover with more memory.
+async fn check_full_index(network: &mut Network, forms: &[Form], referrer: &str) {
+    restart_with_id_memory(network, ByteSize::new(0)).await;
+    let added = network.operator.store("ann", "g.txt", "added to a full index").await;
+    network.fleet.operator().barrier().await;
+    let added = [Form::new(format!("/cdn/{}", text(&added["blobId"])))];
+    for form in forms.iter().chain(&added) {
+        for edge in [OWN_EDGE, OPEN_EDGE] {
+            let reply = form.get(network, edge, referrer).await;
+            assert_eq!(reply.status, 200, "{}: {reply:?}", form.path);
+        }
+    }
+    assert_refused(network, forms, "https://other.test/", 403).await;
+    network.operator.run("files delete ann/g.txt --wait").await;
+    assert_refused(network, &added, referrer, 403).await;
+
+    restart_with_id_memory(network, ByteSize::mib(1)).await;
+    for edge in [OWN_EDGE, OPEN_EDGE] {
+        let is_refused = async || added[0].get(network, edge, referrer).await.status == 403;
+        eventually("the edge has listed the index again", is_refused).await;
+    }
+}
+
 #[tokio::test]
 async fn every_form_of_id_follows_its_vault() {
     let mut network = Network::start(Database::Sqlite, |topology| {
@@ -180,6 +210,8 @@ async fn every_form_of_id_follows_its_vault() {
     network.operator = Account::new(&network.fleet, &network.operator.rest.key);
     change(&network, Method::POST, "/limits/resume", json!({"owner": "ann"})).await;
     assert_eq!(forms[0].get(&network, OWN_EDGE, app).await.body, STYLE);
+
+    Box::pin(check_full_index(&mut network, &forms, app)).await;
 
     network.operator.run("vaults delete ann --files --wait").await;
     assert_refused(&network, &forms, app, 403).await;
