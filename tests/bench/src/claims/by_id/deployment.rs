@@ -49,8 +49,6 @@ impl Deployment {
              [[origin]]\nname = \"origin-1\"\nurl = \"http://127.0.0.1:{origin}\"\n"
         );
         let control_plane = ControlPlane::start_binary(&binary, home.path(), &tables)?;
-        // An import reads its blobs through an edge if there is one, which would fill that edge's cache.
-        runtime.block_on(import(&control_plane, files))?;
 
         let nodes: Vec<_> = simulator.storage_node_urls.iter().map(BaseUrl::to_string).collect();
         let tables = format!(
@@ -62,6 +60,8 @@ impl Deployment {
         );
         let setup = Setup { origins: vec![origin], tables: &tables, is_pinned: true };
         let edge = Edge::launch_binary(edge_binary, &[], &setup, None)?;
+        // An import needs an edge to verify each blob's size.
+        runtime.block_on(import(&control_plane, files))?;
         Ok(Self { edge, control_plane, _home: home })
     }
 }
