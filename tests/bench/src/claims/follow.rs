@@ -33,9 +33,6 @@ const NEW_BLOBS: u64 = 5;
 /// Storage term of every blob. It is too long for an expiry alert.
 const EPOCHS: u32 = 30;
 
-/// A first scan also reads the transactions of the last 40 checkpoints, or 10 s. The seeded ones must be older.
-const SEED_AGE: Duration = Duration::from_secs(12);
-
 const IDLE_TIME: Duration = Duration::from_secs(60);
 const QUICK_IDLE_TIME: Duration = Duration::from_secs(15);
 
@@ -97,7 +94,6 @@ impl<'a> Network<'a> {
     fn measure(&self, is_quick: bool) -> anyhow::Result<Figures> {
         let blobs = if is_quick { QUICK_BLOBS } else { BLOBS };
         self.simulator.wallets.seed(OWNER, blobs, EPOCHS)?;
-        pause(SEED_AGE);
         let vault = json!({"name": "wallet", "access": "public"});
         self.call(Method::POST, "/vaults", vault.to_string())?;
         let memory_before = self.edge_memory()?;
