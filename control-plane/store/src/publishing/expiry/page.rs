@@ -35,7 +35,7 @@ const MAX_SEARCHED_FILES: i64 = 20_000;
 /// The blobs that share an end epoch. Cohorts sort by urgency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Cohort {
-    /// Blobs that expired at this epoch although they were meant to renew.
+    /// Blobs that expired at this epoch and keep their names: those that were meant to renew, and imports.
     Recoverable(u32),
     /// Certified blobs that end at this epoch. 0 stands for links whose end is unknown.
     Certified(u32),
