@@ -66,6 +66,12 @@ async fn an_edge_is_a_drop_in_aggregator() {
     let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 5_000);
     let id = fleet.store(body.clone()).await;
+    let far = fleet.get(&format!("/v1/blobs/{id}/byte-range?start={}&length=1", 1_u64 << 40)).await;
+    assert!(
+        far.json()["error"]["message"].as_str().unwrap().ends_with("blob size is 5000"),
+        "{far:?}"
+    );
+    assert_eq!(fleet.fetches(&id).await, 0, "storage nodes know the length");
     let blob = fleet.get(&format!("/v1/blobs/{id}?strict_consistency_check=true&cb=1")).await;
     assert_eq!((blob.status, blob.body), (StatusCode::OK, body.clone()));
     let part = fleet.get(&format!("/v1/blobs/{id}/byte-range?start=10&length=20")).await;

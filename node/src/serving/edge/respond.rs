@@ -272,8 +272,8 @@ fn with_exact_range(
     let Range { start, end } = range;
     let length = content.length;
     let Resolved::Single(range) = ByteSelection::Exact(range).resolve(length) else {
-        let message =
-            format!("invalid byte range {start} to {end}; the blob is {length} bytes long");
+        // Clients learn a blob's length from the end of this message, as from an aggregator's.
+        let message = format!("invalid byte range {start} to {end}; blob size is {length}");
         return Err(ServeError::new(Code::InvalidByteRange, message));
     };
     let mut headers = edge.response_headers.fields(&content.facts, edge.log.confirmation());

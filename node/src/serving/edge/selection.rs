@@ -41,6 +41,11 @@ impl<'a> ByteSelection<'a> {
         matches!(self, Self::Metadata)
     }
 
+    /// Returns whether the request fails for content of `length` bytes, whatever its conditions are.
+    pub(super) fn is_out_of_bounds(&self, length: u64) -> bool {
+        matches!(self, Self::Exact(range) if range.end > length)
+    }
+
     pub(super) fn is_all(&self) -> bool {
         matches!(self, Self::All)
     }

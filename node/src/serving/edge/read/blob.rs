@@ -216,13 +216,17 @@ impl BlobMiss<'_> {
                 Err(_) => return Ok(Probed::Unknown),
             },
         };
-        if total > self.fills.whole() || level.is_verified() && self.is_far_seek(total) {
-            let content = self.open_slices(total, CacheResult::Miss(level)).await?;
-            return Ok(Probed::Opened(Box::new(content)));
-        }
-        // An unverified length only guides the fill, which also provides the length for HEAD.
-        if !self.read.bytes.is_metadata() || self.fills.checks() && !level.is_verified() {
-            return Ok(Probed::Length(total));
+        // An import learns the length from such a request, and must not wait for the bytes.
+        let is_rejected = level.is_verified() && self.read.bytes.is_out_of_bounds(total);
+        if !is_rejected {
+            if total > self.fills.whole() || level.is_verified() && self.is_far_seek(total) {
+                let content = self.open_slices(total, CacheResult::Miss(level)).await?;
+                return Ok(Probed::Opened(Box::new(content)));
+            }
+            // An unverified length only guides the fill, which also provides the length for HEAD.
+            if !self.read.bytes.is_metadata() || self.fills.checks() && !level.is_verified() {
+                return Ok(Probed::Length(total));
+            }
         }
         let about = About::Arriving { etag: etag::etag(&self.id), media: None };
         let facts = match cached {
