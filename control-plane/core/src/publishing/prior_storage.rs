@@ -10,9 +10,6 @@ use wcdn_walrus::{Aggregator, AggregatorError, BlobStatus};
 use super::PublishingLeader;
 use crate::jobs::RetryForever as _;
 
-/// Time that storage nodes have to respond before aggregators are queried too.
-const STORAGE_NODE_HEAD_START: Duration = Duration::from_secs(1);
-
 const AGGREGATOR_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Number of aggregators queried at once, so that an unresponsive one does not delay uploads.
@@ -22,30 +19,15 @@ impl PublishingLeader {
     /// Records whether someone else has already stored a blob. Call it only while no publisher can have stored the blob for this upload.
     pub(super) async fn record_prior_storage(&self, blob: &BlobId) {
         let shared = &*self.shared;
-        let from_nodes = async { shared.committees.blob_status(blob).await.map(is_stored) };
-        let from_aggregators =
-            async { query_aggregators(shared.publishers.aggregators(), blob).await };
-        let was_stored = may_be_stored(Box::pin(from_nodes), Box::pin(from_aggregators)).await;
+        let response = match Box::pin(shared.committees.blob_status(blob)).await {
+            Some(status) => Some(is_stored(status)),
+            None => Box::pin(query_aggregators(shared.publishers.aggregators(), blob)).await,
+        };
+        // Without a response the blob counts as someone else's, which a tenant cannot withdraw.
+        let was_stored = response.unwrap_or(true);
         let record = || self.store().record_prior_storage(self.fence, blob, was_stored);
         self.store().retry_forever("record who stored a blob", record).await;
     }
-}
-
-/// Returns the first conclusive response. Without one it returns true, so that a tenant cannot withdraw someone else's blob.
-async fn may_be_stored(
-    mut from_nodes: impl Future<Output = Option<bool>> + Unpin,
-    mut from_aggregators: impl Future<Output = Option<bool>> + Unpin,
-) -> bool {
-    let response = match timeout(STORAGE_NODE_HEAD_START, &mut from_nodes).await {
-        Ok(Some(was_stored)) => Some(was_stored),
-        Ok(None) => from_aggregators.await,
-        Err(_) => tokio::select! {
-            Some(was_stored) = &mut from_nodes => Some(was_stored),
-            Some(was_stored) = &mut from_aggregators => Some(was_stored),
-            else => None,
-        },
-    };
-    response.unwrap_or(true)
 }
 
 fn is_stored(status: BlobStatus) -> bool {
@@ -79,35 +61,4 @@ async fn query_aggregators(aggregators: Vec<Aggregator>, blob: &BlobId) -> Optio
         None
     };
     timeout(AGGREGATOR_TIMEOUT, first).await.ok()?
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::time::{Instant, sleep};
-
-    use super::*;
-
-    async fn respond((seconds, response): (u64, Option<bool>)) -> Option<bool> {
-        sleep(Duration::from_secs(seconds)).await;
-        response
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_blob_is_new_only_if_storage_nodes_or_an_aggregator_report_that() {
-        // Each source has a delay in seconds and a response. The result has the verdict and its delay.
-        for (nodes, aggregators, expected) in [
-            ((0, Some(false)), (0, Some(true)), (false, 0)),
-            ((0, None), (0, Some(false)), (false, 0)),
-            ((0, None), (0, Some(true)), (true, 0)),
-            ((4, None), (1, Some(false)), (false, 2)),
-            ((3, Some(false)), (0, None), (false, 3)),
-            ((4, None), (3, None), (true, 4)),
-        ] {
-            let started = Instant::now();
-            let verdict =
-                may_be_stored(Box::pin(respond(nodes)), Box::pin(respond(aggregators))).await;
-            let result = (verdict, started.elapsed().as_secs());
-            assert_eq!(result, expected, "{nodes:?} {aggregators:?}");
-        }
-    }
 }
