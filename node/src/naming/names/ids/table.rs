@@ -178,7 +178,10 @@ impl Table {
             }
         };
         // A dropped entry leaves no position, so a late event could add an outdated one. Nothing is added until the next listing.
-        if inserted_at.is_none() && (self.has_overflowed || self.entries.len() >= self.capacity) {
+        let is_full = self.has_overflowed || self.entries.len() >= self.capacity;
+        // Marks are listed last. A file that fits keeps its mark, so that it needs no lookup.
+        let completes_file = || holder.is_none() && self.has_file_in(&id.blob());
+        if inserted_at.is_none() && is_full && !completes_file() {
             self.has_overflowed = true;
             let overflow =
                 self.overflow.get_or_insert_with(|| Overflow::new(None, self.changed_at));

@@ -104,7 +104,7 @@ fn a_checkpoint_from_before_the_journal_keeps_only_its_marks() {
 }
 
 fn full() -> IdIndex {
-    let index = empty(2);
+    let index = empty(1);
     assert!(index.insert_page(&[file(blob(1), "a", 1), mark(blob(1)), mark(blob(2))], at(1)));
     index.finish_listing(at(1));
     index
