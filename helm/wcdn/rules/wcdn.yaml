@@ -38,7 +38,7 @@ groups:
           description: >-
             Cached content is still served. `wcdn origins list` shows the errors across all edges. If only this edge is affected, check its
             internet access.
-          runbook: docs/internals/failure-modes.md
+          runbook: docs/internals/fetching.md#aggregators
       - alert: WcdnRedisGone
         expr: wcdn_redis_available < 1 and max_over_time(wcdn_redis_available[1d]) == 1
         for: 10m
@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }} cannot reach some or all Redis servers in {{ $labels.region }}"
           description: "Viewers are still served, but peers and origins get more requests. The edge uses Redis again as soon as it responds."
-          runbook: docs/internals/failure-modes.md
+          runbook: docs/internals/caches.md#redis
       # The window also catches a disk that keeps failing and recovering.
       - alert: WcdnDiskCacheFailing
         expr: max by (region, node) (max_over_time(wcdn_disk_state{state=~"failing|locked"}[2m])) == 1
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: "The disk cache of {{ $labels.node }} is failing or locked by another process"
           description: "Viewers are still served, but peers and origins get more requests. `wcdn edges list` shows the cause. The edge uses the disk again as soon as it recovers."
-          runbook: docs/internals/failure-modes.md
+          runbook: docs/internals/caches.md#disk-cache
       - alert: WcdnHearsNoEvents
         expr: wcdn_gossip_plane_up == 0
         for: 1m

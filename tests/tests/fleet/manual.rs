@@ -200,6 +200,6 @@ pages! {
     website_vaults: "docs/reference/websites.md",
     signed_url_format: "docs/reference/http.md",
     extended_fault_injection: "docs/internals/fault-injection.md",
-    extended_process_failures: "docs/internals/process-failures.md",
+    extended_process_failures: "docs/internals/outages.md",
     tusky: "docs/internals/tusky.md",
 }

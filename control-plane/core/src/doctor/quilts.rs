@@ -23,7 +23,7 @@ const PAGE_SIZE: u32 = 20_000;
 const MAX_LISTED: usize = 200;
 
 const FULL_SEARCH_HINT: &str =
-    "Run the query under \"Finding mixed quilts\" in docs/internals/storage.md for the full list.";
+    "Run the query under \"Finding mixed quilts\" in docs/internals/access.md for the full list.";
 
 /// Returns a warning for each mixed quilt, and one more if the search is incomplete.
 pub(super) async fn check(store: &Store) -> Vec<Check> {
