@@ -3024,7 +3024,7 @@ export type SkippedBlob = {
   message: string;
   /**
    * "untrusted_sender", "unknown_sender", "uncertified", "expired", "over_limit", "incomplete" (some names are invalid or
-   * taken) or "pending" (its content could not be read yet).
+   * taken), "stored_here" (this deployment stored it) or "pending" (its content could not be read yet).
    */
   reason: string;
   /** Sui address that stored or sent the object. Null if unknown. */

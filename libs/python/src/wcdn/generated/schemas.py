@@ -3299,7 +3299,7 @@ class SkippedBlob(TypedDict):
     """Description of the reason."""
     reason: str
     """ "untrusted_sender", "unknown_sender", "uncertified", "expired", "over_limit", "incomplete" (some names are invalid or
-    taken) or "pending" (its content could not be read yet).
+    taken), "stored_here" (this deployment stored it) or "pending" (its content could not be read yet).
     """
     sender: NotRequired[str | None]
     """Sui address that stored or sent the object. Null if unknown."""
