@@ -71,7 +71,7 @@ async fn an_edge_is_a_drop_in_aggregator() {
         far.json()["error"]["message"].as_str().unwrap().ends_with("blob size is 5000"),
         "{far:?}"
     );
-    assert_eq!(fleet.fetches(&id).await, 0, "storage nodes know the length");
+    assert_eq!(fleet.metric("wcdn_origin_bytes_total", "").await, 1.0, "only the length is read");
     let blob = fleet.get(&format!("/v1/blobs/{id}?strict_consistency_check=true&cb=1")).await;
     assert_eq!((blob.status, blob.body), (StatusCode::OK, body.clone()));
     let part = fleet.get(&format!("/v1/blobs/{id}/byte-range?start=10&length=20")).await;
