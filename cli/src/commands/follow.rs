@@ -5,9 +5,12 @@ use std::{io, time::Duration};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 use wcdn_json::{follows as json, word};
-use wcdn_proto::pb::admin::v1::{
-    CreateVaultRequest, Follow, FollowAddressRequest, FollowState, GetFollowRequest,
-    GetVaultRequest, ListSkippedBlobsRequest, UnfollowAddressRequest, VaultAccess,
+use wcdn_proto::{
+    ObjectId,
+    pb::admin::v1::{
+        CreateVaultRequest, Follow, FollowAddressRequest, FollowState, GetFollowRequest,
+        GetVaultRequest, ListSkippedBlobsRequest, UnfollowAddressRequest, VaultAccess,
+    },
 };
 
 use super::publicity;
@@ -51,7 +54,8 @@ pub(super) async fn run(
     if skipped {
         return list_skipped(client, output, vault).await;
     }
-    if let Some(access) = access {
+    if let (Some(access), Some(address)) = (access, &address) {
+        check_address(address)?;
         Box::pin(ensure_vault(client, output, &vault, access.into())).await?;
     }
     let follow = if address.is_none() && trust.is_empty() && distrust.is_empty() {
@@ -81,6 +85,19 @@ pub(super) async fn stop(
         output.remark(&format!("stopped following {address}; the vault keeps its files"))?;
     }
     Ok(CommandOutcome::Done)
+}
+
+/// Rejects a mistyped address before a vault is created for it.
+fn check_address(address: &str) -> Result<(), Failure> {
+    if address.parse::<ObjectId>().is_ok_and(|id| id.to_string().len() == address.len()) {
+        return Ok(());
+    }
+    let told = format!(
+        "{} is not a Sui address; expected \"0x\" and 64 hexadecimal digits, as `sui client \
+         active-address` prints it",
+        text::quoted(address)
+    );
+    Err(Failure::Declined { told })
 }
 
 /// Creates the vault unless it exists. An existing one must have `access`, because a change would also affect its other files.

@@ -171,9 +171,10 @@ fn print_block_advice(remaining: &[RemainingContent], is_blocked: bool) {
         (false, true) => {
             complain("the content is blocked on the edges; other Walrus aggregators still serve it")
         }
-        (false, false) if remaining.iter().all(|content| content.url.is_empty()) => {
-            complain("edges stop serving it, unless another public file has the same content")
-        }
+        (false, false) if remaining.iter().all(|content| content.url.is_empty()) => complain(
+            "edges stop serving it, unless another public file has the same content or someone \
+                 else stored it first",
+        ),
         (false, false) => complain(
             "to stop serving it, pass that URL or ID to `wcdn blocks create`; next time, add --block (an operator may \
              have to do either)",

@@ -71,6 +71,7 @@ async fn a_vault_gets_the_blobs_of_trusted_senders_and_loses_those_that_leave() 
     simulator.chain.skip_checkpoints();
 
     user.assert_fails("vaults follow v 0xa1", "64 hexadecimal digits").await;
+    user.assert_fails("vaults follow new 0xa1 --access public", "64 hexadecimal digits").await;
     user.assert_fails(&format!("vaults follow new {OWNER}"), "\"new\"").await;
     user.assert_fails(&format!("vaults follow v {OWNER} --access key"), "mode is public").await;
     user.run(&format!("vaults follow v {OWNER} --access public")).await;

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use csv::StringRecord;
-use wcdn_proto::{InvalidWalrusRef, WalrusRef, written::unescape_spreadsheet_formulas};
+use wcdn_proto::{BlobId, InvalidWalrusRef, WalrusRef, written::unescape_spreadsheet_formulas};
 
 use super::{
     FileRow, InvalidRow, ParsedFileList, line_number,
@@ -252,8 +252,11 @@ impl ColumnLayout {
                 return Ok(content);
             }
         }
-        // The first cell that should have an ID explains the error. A row can also have an ID as its name and only cell.
-        let first = record.get(0).filter(|_| self.ids.is_empty() || self.name == Some(0));
+        // The cell that should have an ID explains the error. A row can also have an ID as its name and only cell.
+        let first = match self.ids.is_empty() {
+            true => record.iter().min_by_key(|cell| cell.len().abs_diff(BlobId::TEXT_LEN)),
+            false => record.get(0).filter(|_| self.name == Some(0)),
+        };
         let mut titled = self.ids.iter().filter_map(|index| record.get(*index));
         let cell = titled.find(|cell| !cell.trim().is_empty()).or(first);
         Ok(cell.unwrap_or_default().parse::<WalrusRef>()?)
