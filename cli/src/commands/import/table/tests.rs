@@ -214,7 +214,7 @@ fn exported_csv_round_trips_through_import() {
 
 #[test]
 fn row_without_a_valid_id_is_reported_with_its_line_number() {
-    let truncated = format!("a.png,{}\nb.png,{}\n", blob(1), &blob(2).to_string()[..42]);
+    let truncated = format!("a.png,{}\nb.png,{:.42}\n", blob(1), blob(2).to_string());
     assert!(format!("{:?}", read(&truncated).1).contains("not 42"), "{:?}", read(&truncated));
     let (rows, damaged) = read(&format!("name,id\na,{}\nb,short\nc\n", blob(1)));
     assert_eq!(rows.len(), 1);
